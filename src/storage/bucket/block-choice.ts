@@ -5,6 +5,8 @@
 //
 // A block does not replace another just because it covers the same time: it may have only late samples. So their
 // `sources`, the original blocks from which each was merged or downsampled, are compared too.
+//
+// A resolution is the distance of a block's downsampled points in ms; 0 stands for raw samples.
 import { appendAll } from '../../core/base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { hasAll } from './duplicates.ts'
@@ -15,6 +17,7 @@ export type BlockPart = Readonly<{ block: HistoryBlock }> & TimeRange
 
 /**
  * @param blocks the blocks of one server.
+ * @param resolutionMaxMs the coarsest resolution that is fine enough.
  * @returns the time ranges to read of each block, sorted by start. They overlap where blocks have different samples of
  * the same time.
  */
@@ -26,11 +29,14 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
     })
     .sort((a, b) => a.startMs - b.startMs)
   const byResolution = Map.groupBy(parts, ({ block }) => block.resolutionMs)
+  // The order of preference: resolutions that are fine enough, coarsest first, and then the others, finest first
   const rank = (resolutionMs: number): number => (resolutionMs <= resolutionMaxMs ? -resolutionMs : resolutionMs)
   const found: BlockPart[] = []
+  // All parts of the resolutions that came earlier in that order
   const preferred: BlockPart[] = []
   for (const [, candidates] of [...byResolution].sort(([a], [b]) => rank(a) - rank(b))) {
     for (const part of candidates) {
+      // The times of this part whose samples a preferred block already provides
       const taken = preferred
         .filter(
           ({ block, startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs && standsFor(block, part.block),

@@ -1,4 +1,5 @@
-// Descriptions of blocks, kept over restarts: a bucket may have ten thousand, and each costs a request.
+// Two local files about a bucket. One lists the servers that have blocks there (`KnownServers`). The other, the
+// catalog, keeps the blocks' meta.json over restarts: a bucket may have ten thousand, and each costs a request.
 // The file is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
 //
 //   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their
@@ -10,6 +11,7 @@ import { interned, type HistoryBlock } from './blocks/description.ts'
 import { integer, list, object, text, withDefault } from '../../core/base/shape.ts'
 import type { SourceExtent } from './sources.ts'
 
+/** `metaBytes` is the size of its meta.json, by which a listing notices a change. */
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>
 
 const head = JSON.stringify({ version: 2 })
@@ -48,6 +50,7 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
  * series apply.
  */
 export type UsedBuckets = Readonly<{
+  /** The bucket of the most recent listing. */
   last: string
   /** The last one under a release before 0.8. Those releases did not record for which bucket a deletion was made. */
   beforeUpgrade: string
@@ -64,10 +67,12 @@ const serversShape = object({
  * query responses are incomplete.
  */
 export type KnownServers = Readonly<{
+  /** When the bucket was listed. */
   listedMs: number
   /** The bucket's name, if it had blocks that were not marked for deletion; otherwise ''. */
   bucket: string
   used: UsedBuckets
+  /** For each server: its external labels, and the time range of its blocks. */
   extents: readonly SourceExtent[]
 }>
 
@@ -78,5 +83,6 @@ export function writeServers(disk: Disk, path: string, servers: KnownServers): v
 /** Null if there is no such file, or it is damaged. */
 export function readServers(disk: Disk, path: string): KnownServers | null {
   const found = ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  // Releases before 0.8 wrote no `used`
   return found && { ...found, used: found.used ?? { last: found.bucket, beforeUpgrade: found.bucket } }
 }

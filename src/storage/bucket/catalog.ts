@@ -40,6 +40,7 @@ const decoderOf = (key: string): ((bytes: Uint8Array, path: string) => BucketRec
  */
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
+/** `bytes` is the size of all its files, and `marks` has the file names of its marks. */
 export type CatalogEntry = Readonly<{
   block: HistoryBlock
   bytes: number
@@ -105,7 +106,7 @@ export class CatalogReader {
   fetched = 0
   /** When blocks were marked. A mark is read once while it is listed. */
   readonly #markedMs = new Map<string, number>()
-  /** By key. */
+  /** The records of the last listing, by object key. */
   #records = new Map<string, BucketRecord>()
 
   /**
@@ -120,7 +121,7 @@ export class CatalogReader {
     this.#clock = clock
   }
 
-  /** Blocks that an earlier run has read. */
+  /** Takes the descriptions that an earlier run has read, so that they are not fetched again. */
   remember(known: Iterable<KnownBlock>): void {
     for (const one of known) this.#known.set(one.block.ulid, one)
   }

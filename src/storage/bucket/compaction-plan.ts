@@ -6,6 +6,9 @@
 //
 // Patch blocks (blocks/patches.ts) are made to be merged into the block that they overlap. Until then, or if only
 // downsampled points are left of that block, they are merged and downsampled among themselves.
+//
+// A patch block adds samples, such as late ones, to a time that the bucket already has. A resolution is the distance of
+// downsampled points; 0 (raw) stands for scraped samples. A block's sources are the blocks it was made from.
 import { labelsKey, type Labels } from '../../core/model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
@@ -18,12 +21,14 @@ import { hasAll } from './duplicates.ts'
 import { rangeOf, touches } from './ranges.ts'
 
 const hourMs = 3_600_000
+/** The time range of a block when it is first uploaded. */
 const windowMs = 2 * hourMs
+/** Blocks are merged into aligned ranges of these lengths, one after the other. */
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
 /** Another compactor counts as running for this long after its newest block. A running one writes three a day. */
 const runsAfterBlockMs = 48 * hourMs
 
-/** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
+/** Makes one block with `resolutionMs` from the `parents`. A job that downsamples has a single parent. */
 export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number; makesPatch?: boolean }>
 
 /** The blocks that were uploaded with one set of labels, by start: `all` of them, and those that queries `read`. */
@@ -60,6 +65,7 @@ export function blockGroups({ entries, blocks, damaged }: Catalog, own: Labels):
 /**
  * All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled.
  * @param own the blocks of one server, sorted by start.
+ * @param resolutions decides what is due for downsampling.
  */
 export function* dueJobs(
   own: readonly CatalogEntry[],
@@ -114,11 +120,13 @@ function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntr
     if (target !== null) yield [target, ...its]
 }
 
+/** Blocks that deletions of series affect differently must stay apart. */
 function canMerge(entries: readonly CatalogEntry[]): boolean {
   return haveSameExemptions(entries.map(({ block }) => block))
 }
 
 /**
+ * Yields runs of neighbouring blocks that lie in one complete range. Ranges that end by `endedMs` count as complete.
  * @param group blocks of one resolution, by start.
  * @param damaged no merge spans one of these, because the result would overlap it, which halts Thanos' compactor.
  */
@@ -130,6 +138,7 @@ function* dueMerges(
 ): Generator<CatalogEntry[]> {
   const runs = overlappingRuns(group)
   if (mergesOverlapping) yield* runs
+  // Overlapping blocks are not merged with their neighbours
   const alone = new Set(runs.flat())
   const newestMs = Math.max(endedMs, group.at(-1)?.block.minTime ?? -Infinity)
   for (const rangeMs of rangesMs) {
@@ -184,11 +193,13 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
 export function blockOfOtherCompactor({ entries }: Catalog, labels: Labels, nowMs: number): CatalogEntry | null {
   const own = new Set<string>()
   for (let i = 0; i < labels.length; i += 2) own.add(`${labels[i]}=${labels[i + 1]}`)
+  // Labels are a flat list: name, value, name, value, …
   const isOfThis = (of: Labels): boolean =>
     of.length > 0 && of.every((name, i) => i % 2 === 1 || own.has(`${name}=${of[i + 1]}`))
   let newest: CatalogEntry | null = null
   for (const entry of entries) {
     const { ulid, maxTime, level, resolutionMs, labels: its } = entry.block
+    // Skips uploads (level 1, raw), Promhive's own blocks, old blocks, and those of other servers
     const writtenMs = ulidTimeMs(ulid)
     if (
       (level === 1 && resolutionMs === 0) ||

@@ -3,6 +3,9 @@
 //   download ─▶ merge or downsample ─▶ upload        the old blocks stay until the bucket lists the new one (blocks/marks.ts)
 //
 // Each job starts from the blocks in the bucket, so after a crash the next run completes the work.
+//
+// A job makes one block from its `parents`. A resolution is the distance of downsampled points in ms; 0 stands for raw
+// samples.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Labels } from '../../core/model/labels.ts'
@@ -63,6 +66,7 @@ export function hasRoomFor(
   { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>,
 ): boolean {
   disk.makeDirectory(directory)
+  // Once for the downloads, and twice for the new block
   const bytes = 3 * parents.reduce((sum, entry) => sum + entry.bytes, 0)
   return lackingBytes(disk, directory, { kind: 'rewrite', bytes }) === 0
 }
@@ -99,8 +103,10 @@ export async function compactHistory(
 
     // what two nodes make of the same blocks may differ in bytes
     const name = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
+    // A patch block may overlap others. Its name hides it from Thanos' compactor, which would halt at the overlap.
     const ulid = job.makesPatch === true ? patchUlid(name) : name
     const blocks = parents.map(({ block }) => block)
+    // The hints keep the exemptions: the times at which a deletion of series does not apply to the block
     const hints = new Set([...meta.compaction.hints, ...mergedExemptions(blocks, rangeOf(meta)).map(printExemption)])
     await uploadBlock(
       bucket,
@@ -137,6 +143,7 @@ async function merged(
         : from === 0
           ? compactBlocks(disk, directory, readers, undefined, 'xor', joinedBytesMax)
           : joinCoarseBlocks(disk, directory, readers)
+    // `withinRoom` stops the writing if the disk gets too full. The size is not known in advance, hence 0 bytes.
     const steps = withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing)
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) await clock.sleep(0) // lets queries run in between
@@ -146,6 +153,7 @@ async function merged(
   }
 }
 
+/** Opens a downloaded block, which may have downsampled chunks. */
 export function openBlock(disk: Disk, directory: string, ulid: string): BlockReader {
   return BlockReader.open(disk, new PageCache(cacheBytes), `${directory}/${ulid}`, downsampledEncoding)
 }
@@ -167,6 +175,7 @@ async function blamedFor(
       const reader = openBlock(disk, directory, ulid)
       try {
         for (const [i, ref] of reader.index.allPostings().entries()) {
+          // Labels and samples are decoded only to see whether that throws
           reader.labelsOf(ref)
           for (const { encoding, bytes } of reader.chunksOf(ref, -Infinity, Infinity)) {
             if (encoding === downsampledEncoding) decodeParts(bytes)

@@ -21,6 +21,9 @@
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks
 // by their window, so a new disk has sources of the same names with fewer samples. Without a record all sources are
 // new, which costs time but no samples.
+//
+// "The storage" is the local data. A window is the time range of one upload, usually two hours. The record's `expected`
+// blocks are those that the bucket should still have.
 import { largest } from '../../core/base/extremes.ts'
 import type { TimeRange } from './block-choice.ts'
 import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock } from './lost-blocks.ts'
@@ -36,7 +39,9 @@ export type LocalBlock = Times &
     compaction: Readonly<{ sources?: readonly string[]; parents?: readonly (Times & Readonly<{ ulid: string }>)[] }>
   }>
 
+/** Stands for −∞, which JSON cannot store. */
 export const neverMs = Number.MIN_SAFE_INTEGER
+/** The record before the first observation, which revision 0 marks. */
 export const noCoverage: Coverage = {
   revision: 0,
   observedMs: 0,
@@ -51,6 +56,7 @@ export const noCoverage: Coverage = {
   expected: [],
 }
 
+/** The state of the storage and the bucket at one time. */
 export type Observation = Readonly<{
   nowMs: number
   local: readonly LocalBlock[]
@@ -83,7 +89,8 @@ export function uncoveredBy(
 ): TimeRange[] {
   const untilMs = Math.max(coverage.uploadedUntilMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const { lost } = splitSources(coverage, local)
-  // Another node may have replaced a damaged block since this one listed the bucket
+  // Another node may have replaced a damaged block since this one listed the bucket.
+  // So a damaged block counts only if the expected blocks do not cover its time.
   const current = bucket.filter(
     (block) => block.state !== 'damaged' || difference([rangeOf(block)], coverage.expected ?? []).length > 0,
   )
@@ -98,7 +105,9 @@ export function knownLosses({ expected = [], lost = [] }: Coverage, bucket: read
   return union([...lost, ...lostTimes(expected, bucket)])
 }
 
-/** The times at which the bucket may have lost a block. If no expected blocks are recorded, each gap counts. */
+/**
+ * The times at which the bucket may have lost a block. Release 0.3 recorded no expected blocks; then each gap counts.
+ */
 export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
   if (coverage.expected !== undefined) return knownLosses(coverage, bucket)
   const { damaged = [], intact = [], marked = [] } = Object.groupBy(bucket, ({ state }) => state)
@@ -127,15 +136,20 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
   const uploadedUntilMs = Math.max(neverMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const headsUntilMs = dueUntilMs === -Infinity ? coverage.headsUntilMs : dueUntilMs
+  // The samples of an idle head become pending once they have settled, and again whenever their `key` changes
   const noted = new Set(coverage.uncut)
   const settled = uncut.filter(({ key, isSettled }) => isSettled || noted.has(key))
+  // The record has only the number of deletions, so a different number means that one is new
   const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
+  // The times of which the storage has samples
   const stored = union([heads, ...uncut, ...local.map(rangeOf)])
   const lostInBucket = intersection(lostBy(coverage, bucket), stored)
+  // Blocks with a deletion mark stay expected until they are released
   const unchecked = new Set(
     markedAmong(coverage.expected ?? [], bucket).filter(({ ulid }) => released?.has(ulid) !== true),
   )
   const unknown = unknownIn(bucket, coverage)
+  // The `heads` add the windows that have become complete since the last observation
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
     ...coverage.pending,
@@ -166,8 +180,8 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
 }
 
 /**
- * `isCovered`: the storage has all samples of the bucket. `source`: the source number of the uploaded block, with
- * the local samples that the bucket lacked; null if it lacked none.
+ * `isCovered`: the storage has all samples of the bucket. `source`: the hashed source of the block that was uploaded
+ * with the local samples that the bucket lacked; null if it lacked none.
  */
 export type Comparison = Readonly<{ isCovered: boolean; source: number | null }>
 
@@ -216,6 +230,7 @@ export function uploadTest({
     !touches(pending, rangeOf(block)) && (sinceMs < observedMs || sourcesOf(block).every(([name]) => known.has(name)))
 }
 
+/** Each source is [ULID, startMs, endMs, shard]. A block that lists none is its own source. */
 function sourcesOf(block: LocalBlock): LocalSource[] {
   const { sources = [], parents = [] } = block.compaction
   return (sources.length === 0 ? [block.ulid] : sources).map((name) => {
@@ -256,6 +271,7 @@ function unreplaced(lost: readonly LocalSource[], local: readonly LocalBlock[]):
   )
 }
 
+/** Null outside a hive, and for blocks of other programs. */
 function shardOf({ promhive }: LocalBlock): number | null {
   return promhive?.hive === undefined ? null : promhive.shard
 }

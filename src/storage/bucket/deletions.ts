@@ -59,7 +59,9 @@ export const decodeDeletion = recordDecoder((value, path) => {
 /** A cache, because each query tests each block against all deletions. */
 const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
 
-/** @param external labels that count as those of each series. */
+/**
+ * Returns a test of whether a series matches the deletion. @param external labels that count as those of each series.
+ */
 export function seriesTest(
   { matchers }: Pick<Deletion, 'matchers'>,
   external: Labels = [],
@@ -81,6 +83,7 @@ export function deletedIn(
   shownAs: readonly Labels[] = [],
 ): DeletedTimes | null {
   const { resolutionMs } = block
+  // Extends a range to whole windows of downsampled points
   const widened = ({ startMs, endMs }: TimeRange): TimeRange => ({
     startMs: beforeWindow(startMs, resolutionMs) + 1,
     endMs: beforeWindow(endMs, resolutionMs) + resolutionMs,
@@ -117,6 +120,7 @@ export function deletedIn(
  * Further exemptions of a block from a partner's deletion. Each server of an HA pair gets the request: say the partner
  * stores deletion A, and then the block's server stores B, with equal matchers. Samples that were written again are
  * marked as exempt from B. They are newer than A too, so A must spare them as well.
+ * Returns those exemptions from B, relabelled as exemptions from A.
  */
 function rewrittenAfter(
   { id, matchers }: Deletion,

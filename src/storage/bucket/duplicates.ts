@@ -1,6 +1,8 @@
 // Finds superseded blocks of a bucket: those whose sources are all in another block with the same labels and
 // resolution. Compaction leaves them behind for some days.
 // Source: thanos pkg/block/fetcher.go, DefaultDeduplicateFilter.
+//
+// A block's sources are the uploaded blocks from which it was merged, as sorted hashes of their ULIDs.
 import type { HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
@@ -28,7 +30,10 @@ export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock
   return blocks.filter((block) => !dropped.has(block))
 }
 
-/** Thanos does not see patch blocks, so it would lose the samples of a block that one of them replaces. */
+/**
+ * A patch block (late samples, stored where Thanos does not look) supersedes only other patches. Otherwise Thanos would
+ * lose the samples of the replaced block.
+ */
 function supersedes(larger: HistoryBlock, block: HistoryBlock): boolean {
   return hasAll(larger.sources, block.sources) && (isPatch(block.ulid) || !isPatch(larger.ulid))
 }

@@ -21,8 +21,9 @@ import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type BucketExtraction = Readonly<{
   shard: number
+  /** The shard has the series whose hash, modulo this power of two, is `shard`. */
   modulus: number
-  /** As in the block's meta.json. */
+  /** For the block's meta.json: the shard's modulus, or 1 if it has never split. */
   generation: number
   /** The times for which the bucket must have raw samples, in order. */
   ranges: readonly TimeRange[]
@@ -45,7 +46,9 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
     return (placementHash(bytes) & (modulus - 1)) === shard
   }
   const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, deps, isOfShard))
+  // `room.check` throws if the disk gets too full
   const room = new Room(disk, directory, 'transfer')
+  // The block is named like one with late samples. It comes from no record of the log, hence offset 0.
   const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, 0))
   try {
     let series = 0
@@ -70,12 +73,14 @@ function partsFor(ranges: readonly TimeRange[], { catalog, labels }: ExtractionD
   const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && touches(ranges, rangeOf(block))
   const damaged = catalog.damaged.find(({ block }) => isMeant(block) && block.resolutionMs === 0)
   if (damaged !== undefined) throw new PromhiveError('UNAVAILABLE', damaged.why)
+  // Resolution 0 asks for raw samples. Where there are none, `coverRange` falls back to downsampled blocks.
   const parts = ranges.flatMap((range) => coverRange(catalog.blocks.filter(isMeant), range, 0))
   if (parts.some(({ block }) => block.resolutionMs > 0) || difference(ranges, parts).length > 0)
     throw new PromhiveError('UNAVAILABLE', 'the bucket no longer has all raw samples of that time')
   return parts
 }
 
+/** Merges streams of series that are sorted by labels, and joins the samples of equal series. */
 async function* merged(
   sources: readonly AsyncGenerator<BucketSeries, void>[],
 ): AsyncGenerator<readonly [Labels, ChunkData[]], void> {

@@ -30,7 +30,9 @@ export class FetchedFiles implements PagedFiles {
   readonly #bytesMax: number
   /** Least recently used first. */
   readonly #files = new Map<string, FetchedFile>()
+  /** The fetched bytes of all files. */
   #bytes = 0
+  /** A counter that gives each file its name on the disk. */
   #names = 0
 
   /** Empties the directory, because only the running program knows which bytes its files have. */
@@ -58,6 +60,7 @@ export class FetchedFiles implements PagedFiles {
   /** A query begins (1) or ends (−1) to read a file. A file in use is not removed. */
   use(file: FetchedFile, by: 1 | -1): void {
     file.users += by
+    // Moves the file to the end, as the most recently used one
     if (this.#files.delete(file.key)) this.#files.set(file.key, file)
   }
 
@@ -116,6 +119,7 @@ export class FetchedFiles implements PagedFiles {
     return Math.min(this.#bytesMax, (this.#bytes + freeBytesOf(this.#disk, this.#directory)) * leftFreeShare)
   }
 
+  /** Empties unused files, least recently used first, until the bytes fit. Returns whether they do. */
   #makeRoom(bytes: number, wanted: FetchedFile): boolean {
     const bytesMax = this.#allowedBytes()
     for (const file of this.#files.values()) {

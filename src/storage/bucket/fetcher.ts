@@ -19,8 +19,10 @@ const requestsAtOnce = 32
 const roundsMax = 10_000
 
 export class Fetcher {
+  /** The cache on the local disk, with a sparse file for each object. */
   readonly files: FetchedFiles
   readonly #bucket: Bucket
+  /** The running requests by range and key, so that callers who need the same bytes share one. */
   readonly #pending = new Map<string, Promise<Uint8Array>>()
   readonly #requests = new Semaphore(requestsAtOnce)
 
@@ -78,6 +80,7 @@ export class Fetcher {
     }
   }
 
+  /** Fetches a range, and stores it in the cache if there is room. */
   async #piece(file: FetchedFile, piece: ByteRange, signal: Cancellation): Promise<Uint8Array> {
     if (signal.aborted) throw canceled()
     const key = `${piece.offset}+${piece.length} ${file.key}`
@@ -93,6 +96,7 @@ export class Fetcher {
    * The request continues when the query that began it has ended, because other queries may wait for the same bytes.
    */
   async #request(file: FetchedFile, range: ByteRange): Promise<Uint8Array> {
+    // Keeps the file in the cache until the `use` with −1
     this.files.use(file, 1)
     try {
       const bytes = await this.#requests.run(() => this.#bucket.get(file.key, range))
@@ -118,6 +122,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: Cancellation): Pro
   })
 }
 
+/** Divides a range into requests of at most `requestBytesMax`. */
 function piecesOf({ offset, length }: ByteRange): ByteRange[] {
   const count = Math.ceil(length / requestBytesMax)
   return Array.from({ length: count }, (_, i) => {

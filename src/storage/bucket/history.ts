@@ -53,6 +53,7 @@ import type { HistoryStatus } from './status.ts'
 export type HistoryOptions = Readonly<{
   /** Directory for data read from the bucket, and for blocks that wait for their upload. */
   directory: string
+  /** Disk space for the cache of fetched data. */
   cacheBytes: number
   /** Memory for pages of indexes. */
   pageCacheBytes?: number
@@ -207,6 +208,7 @@ export class History {
   /**
    * Compares the storage's samples of one block range (a window) with the bucket's listed blocks, and uploads those
    * that are missing. Throws as the bucket and the disk do.
+   * The result says whether the storage has all samples of the bucket there.
    */
   async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
@@ -227,10 +229,14 @@ export class History {
     return comparison
   }
 
-  /** Gives damaged blocks their marks. A failure here must not change the outcome of the work that met them. */
+  /**
+   * Checks the blocks that could not be read, which marks the damaged ones. A failure here must not change the outcome
+   * of the work that met them.
+   */
   async #checkUnreadable(): Promise<void> {
     for (const ulid of this.#unreadable) {
       this.#unreadable.delete(ulid)
+      // With an age of 0, no earlier result counts, so the block is downloaded
       await this.check({ ulid, ageMsMax: 0 }).catch((thrown: unknown) =>
         this.#deps.logger.warn({ ulid, err: messageOf(thrown) }, 'an unreadable block in the bucket cannot be checked'),
       )
@@ -321,6 +327,7 @@ export class History {
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
   unappliedDeletions(servers: readonly Labels[]): Deletion[] {
+    // `presentOf` maps former labels to the present ones of the same server
     const { presentOf } = lineageOf(this.#view.listed, this.#deps.clock.nowMs())
     const owners = new Set(servers.map(presentOf))
     // Comparing ids is not enough: the storage forgets a deletion when a later one (with a higher id) covers it
@@ -359,6 +366,7 @@ export class History {
     return { last: address, beforeUpgrade: this.#saved.servers?.used.beforeUpgrade ?? '' }
   }
 
+  /** Updates each deletion's `owner`, the external labels of the server that made it, after renames. */
   #withPresentOwners(deletions: readonly Deletion[]): Deletion[] {
     return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#view.lineage))
   }
@@ -408,6 +416,7 @@ export class History {
     this.#deps.listed?.(this.status())
   }
 
+  /** Makes a list the current one, for queries and for the status. */
   #applyList(listed: Catalog): void {
     this.#view = viewOf(listed, this.#identity, this.#deps.clock.nowMs())
     this.#reader.use(this.#view.catalog.blocks, this.#view.catalog.damaged)
@@ -552,7 +561,7 @@ export class History {
     }
   }
 
-  /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count. */
+  /** Time up to which this server itself has uploaded samples; −∞ if it has not. Its partners' blocks do not count. */
   #uploadedUntilMs(): number {
     return endOfBlocksMs(ownBlocksOf(this.#view, this.#identity), this.#deps.clock.nowMs())
   }

@@ -4,6 +4,9 @@
 // Compactors, retention and the tools all mark a block before they remove it, so a block that vanishes without a mark
 // is lost. Operators also mark blocks because they are damaged. So a marked block stays expected until a check shows
 // that it is intact.
+//
+// A block's sources are the uploaded blocks from which it was made, as hashes. Its `resolutionMs` is the distance of
+// its downsampled points, or 0 for raw samples. `marked` means marked for deletion.
 import type { TimeRange } from './block-choice.ts'
 import { rangeOf } from './ranges.ts'
 import type { ExpectedBlock } from '../../../protocols/bus/history-messages.ts'
@@ -32,6 +35,7 @@ export function rawBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
  * left.
  */
 export function finestBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
+  // With `resolutionMs - 1`, the test below asks for a strictly finer block
   const isHeld = holdingTest(bucket, 'intact')
   return bucket.filter(
     ({ state, sources, resolutionMs }) => state === 'intact' && !isHeld({ sources, resolutionMs: resolutionMs - 1 }),
@@ -64,6 +68,7 @@ function absentAmong(
   return expected.filter((block) => !isIntact(block)).map((block) => ({ block, marked: markedAs(block) }))
 }
 
+/** A block that was only just uploaded is recorded without its ULID, and is recognized by its one source. */
 function isSameBlock({ ulid, sources }: ExpectedBlock, block: BucketBlock): boolean {
   return ulid === undefined ? block.sources.includes(sources[0]!) : block.ulid === ulid
 }

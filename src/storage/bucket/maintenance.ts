@@ -77,7 +77,7 @@ export class Maintenance {
   readonly #tries = new Map<string, number>()
   /** The damaged blocks that were made again. */
   readonly #rewritten = new Set<string>()
-  /** The successors that have passed their check. */
+  /** The ULIDs of blocks that replace others, and have passed their check. */
   #passed = new Set<string>()
   /** Half uploaded blocks, and since when they have been seen. */
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
@@ -167,6 +167,7 @@ export class Maintenance {
       await cleanUp?.(() => this.#markExpired(resolutions.expired(), staying, checks))
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete, group.damaged)])
     }
+    // A block has got a damage mark, so the plan rests on an outdated list
     if (checks.hasFoundDamage) return true
 
     for (const [group, jobs] of planned)
@@ -302,6 +303,7 @@ export class Maintenance {
     let marked = false
     for (const { block } of job.parents.filter((parent) => result.blamed.includes(parent.block.ulid))) {
       const { ulid } = block
+      // With an age of 0 the block is downloaded again. The check itself marks it if it is damaged.
       if ((await checkBlock(block, { ageMsMax: 0, isOwn: true }, deps)).kind === 'damaged') {
         marked = true
         continue
@@ -387,6 +389,7 @@ export class Maintenance {
   }
 }
 
+/** Whether a mark stops the merging or downsampling of its block. */
 const isHalting = (mark: string): boolean => mark === marks.noCompaction || mark === marks.noDownsampling
 function hasHaltingMark({ marks: set }: CatalogEntry): boolean {
   return [...set].some(isHalting)

@@ -13,12 +13,15 @@ const openBlocksMax = 64
 export const pageCacheBytesDefault = 32 << 20
 
 export class HistoryReader {
+  /** This server's external labels and replica labels. */
   identity: HistoryIdentity
+  /** The deletions of series that queries apply. */
   deletions: readonly Deletion[] = []
   readonly #fetcher: Fetcher
   readonly #cache: PageCache
   /** Least recently used first. */
   readonly #open = new Map<string, Promise<RemoteBlock>>()
+  /** The blocks, grouped by the server that wrote them. */
   #sources: readonly SourceBlocks[] = []
 
   constructor(fetcher: Fetcher, identity: HistoryIdentity, pageCacheBytes = pageCacheBytesDefault) {
@@ -27,13 +30,14 @@ export class HistoryReader {
     this.#cache = new PageCache(pageCacheBytes)
   }
 
-  /** Sets the blocks to read from now on. */
+  /** Sets the blocks to read from now on. Closes all others, and drops their files from the cache. */
   use(intact: readonly HistoryBlock[], damaged: readonly DamagedBlock[] = []): void {
     // One changed byte must not hide weeks of all series. Queries compare checksums themselves, and report what they
     // cannot read.
     const { readable = [], unreadable = [] } = Object.groupBy(damaged, (one) =>
       one.isReadable === true ? 'readable' : 'unreadable',
     )
+    // A damaged block is not read if an intact one that is at least as fine was made from the same blocks (`sources`)
     const isNeeded = ({ labels, resolutionMs, sources }: HistoryBlock): boolean =>
       !intact.some(
         (other) => other.labels === labels && other.resolutionMs <= resolutionMs && hasAll(other.sources, sources),
@@ -42,21 +46,23 @@ export class HistoryReader {
     this.#sources = blocksBySource(blocks, unreadable)
     const names = new Set(blocks.map(({ ulid }) => ulid))
     for (const ulid of this.#open.keys()) if (!names.has(ulid)) this.#close(ulid)
+    // A key begins with the 26 characters of its block's ULID
     this.#fetcher.files.forget((key) => !names.has(key.slice(0, 26)))
   }
 
+  /** For each server: its labels, and the time range of its blocks. */
   extents(): SourceExtent[] {
     return this.#sources.map(({ labels, startMs, endMs }) => ({ labels, startMs, endMs }))
   }
 
-  /** Begins a query. The caller closes the result. */
+  /** Begins a query. The caller closes the result. @param unlisted blocks that an outdated list may lack. */
   begin(scope: ReadScope, signal: Cancellation, unlisted: readonly Unlisted[] = []): Reading {
     const identity = { ...this.identity, replicaLabels: scope.replicaLabels ?? this.identity.replicaLabels }
     const open = (block: HistoryBlock): Promise<RemoteBlock> => this.open(block, signal)
     return new Reading({ identity, blocks: this.#sources, deletions: this.deletions, unlisted, open }, scope, signal)
   }
 
-  /** Returns a block that is marked as in use. */
+  /** Opens a block. Its index stays in the cache until the caller calls `use(-1)` on it. */
   async open(description: HistoryBlock, signal: Cancellation = new Cancel()): Promise<RemoteBlock> {
     const block = await unlessAborted(this.#opened(description), signal)
     block.use(1)
@@ -74,6 +80,7 @@ export class HistoryReader {
       // Not canceled with the query that opens the block, because other queries may wait for it
       open = RemoteBlock.open(block, this.#fetcher, this.#cache, new Cancel())
       const opening = open
+      // A failure is forgotten, so that the next query tries again
       open.catch(() => void (this.#open.get(ulid) === opening && this.#open.delete(ulid)))
     } else this.#open.delete(ulid)
     this.#open.set(ulid, open)

@@ -9,6 +9,7 @@ import { isPatch } from './blocks/patches.ts'
 export function groupsOf({ entries, blocks }: Pick<Catalog, 'entries' | 'blocks'>, ownLabels: Labels): HistoryGroup[] {
   const read = new Set(blocks)
   const own = labelsKey(ownLabels)
+  // The keys sort in that order, and begin with 0 for this server
   const groups = Map.groupBy(
     entries.filter(({ block }) => read.has(block)),
     ({ block }) =>
@@ -35,6 +36,7 @@ function groupOf(group: readonly CatalogEntry[], isOwn: boolean): HistoryGroup {
  * @param blocks sorted by start.
  */
 export function overlaps(blocks: readonly HistoryBlock[]): string[] {
+  // Patch blocks, which add late samples to another block, overlap on purpose, and Thanos does not see them
   const visible = blocks.filter(({ ulid }) => !isPatch(ulid))
   const groups = Map.groupBy(visible, (block) => `${block.resolutionMs} ${printLabels(storedLabelsOf(block))}`)
   return [...groups.values()].flatMap((group) => {

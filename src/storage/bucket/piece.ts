@@ -2,9 +2,10 @@ import type { SampleColumns } from '../../core/model/samples.ts'
 import type { TimeRange } from './block-choice.ts'
 import type { Aggregate } from './downsampling/downsampled.ts'
 
-/** The chunks of a series in one part of a block. */
+/** The chunks of a series in one time range of a block in the bucket. */
 export type Piece = Readonly<{
   range: TimeRange
+  /** The distance of downsampled points; 0 for raw samples. */
   resolutionMs: number
   /**
    * Identifies the HA replica that scraped the samples; lower numbers are preferred. The integer part is the rank of
@@ -12,5 +13,6 @@ export type Piece = Readonly<{
    * of these is the fraction (selection.ts).
    */
   replica: number
+  /** Appends the samples in a range. `aggregate` says which value of a downsampled point is read. */
   decode: (range: TimeRange, aggregate: Aggregate | 'count', into: SampleColumns) => void
 }>

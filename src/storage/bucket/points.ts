@@ -1,4 +1,6 @@
 // Samples of one series, some of which may be downsampled points.
+//
+// A downsampled point stands for all samples in a window of time. The window's length is the point's resolution.
 import { growTo } from '../../core/base/grow-column.ts'
 import { SampleColumns } from '../../core/model/samples.ts'
 
@@ -6,6 +8,7 @@ export class Points {
   columns = new SampleColumns()
   /** For each sample, the resolution of its block in ms, 0 for raw samples; null if all are raw. */
   resolutions: Float64Array | null = null
+  /** The memory of `resolutions`, which is reused after `clear`. */
   #spare = new Float64Array(0)
 
   clear(): void {
@@ -38,7 +41,9 @@ export class Points {
     } else
       for (let i = from; i < to; i++)
         columns.push(source.times[i]!, 0, source.histograms?.[i] ?? null, source.startTimes?.[i] ?? 0)
+    // Values are copied as two 32-bit words each, which preserves staleness markers
     columns.bits.set(source.bits.subarray(from * 2, to * 2), at * 2)
+    // A weight is the number of samples that a point stands for
     if (source.weights !== null) for (let i = from; i < to; i++) columns.weigh(at + i - from, source.weights[i]!)
     if (resolutions === null) this.setResolution(at, columns.length, 0)
     else

@@ -2,6 +2,9 @@
 //
 // The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader
 // and compactor, also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
+//
+// A deletion is a delete_series request that is stored in the bucket; until a purge, it only hides samples. The sources
+// in a block's meta.json name the blocks from which it was made.
 import { withinRoom } from '../../core/ports/disk-reserve.ts'
 import { Cancel } from '../../core/base/cancel.ts'
 import { finishSteps } from '../../core/base/steps.ts'
@@ -38,6 +41,7 @@ export async function findDeleted(
   for (const deletion of deletions) {
     const deleted = deletedIn(block, [deletion])
     if (deleted === null) continue
+    // Another server's deletion may match on the block's external labels, which its index does not have
     const stored = deletion.matchers.filter(
       ({ name }) => labelsEqual(deletion.owner, block.labels) || labelValue(block.labels, name) === '',
     )
@@ -66,15 +70,19 @@ export async function purgeBlock(
     reader = openBlock(disk, directory, block.ulid)
     const { minTime, maxTime, compaction } = reader.meta
     const name = ulidFrom(maxTime, `purged ${block.ulid} ${deletions.map(({ id }) => id).join()}`)
-    // A block has these sources already if a purged one was merged into it
+    // Each deletion becomes a source. The block has these already if a purged one was merged into it; its new name is
+    // then added instead.
     const added = deletions.map(({ id }) => ulidFrom(0, id)).filter((source) => !compaction.sources.includes(source))
     const inherited = compaction.sources.length === 0 ? [block.ulid] : compaction.sources
     const sources = [...inherited, ...(added.length > 0 ? added : [name])].sort()
-    // Nothing is left to hide, so the block can be merged with samples that were written after the deletions
+    // Nothing is left to hide, so hints exempt the block from the deletions. It can then be merged with samples that
+    // were written after them.
     const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
+    // A patch block, which adds late samples to another block, is recognized by its name and must stay one
     const ulid = isPatch(block.ulid) ? patchUlid(name) : name
     const writing = writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!))
+    // `withinRoom` stops the writing if the disk gets too full. The size is not known in advance, hence 0 bytes.
     const meta = finishSteps(withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing))
     const as = {
       labels: storedLabelsOf(block),

@@ -78,6 +78,7 @@ export type BucketView = Readonly<{
   identity: HistoryIdentity
   blocks: readonly SourceBlocks[]
   deletions: readonly Deletion[]
+  /** Empty unless the list of the bucket is outdated. */
   unlisted: readonly Unlisted[]
   /** Opens a block, whose index stays in the cache until `block.use(-1)`. */
   open: (block: HistoryBlock) => Promise<RemoteBlock>
@@ -114,6 +115,7 @@ export class Reading {
   readonly #signal: Cancellation
   readonly #openBlocks: RemoteBlock[] = []
   #isClosed = false
+  /** The parts of each selector so far. */
   readonly #parts: (readonly SelectedPart[])[] = []
 
   constructor(view: BucketView, scope: ReadScope, signal: Cancellation) {
@@ -263,6 +265,7 @@ export class Reading {
     return startMs < this.scope.ownUntilMs ? this.sources : this.sources.filter(({ kind }) => kind === 'other')
   }
 
+  /** Releases the blocks, so that their indexes may leave the cache. */
   close(): void {
     this.#isClosed = true
     for (const block of this.#openBlocks.splice(0)) block.use(-1)

@@ -2,6 +2,9 @@
 // for example if they come from recording rules or were downsampled. A lower one would look like a reset, and a higher
 // one like a burst. So the merged counter grows over a switch by as much as one replica's own counter did in that time.
 // Where both have the same counter, nothing changes.
+//
+// The replicas are the servers of an HA pair. A run is the consecutive samples [from, to) that the merged series takes
+// from one of them, and a switch is the step from one run to the next.
 import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
 import { firstAfter } from '../../promql/kernels/window.ts'
 import { add, multiply, subtract, withCounterReset } from '../../core/model/histogram-arithmetic.ts'
@@ -56,8 +59,8 @@ const histograms: Arithmetic<Histogram> = {
 /** Samples that are at most this many scrape intervals apart are close enough to compare counters. */
 const closeIntervals = 3
 /**
- * At a takeover, a difference of more than this many times the expected growth means that the replicas have different
- * counters.
+ * When one replica begins right after the other has ended (a takeover), a difference of more than this many times the
+ * expected growth means that the replicas have different counters.
  */
 const burstFactorMax = 2
 
@@ -122,6 +125,7 @@ function growthOverSwitch<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>)
   const witnesses = [witnessOf(first.columns, last), witnessOf(last.columns, first)].filter(
     (witness) => witness !== null,
   )
+  // Only raw samples, not downsampled points, are exact enough to show that both have the same counter
   const close = last.isRaw && first.isRaw ? witnesses.find(({ isClose }) => isClose) : undefined
   if (close !== undefined && isOnCounter(math, close.columns, close.sample)) return null
   const best = close ?? witnesses.sort((a, b) => a.distanceMs - b.distanceMs || b.weight - a.weight)[0]
@@ -188,8 +192,10 @@ function growthBetween<T>(math: Arithmetic<T>, columns: SampleColumns, startMs: 
 /** No replica has samples on both sides of the switch, so the rate right after or before it is the best estimate. */
 function growthWithoutOverlap<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>): T | null {
   const gapMs = first.timeMs - last.timeMs
+  // Uses the first two samples of the new replica if it has two, and otherwise the last two of the old one
   const isAfter = first.columns.length > 1
   const { columns } = isAfter ? first : last
+  // Without any rate, a fall counts as no growth
   if (columns.length < 2) return math.falls(first.value, last.value) ? math.times(first.value, 0) : null
   const index = isAfter ? 1 : columns.length - 1
   const startMs = columns.times[index - 1]!

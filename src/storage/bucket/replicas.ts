@@ -12,6 +12,9 @@
 //
 // Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short
 // ranges, and after a gap of both replicas it ignores one of them for twice as long as that gap.
+//
+// In `Points`, `resolutions` has the window length of each downsampled point, and 0 for raw samples; it is null if all
+// are raw. `value !== value` tests for NaN, which includes staleness markers.
 import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
 import { isStaleAt, staleHigh, staleLow } from '../../core/model/staleness.ts'
 import type { SampleColumns } from '../../core/model/samples.ts'
@@ -72,10 +75,13 @@ export function chooseRuns(
   outages: readonly Outage[] | null,
 ): Run[] {
   const { times, length } = preferred.columns
+  // 1 for each sample of the preferred replica that is dropped in favour of the other's
   const isThin = withOutages(thinWindows(preferred, other), preferred, other, outages ?? [])
   const runs: Run[] = []
   const take = (replica: Points, from: number, to: number): void => void (from < to && runs.push({ replica, from, to }))
   const others = other.columns
+  // Indexes: the preferred replica's first sample that is not taken yet, its last usable sample (−1: none), and the
+  // other replica's next sample. Each round looks at the gap between `previous` and `i`.
   let runStart = 0
   let previous = -1
   let next = 0
@@ -85,12 +91,14 @@ export function chooseRuns(
     const nextMs = i < length ? times[i]! : Infinity
     const resolutionMs = i < length ? (preferred.resolutions?.[i] ?? 0) : 0
     const beforeMs = resolutionMs > 0 ? beforeWindow(nextMs, resolutionMs) : nextMs
+    // The other replica's samples [from, to) fill this gap; −1 if none do
     let from = -1
     let to = -1
     for (; next < others.length && others.times[next]! < nextMs; next++) {
       const standsIn =
         others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next)
-      // The results of rules have the labels of a target too, but continue while it cannot be reached
+      // An outage alone is not enough; the series must have a gap too. The results of rules have the labels of a
+      // target, but continue while it cannot be reached.
       const isDue =
         length === 0 || (standsIn && (i > previous + 1 || nextMs - afterMs > intervalAt(others, next) * gapIntervals))
       if (!isDue && !fillsGap(other, next, afterMs, beforeMs, range)) continue
@@ -132,11 +140,13 @@ function withoutOffsets(
   // An outage explains why a marker is missing, and `endAtChanges` adds it
   const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity && !precedesOutage(outages, gap.afterMs)
   const runs: Run[] = []
+  // Decides on one stretch at a time. A stretch ends at a staleness marker, or at the border of an outage.
   for (let from = start, to = start + 1; from < end; from = to++) {
     const isOutage = isInOutage(outages, replica, from)
     while (to < end && !isStale(columns, to - 1) && isInOutage(outages, replica, to) === isOutage) to++
     const samples = to - from - (isStale(columns, to - 1) ? 1 : 0)
     const isAdjacent = runs.at(-1)?.to === from
+    // Whether the merged series still lacks a staleness marker here
     const isUnended = lacksMarker && (runs.length === 0 || !isStale(columns, runs.at(-1)!.to - 1))
     let isKept: boolean
     if (isOutage || (resolutions?.[from] ?? 0) > 0) isKept = true
@@ -218,6 +228,7 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
   const { columns } = merged
   const { times, length } = columns
   let copied = 0
+  // Handles one change: `lastMs` is the old replica's last scrape, and `firstMs` the new one's first
   const change = (lastMs: number, firstMs: number): void => {
     const next = firstAtOrBeyond(times, copied, length, lastMs) + 1
     if (next > length || times[next - 1] !== lastMs || isStale(columns, next - 1) || firstMs === Infinity) return
@@ -230,6 +241,7 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
     copied = isNear ? next + 1 : next
     // The new replica has the series, so the old one's marker is only dropped
     if (copied < length && times[copied]! <= firstMs) return
+    // Appends a staleness marker, whose bits replace the 0
     into.columns.push(firstMs, 0)
     into.columns.bits.set([staleLow, staleHigh], into.columns.length * 2 - 2)
     into.setResolution(into.columns.length - 1, into.columns.length, 0)

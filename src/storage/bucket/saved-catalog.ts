@@ -1,11 +1,14 @@
 // Keeps the last list of the bucket on the local disk. After a restart, the descriptions of blocks need not be fetched
 // again, and queries know whose samples are missing while the bucket is down. catalog-file.ts has the formats.
+//
+// A block's description is its meta.json.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Disk } from '../../core/ports/disk.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import type { CatalogReader } from './catalog.ts'
 
+/** The file of descriptions is written again only when this many are new. */
 const newBlocksToSave = 20
 
 type SavedCatalogDependencies = Readonly<{ disk: Disk; logger: Logger }>
@@ -16,6 +19,7 @@ export class SavedCatalog {
   readonly #catalogs: CatalogReader
   readonly #deps: SavedCatalogDependencies
   #servers: KnownServers | null
+  /** What was last written of the servers, as text, so that an unchanged file is not written again. */
   #savedServers = ''
   /** How many of the descriptions read since the start are saved in the file. */
   #savedBlocks = 0

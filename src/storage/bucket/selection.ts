@@ -3,6 +3,9 @@
 //
 //   all parts of blocks ─ index ─▶ series, by labels ─▶ batch: chunks of all parts, and local samples ─▶ one series after the other
 //                                                       the next batch is fetched meanwhile
+//
+// A part is the time range that the selector reads from one block. Its source is the server that uploaded the block,
+// and replicas are servers that scrape the same targets. A piece is one series' chunks in one part.
 import type { Cancellation } from '../../core/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import { compareLabels, labelsKey, labelValue, withoutLabels, type Labels } from '../../core/model/labels.ts'
@@ -26,6 +29,7 @@ export type SelectedPart = BlockPart & {
   /** The source's rank among replicas; 0 is this server. */
   readonly replica: number
   readonly matchers: readonly CompiledMatcher[]
+  /** Returns the deleted times of a series; null if no deletion applies to the block. */
   readonly deleted: DeletedTimes | null
   /** The number of series that were listed. */
   series: number
@@ -65,6 +69,7 @@ export class Selection {
   readonly parts: readonly SelectedPart[]
   readonly #signal: Cancellation
   readonly #series = new Map<string, Series>()
+  /** The open block of each part, by the part's index. */
   readonly #blocks: RemoteBlock[] = []
   #entries = 0
   /** Whether some series had replica labels of their own. */
@@ -82,6 +87,7 @@ export class Selection {
   async list(open: (part: SelectedPart) => Promise<RemoteBlock>, expect: (bytes: number) => void): Promise<void> {
     await this.#forParts(async (part, index) => {
       const block = (this.#blocks[index] = await open(part))
+      // The source's series are shown with the external labels `added`, and without the replica labels `removed`
       const { added, removed } = part.source
       await listPart(block, part, this.#signal, (labels, ref) => {
         const fraction = replicaFraction(labels, removed)
@@ -120,6 +126,7 @@ export class Selection {
   async *batches(samples: Pick<SeriesSamples, 'read'>, local: LocalSeries | null = null): AsyncGenerator<SeriesSet> {
     for (const labels of local?.labels ?? []) this.#seriesOf(labels).isLocal = true
     const all = [...this.#series.values()].sort((a, b) => compareLabels(a.labels, b.labels))
+    // Two sets of buffers take turns: one batch is read while the next is fetched
     const buffers = [0, 1].map(() => this.#blocks.map((block) => block.chunks()))
     let taken = 0
     const load = (turn: number): Promise<SeriesSet> | null => {
@@ -249,6 +256,7 @@ export function listPart(
 function replicaFraction(labels: Labels, names: ReadonlySet<string>): number {
   let values = ''
   for (const name of names) values += `${labelValue(labels, name)},`
+  // The text has only its commas if all values are empty
   return values.length === names.size ? 0 : ((crc32c(utf8Bytes(values)) >>> 0) + 1) / 2 ** 33
 }
 

@@ -1,6 +1,10 @@
 // Makes the samples of one series from its chunks in many blocks.
 //
 //   for each replica: chunks of its blocks ─▶ points, joined with local samples ─▶ gaps filled from the next replica ─▶ resampled
+//
+// Replicas are servers that scrape the same targets; lower numbers are preferred, and 0 is this server. A piece is the
+// series' chunks in one time range of one block. It is coarse if it has downsampled points (`resolutionMs` above 0). An
+// outage is a time in which a replica did not scrape the target.
 import { firstAtOrBeyond } from '../../promql/kernels/counter.ts'
 import { firstAfter } from '../../promql/kernels/window.ts'
 import { forgetResets } from '../../core/model/histogram-reset.ts'
@@ -31,8 +35,8 @@ export type SampleUse = TimeRange &
   }>
 
 /**
- * Returns the HA replicas that scrape a series' target, by their `Piece.replica`. Each maps to the outages of the
- * preferred replicas that it fills, or to null if these are unknown.
+ * Returns the HA replicas that scrape a series' target, by their `Piece.replica`. Each maps to the times at which it
+ * scraped the target while the preferred replicas did not, or to null if these are unknown.
  */
 export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
 
@@ -40,9 +44,12 @@ export class SeriesSamples {
   readonly #order: ReplicaOrder | null
   readonly #use: SampleUse
   #spreader: Spreader | null = null
+  /** The series so far. */
   #merged = new Points()
   #spare = new Points()
+  /** The samples of the replica that fills its gaps next. */
   readonly #other = new Points()
+  /** A buffer for decoding. */
   readonly #piece = new SampleColumns()
 
   constructor(use: SampleUse, order: ReplicaOrder | null = null) {
@@ -79,6 +86,7 @@ export class SeriesSamples {
     else this.#join(pieces, local, hasReplicas, into)
   }
 
+  /** Decodes the pieces of one replica, adds the local samples, and notes which points are downsampled. */
   #join(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
     const { aggregate } = this.#use
     const { columns } = into
@@ -140,6 +148,7 @@ export class SeriesSamples {
       if (isCounter && runs.length > 0) continueCounter(filled.columns, runs)
     }
     if (isCounter || !outages?.length) return
+    // Adds staleness markers where the series ends at a change of replicas
     const ended = this.#swap()
     endAtChanges(this.#spare, outages, ended)
   }

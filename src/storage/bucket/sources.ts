@@ -1,5 +1,7 @@
 // The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are
 // replicas of each other, and which of their blocks a selector reads.
+//
+// Such a server is a source. That is unrelated to the `sources` of a block, which are the blocks it was made from.
 import { largest, smallest } from '../../core/base/extremes.ts'
 import {
   labelPairs,
@@ -60,6 +62,7 @@ export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonl
   })
 }
 
+/** Whether readable blocks were made from everything that the damaged one was made from. */
 function isReplaced({ labels, sources }: HistoryBlock, readable: readonly HistoryBlock[]): boolean {
   return sources.every((source) => readable.some((block) => block.labels === labels && block.sources.includes(source)))
 }
@@ -92,6 +95,7 @@ export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentit
       removed: kind === 'other' ? replicas : new Set(),
     }
   })
+  // The empty text sorts first
   const rank = ({ kind, labels }: Source): string => (kind === 'own' ? '' : labelsKey(labels))
   return sources.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
 }
@@ -162,6 +166,7 @@ export function partsAround(
     )
   const parts = cover(0)
   const coarsestMs = largest(parts.map(({ block }) => block.resolutionMs))
+  // Resolution 0 means raw samples, which need nothing around them
   if (coarsestMs <= 0) return parts
   return cover(coarsestMs * 2).flatMap((part) => {
     const kept = part.block.resolutionMs > 0 ? part : overlap(part, range)

@@ -1,5 +1,7 @@
 // A block's successors are the blocks that were made from it, and take its place when it is removed. Each must first
 // have been read back from the bucket and checked once (blocks/check.ts), or the last intact copy might be removed.
+//
+// A block's sources are the uploaded blocks from which it was made, as hashes of their ULIDs.
 import { labelsEqual } from '../../core/model/labels.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { checkBlock } from './blocks/check.ts'
@@ -52,6 +54,7 @@ export class SuccessorChecks {
       if (passed.has(block.ulid)) continue
       if (this.#unproven.has(block.ulid) || isOutOfTime?.() === true) return false
 
+      // A passed check of any age counts. With `isOwn`, the outcome is stored in the bucket, whoever owns the block.
       const { kind } = await checkBlock(block, { ageMsMax: Infinity, isOwn: true }, this.#deps)
       if (kind === 'damaged') this.hasFoundDamage = true
       if (kind !== 'intact') {

@@ -1,6 +1,10 @@
 // Finds the times in which one server of an HA pair (a replica) did not scrape a target, from the target's `up`.
 // A single series cannot show them: where it has no samples, the replica may have been down, or may have seen the
 // series begin later than its partner did.
+//
+// Replicas have numbers in the order of preference; 0 is this server. The integer part identifies the server that
+// uploaded a block. A fraction is added for series with replica labels of their own. Servers that are replicas of each
+// other form a group. A piece is a series' chunks in one block.
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { labelPairs, labelsKey, labelValue, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
@@ -15,6 +19,7 @@ import { SeriesSamples, type ReplicaOrder, type SampleUse } from './series-sampl
 import type { Source } from './sources.ts'
 import type { Piece } from './piece.ts'
 
+/** The labels of a target's `up`, and what `OutageFinder.find` has returned for it. */
 type Target = Readonly<{ labels: Labels; replicas: ReadonlyMap<number, readonly Outage[]> }>
 export type OutageDependencies = Readonly<{
   reading: Reading
@@ -22,7 +27,9 @@ export type OutageDependencies = Readonly<{
   sources: readonly Source[]
   /** Null if the selection has only series of other servers. */
   local: ((selector: HistorySelector) => Promise<LocalSeries>) | null
+  /** Gets the memory that the list of series needs, and may throw to end the query. */
   expect: (bytes: number) => void
+  /** Lets other work of the thread run. */
   pause: () => Promise<void>
 }>
 
@@ -60,6 +67,7 @@ export async function replicaOrder(
     if (!targets.has(key)) targets.set(key, [])
     targets.get(key)!.push({ labels, replicas: finder.find(labels, pieces, own) })
   }
+  // `batch.read` is called only so that it runs `read` above, which fills `targets` and returns no samples
   const unused = new SampleColumns()
   for await (const batch of ups.batches({ read }, local)) {
     for (let i = 0; i < batch.length; i++) batch.read(i, unused)
@@ -115,6 +123,7 @@ function closest(targets: readonly Target[], labels: Labels): Target | undefined
 class OutageFinder {
   readonly #use: SampleUse
   readonly #samples: SeriesSamples
+  /** `up` of the replicas so far, merged. */
   #merged = new Points()
   #spare = new Points()
   readonly #other = new Points()
@@ -124,7 +133,7 @@ class OutageFinder {
     this.#samples = new SeriesSamples(use)
   }
 
-  /** For each replica with this `up`, the outages of the preferred replicas in which it stands in. */
+  /** For each replica with this `up`: the times at which it scraped the target while no preferred replica did. */
   find(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null): Map<number, Outage[]> {
     const replicas = new Set([...(local === null ? [] : [0]), ...pieces.map(({ replica }) => replica)])
     const found = new Map<number, Outage[]>()
@@ -146,6 +155,7 @@ class OutageFinder {
     return found
   }
 
+  /** Fills the gaps of `#merged` from `#other`, and returns the filled times. */
   #merge(): Outage[] {
     const filled = this.#spare
     filled.clear()
@@ -166,4 +176,5 @@ class OutageFinder {
   }
 }
 
+/** The two 32-bit words of a staleness marker. */
 const markerBits = [staleLow, staleHigh]

@@ -1,5 +1,8 @@
 // Which blocks a bucket may have beyond those that are known, while it cannot be listed. Queries of those times get a
 // warning.
+//
+// Each result is a server's labels and a time range. With `isLikely`, such blocks probably exist, so queries also leave
+// out the steps that need them.
 import { labelsEqual, type Labels } from '../../core/model/labels.ts'
 import type { KnownServers } from './catalog-file.ts'
 import { allTime } from './ranges.ts'
@@ -27,6 +30,7 @@ export function unlistedBlocks(
   const latestMs = nowMs - uploadDelayMs
   if (!isListed) found.push({ ...allTime, labels: own, isLikely: true })
   if (known === null) return [...found, { ...allTime, endMs: latestMs, labels: unknownServer, isLikely: false }]
+  // An extent is a server's labels and the time range of its blocks
   const { mine = [], others = [] } = Object.groupBy(known.extents, ({ labels }) =>
     labelsEqual(labels, own) ? 'mine' : 'others',
   )
@@ -37,6 +41,7 @@ export function unlistedBlocks(
       { ...allTime, startMs: (mine[0]?.endMs ?? -Infinity) + 1, labels: own, isLikely: true },
     )
   for (const extent of others) {
+    // Its known blocks cannot be read before the first list, and it may have uploaded newer ones
     if (!isListed) found.push({ ...extent, isLikely: true })
     if (extent.endMs > known.listedMs - retiredMs)
       found.push({ ...extent, startMs: extent.endMs + 1, endMs: latestMs, isLikely: false })

@@ -2,7 +2,8 @@
 // of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again. In a hive,
 // another node may have uploaded the same samples meanwhile; the waiting block is then only removed.
 //
-// A damaged block is removed too. Its window is not recorded as uploaded, so the block is made again from the storage.
+// A damaged block is removed too. Its time range is not recorded as uploaded, so the block is made again from the
+// storage.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -16,7 +17,10 @@ import { findLocalDamage } from './blocks/local-check.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 
-/** The complete blocks in the bucket, and the sources of those with samples of this server. */
+/**
+ * `names`: the ULIDs of the bucket's complete blocks. `sources`: the hashed ULIDs of the blocks from which this
+ * server's were made.
+ */
 export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlySet<number> }>
 
 export type UploaderDependencies = Readonly<{
@@ -28,12 +32,14 @@ export type UploaderDependencies = Readonly<{
   directory: string
   /** Lists the bucket again. */
   list: () => Promise<Uploaded>
+  /** The external labels with which a block is uploaded. */
   labelsOf: (meta: BlockMeta) => Labels
 }>
 
 export class Uploader {
   readonly #deps: UploaderDependencies
   #running: Promise<void> | null = null
+  /** For the status: the numbers of uploaded blocks, and of failures. */
   uploaded = 0
   failed = 0
 
@@ -96,6 +102,7 @@ export class Uploader {
       const meta = readMeta(disk, path)
       if (!isCovered(meta, inBucket)) {
         try {
+          // In Thanos' terms: uploaded by a server rather than a compactor, and not downsampled
           await uploadBlock(bucket, disk, path, meta, {
             labels: labelsOf(meta),
             source: 'sidecar',

@@ -21,7 +21,7 @@ export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samp
 /** `current` is undefined before the first series, and null after the last. */
 type Cursor = { readonly series: AsyncGenerator<BucketSeries, void>; current?: BucketSeries | null }
 export type BlockAccess = Readonly<{
-  /** Returns a block that is marked as in use. */
+  /** Opens a block. Its index stays in the cache until `use(-1)` is called on it. */
   open: (block: HistoryBlock) => Promise<RemoteBlock>
   /** Called for a block that cannot be read, and may be damaged. */
   onUnreadable?: (ulid: string) => void
@@ -33,6 +33,7 @@ export class WindowDifference {
   readonly #cursors: Cursor[]
   readonly #local = new SampleColumns()
   readonly #added = new SampleColumns()
+  /** False once the bucket has shown a sample that the local side lacks, or a block could not be read. */
   #isCovered = true
 
   constructor(parts: readonly BlockPart[], deletions: readonly Deletion[], access: BlockAccess) {
@@ -43,6 +44,7 @@ export class WindowDifference {
   async added(labels: Labels, chunks: readonly ChunkData[]): Promise<readonly ChunkData[]> {
     const local = this.#local
     const added = this.#added
+    // 1 for each local sample that the bucket has; null while no block has this series
     let isKnown: Uint8Array | null = null
     for (const cursor of this.#cursors) {
       if (cursor.current === undefined) await this.#advance(cursor)
@@ -61,6 +63,7 @@ export class WindowDifference {
     if (isKnown === null) return chunks
     added.clear()
     for (let i = 0; i < local.length; i++) if (isKnown[i] === 0) copySample(local, i, added)
+    // The hints about counter resets referred to samples that may now be left out
     forgetResets(added, 0)
     return added.length === 0 ? [] : encodeChunks(added)
   }
@@ -141,6 +144,7 @@ export async function* seriesOf(
     const chunks = block.chunks()
     for (let next = 0; next < refs.length; chunks.clear()) {
       const first = next
+      // Series i of this batch has the chunks [bounds[i], bounds[i + 1])
       const bounds = [0]
       for (; next < refs.length && chunks.sizeBytes < batchBytes; bounds.push(chunks.length))
         chunks.add(block.entry(refs[next++]!), part)
@@ -148,6 +152,7 @@ export async function* seriesOf(
       for (let i = 0; first + i < next; i++) {
         const labels = block.labels(refs[first + i]!)
         samples.clear()
+        // Raw samples (resolution 0) are decoded as they are, whatever the aggregate
         for (const range of difference([part], deleted?.(labels) ?? []))
           chunks.decode(bounds[i]!, bounds[i + 1]!, range, resolutionMs === 0 ? 'average' : 'count', samples)
         if (samples.length > 0) yield { labels, resolutionMs, samples }

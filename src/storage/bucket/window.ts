@@ -53,8 +53,9 @@ export type WindowDependencies = BlockAccess &
     disk: Disk
     clock: Clock
     catalog: Catalog
-    /** The external labels of this server, and the name of this node. */
+    /** The external labels of this server. */
     labels: Labels
+    /** The name of this node; '' outside a hive. */
     node: string
     /** The subset of the window's deletions that applies to the bucket's blocks. Default: all. */
     deletionsInBucket?: readonly Deletion[]
@@ -63,7 +64,10 @@ export type WindowDependencies = BlockAccess &
 const cacheBytes = 8 << 20
 const seriesPerStep = 256
 
-/** Writes the block to the directory `to`, unless it would be empty. Throws as the bucket and the disk do. */
+/**
+ * Writes the block to the directory `to`, unless it would be empty. Throws as the bucket and the disk do. In the
+ * result, `isCovered` says that the window has all samples of the bucket; `source` is null if nothing was written.
+ */
 export async function prepareUpload(
   window: CollectedWindow,
   to: string,
@@ -74,17 +78,21 @@ export async function prepareUpload(
   const isMeant = (block: HistoryBlock): boolean =>
     labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
   const { isLost = false } = window
+  // `listed`: all of this server's blocks of that time. `staying`: those whose samples need no upload. `present`: those
+  // that the new block may overlap only as a patch, a block that Thanos does not see until it is merged into them.
   const listed = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
   const staying = stayingBlocks(
     catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)),
   )
   const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
+  // Resolution 0 prefers raw samples to downsampled points
   const difference = new WindowDifference(coverRange(staying, range, 0), deletionsInBucket, deps)
   try {
     const meta = await writeAdded(window, present, difference, deps)
     const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))
     if (meta === null) return { isCovered, source: null }
     const { minTime, maxTime, stats, compaction } = meta
+    // What identifies the new block's samples. Its source and its name are hashes of this.
     const content = [
       printLabels(labels),
       minTime,
@@ -124,6 +132,7 @@ async function writeAdded(
   difference: WindowDifference,
   { disk, clock }: WindowDependencies,
 ): Promise<BlockMeta | null> {
+  // The first block of a window spans all of it. A later one starts with an empty range, which grows with its samples.
   const bounds = present.length === 0 ? { startMs, endMs: endMs - 1 } : { startMs: Infinity, endMs: -Infinity }
   const tests = deletions.flatMap((deletion) =>
     overlap(deletion, { startMs, endMs }) ? [{ deletion, matches: seriesTest(deletion) }] : [],
@@ -177,6 +186,7 @@ async function writeAdded(
   }
 }
 
+/** `withoutDeleted` returns the chunk itself if none of its samples is in the range. */
 function hasSampleIn(chunks: readonly ChunkData[], { startMs, endMs }: TimeRange): boolean {
   return chunks.some((chunk) => withoutDeleted(chunk, [{ minTime: startMs, maxTime: endMs }])[0] !== chunk)
 }

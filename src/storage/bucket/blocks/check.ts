@@ -3,7 +3,8 @@
 //
 //   ULID/promhive-check.json   when the last check began, and whether it has passed. It only saves downloads, so it
 //                              need not be written
-//   ULID/damage-mark.json      makes the block a damaged one in the catalog, so that its local samples are uploaded
+//   ULID/damage-mark.json      makes the block count as damaged in every listing, so that its local samples are
+// uploaded
 //                              again
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
@@ -18,6 +19,7 @@ import { lacksDescription } from './remove.ts'
 export type CheckRequest = Readonly<{ ulid: string; ageMsMax: number }>
 /** `unknown`: another node is checking the block, or it has left the bucket. */
 export type CheckResult = Readonly<{ kind: 'intact'; checkedMs: number } | { kind: 'damaged' | 'unknown' }>
+/** The content of promhive-check.json. `hasPassed` is false while the check runs, and after it has failed. */
 type CheckRecord = Readonly<{ bucket: string; startedMs: number; hasPassed: boolean }>
 
 /** A check that has not ended after a minute plus the time for a download at this speed was interrupted. */
@@ -45,8 +47,12 @@ export async function checkBlock(
     if (last.hasPassed && ageMs < ageMsMax) return { kind: 'intact', checkedMs: last.startedMs }
     if (!last.hasPassed && ageMs < startMsMax + sizeBytes / bytesPerMsMin) return { kind: 'unknown' }
   }
-  /** False if the block is gone: a file that is written after its removal would look like an abandoned upload. */
+  /**
+   * Stores the state of the check. Returns false if the block is gone: a file that is written after its removal would
+   * look like an abandoned upload.
+   */
   const record = async ({ hasPassed }: Readonly<{ hasPassed: boolean }>): Promise<boolean> => {
+    // A block without its meta.json (its description) is being removed
     if (await lacksDescription(bucket, ulid)) return false
     // Errors are ignored: local blocks wait for this check before they expire, and a full bucket must not stop that
     if (isOwn) await writeRecord(bucket, key, { startedMs, hasPassed }).catch(() => {})
@@ -63,6 +69,7 @@ export async function checkBlock(
 
 /** Voids the outcome of earlier checks, after the block's files were replaced. Throws as the bucket does. */
 export async function forgetChecks(bucket: Bucket, ulid: string): Promise<void> {
+  // This reads as a check that was interrupted long ago, so the next one downloads the block
   await writeRecord(bucket, recordKey(ulid), { startedMs: 0, hasPassed: false })
   await removeMark(bucket, ulid, marks.damage)
 }

@@ -17,6 +17,7 @@ import { readDescription, storedLabelsOf, type HistoryBlock } from './descriptio
 /** Small enough to arrive within the timeout of a read on any link that can take the uploads. */
 const requestBytesUsual = 2 << 20
 const checksumBytes = 4
+/** The longest length field of a record: a uvarint of 32 bits. */
 const lengthBytesMax = 5
 
 /**
@@ -34,6 +35,7 @@ export async function findDamage(
   requestBytes = requestBytesUsual,
 ): Promise<string | null> {
   try {
+    // A block's description is its meta.json
     await checkFiles(bucket, { ...block, chunks: await checkDescription(bucket, block) }, requestBytes)
     return null
   } catch (thrown) {
@@ -59,7 +61,7 @@ export async function checkFiles(
   for (const [i, sizeBytes] of block.segmentBytes.entries())
     chunks += await checkSegment(fileOf(`chunks/${segmentName(i)}`, sizeBytes ?? 0))
 
-  // Old sidecars did not list their files, so only the number shows that the last chunks are missing
+  // Old Thanos sidecars did not list their files, so only the number shows that the last chunks are missing
   if (chunks < block.chunks)
     throw new PromhiveError('STORAGE_CORRUPT', `it has ${chunks} chunks, and its meta.json says ${block.chunks}`)
 }
@@ -91,6 +93,7 @@ async function checkIndex(file: RemoteFile): Promise<void> {
     toc.getUint32(tocBytes - checksumBytes)
   )
     throw corrupt(file.key, tocAt, 'checksum of the table of contents does not match')
+  // The table of contents has the 64-bit offsets of six sections
   const offset = (i: number): number => Number(toc.getBigUint64(i * 8))
   const symbols = offset(0)
   const series = offset(1)
@@ -102,8 +105,10 @@ async function checkIndex(file: RemoteFile): Promise<void> {
   const version = header.getUint8(4)
   if (header.getUint32(0) !== indexMagic || version < 1 || version > 3)
     throw corrupt(file.key, 0, 'this is not the header of an index')
+  // A section ends where the next one begins. Writers differ in which sections they write, and in their order.
   const seriesEnd = smallest([labelIndices, postings].filter((at) => at >= series))
   const postingsEnd = labelTable > postings ? Math.min(labelTable, table) : table
+  // The symbols, like the table of postings below, are a single record
   await file.check({ start: symbols, end: series, length: 'u32' }, 1)
   await file.check({ start: series, end: seriesEnd, length: 'uvarint', align: version === 1 ? 1 : seriesAlign })
   // The size of each list is a multiple of 4, so the rest is the padding before the first one
@@ -143,8 +148,8 @@ class RemoteFile {
   }
 
   /**
-   * Returns the number of records. It awaits only requests, because a block has millions of records. Throws
-   * STORAGE_CORRUPT.
+   * Verifies the CRCs of a section's records, and returns their number. It awaits only when it must fetch bytes,
+   * because a block has millions of records. Throws STORAGE_CORRUPT.
    */
   async check({ start, end, length: form, align = 1, uncounted = 0 }: Section, recordsMax = Infinity): Promise<number> {
     let at = start

@@ -18,6 +18,7 @@ import type { HistoryBlock } from './description.ts'
 
 /** Longer than most chunks; the length of the last one of a series is known only when it is read. */
 const chunkBytesGuessed = 2_048
+/** The most bytes of a chunk's length field. */
 const lengthBytesMax = 5
 const checksumBytes = 4
 /** A chunk's reference is segment × 2³² + offset. */
@@ -37,7 +38,9 @@ export class FetchedChunks {
   sizeBytes = 0
   readonly #block: HistoryBlock
   readonly #fetcher: Fetcher
+  /** The byte ranges that `load` fetches. */
   #wanted: RefRange[] = []
+  /** The reference of each listed chunk. */
   #refs = new Float64Array(64)
   /** For each chunk, the position of its encoding byte in `#bytes`, and the end of its data. */
   #bounds = new Uint32Array(0)
@@ -61,6 +64,7 @@ export class FetchedChunks {
     for (let i = 0; i < chunkCount; i++) {
       if (maxTimes[i]! < startMs || minTimes[i]! > endMs) continue
       const ref = chunkRefs[i]!
+      // A chunk ends where the next one begins, unless that is unknown (0) or in another segment
       const distance = i + 1 < chunkCount ? chunkRefs[i + 1]! - ref : 0
       this.#refs[this.length++] = ref
       this.#want(ref, distance > 0 && distance < refUnit / 2 ? distance : chunkBytesGuessed)
@@ -75,8 +79,10 @@ export class FetchedChunks {
       const ranges = joinedSparingly(this.#wanted.sort((a, b) => a.offset - b.offset)).map((range) =>
         this.#withinSegment(range),
       )
+      // Where each range begins in `#bytes`; the last entry is their total length
       const starts = [0]
       for (const { length } of ranges) starts.push(starts.at(-1)! + length)
+      // The XOR decoder may read `lookAheadBytes` beyond the end of a chunk
       this.#reserve(starts.at(-1)! + lookAheadBytes)
       await inParallel([...ranges.entries()], rangesAtOnce, ([i, { offset: ref, length }]) => {
         const file = this.#fetcher.files.file(this.#keyOf(ref), this.#segmentBytes(ref))
@@ -86,7 +92,10 @@ export class FetchedChunks {
     }
   }
 
-  /** Appends the samples, or the downsampled points, of the chunks [from, to) that lie in the range. Throws DECODE. */
+  /**
+   * Appends the samples, or the downsampled points, of the chunks [from, to) that lie in the range. Throws DECODE.
+   * `aggregate` says which value of a downsampled point is read. With `count`, raw chunks are skipped.
+   */
   decode(
     from: number,
     to: number,
@@ -108,6 +117,7 @@ export class FetchedChunks {
     }
   }
 
+  /** Adds bytes to `#wanted`. If they follow the last range closely, that range is extended. */
   #want(ref: number, length: number): void {
     const last = this.#wanted.at(-1)
     if (last === undefined || ref < last.offset || ref > last.offset + last.length + gapBytesMin) {
@@ -133,6 +143,7 @@ export class FetchedChunks {
   #locate(ranges: readonly RefRange[], starts: readonly number[]): boolean {
     const bytes = this.#bytes
     let isComplete = true
+    // The index of the range that has the current chunk. References need not ascend, so it moves both ways.
     let range = 0
     for (let i = 0; i < this.length; i++) {
       const ref = this.#refs[i]!
@@ -163,6 +174,7 @@ export class FetchedChunks {
     return isComplete
   }
 
+  /** Shortens a range whose guessed length reaches beyond the end of its file. */
   #withinSegment({ offset: ref, length }: RefRange): RefRange {
     const left = this.#segmentBytes(ref) - (ref % refUnit)
     if (left <= 0) throw this.#corrupt(ref, 'the file is missing, or ends before this chunk')

@@ -8,6 +8,7 @@ import { labelsFromObject, type Labels } from '../../../core/model/labels.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
 import { parseExemptions, type Exemption } from './exemptions.ts'
 
+/** A block in the bucket. */
 export type HistoryBlock = Readonly<{
   ulid: string
   /** Samples lie in [minTime, maxTime), ms. */
@@ -24,11 +25,15 @@ export type HistoryBlock = Readonly<{
   sharedBy?: readonly Readonly<{ labels: Labels; untilMs: number }>[]
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number
+  /** The compaction level: 1 for a block that was never merged. */
   level: number
-  /** The blocks cut from a head that this block was merged from, as numbers, ascending. */
+  /**
+   * The blocks cut from a head that this block was merged from, as hashes of their ULIDs (`sourceNumber`), ascending.
+   */
   sources: Float64Array
-  /** Missing in nearly all blocks. */
+  /** Times at which a deletion of series does not apply to this block. Missing in nearly all blocks. */
   exemptions?: readonly Exemption[]
+  /** The numbers of series and samples, according to meta.json. */
   series: number
   samples: number
   indexBytes: number
@@ -72,7 +77,8 @@ const metaShape = object({
 })
 
 /**
- * `damage`: how the block's files differ from those that were uploaded; null if they do not.
+ * Parses a meta.json. `files` has the sizes that the bucket lists. `damage`: how the block's files differ from those
+ * that were uploaded; null if they do not.
  * @throws PromhiveError STORAGE_CORRUPT that names the file.
  */
 export function readDescription(
@@ -87,6 +93,7 @@ export function readDescription(
     let damage: string | null = null
     for (const { rel_path: name, size_bytes: bytes } of meta.thanos.files) {
       const segment = /^chunks\/(\d+)$/.exec(name)?.[1]
+      // The file's size in the bucket. Files other than the index and the chunks are not compared.
       const there =
         name === 'index'
           ? files.indexBytes
@@ -118,6 +125,7 @@ export function readDescription(
   }
 }
 
+/** The labels with which the block was uploaded. */
 export function storedLabelsOf({ labels, storedLabels = labels }: HistoryBlock): Labels {
   return storedLabels
 }
@@ -132,6 +140,7 @@ export function interned(labels: Labels): Labels {
   return same ?? labels
 }
 
+/** The digits of a ULID, 5 bits each. Its first 10 digits are the time, and the other 16 are random. */
 const letters = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
 /**

@@ -1,5 +1,8 @@
 // The hints in a block's meta.json that exempt it from deletions (../deletions.ts). Other programs ignore hints that
 // they do not know.
+//
+// A deletion is a delete_series request that is stored in the bucket, and that hides samples from all readers. Samples
+// that were written after it must stay visible, so their block is exempt.
 
 /** A closed range of time in which the deletion with this id does not apply. */
 export type Exemption = Readonly<{ id: string; startMs: number; endMs: number }>

@@ -19,6 +19,7 @@ export async function findLocalDamage(
   { disk, clock }: Readonly<{ disk: Disk; clock: Pick<Clock, 'sleep'> }>,
 ): Promise<PromhiveError | null> {
   const path = `${directory}/${ulid}`
+  // `checkFiles` compares the CRCs of a block in a bucket, so the directory is read as one
   const files = new DirectoryBucket(disk, directory)
   const get = async (key: string, range?: ByteRange): Promise<Uint8Array> => {
     if (range?.length === bytesPerStep) await clock.sleep(0) // lets queries run in between

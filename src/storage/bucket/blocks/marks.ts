@@ -1,5 +1,7 @@
 // Marks beside the blocks of a bucket, as Thanos writes and reads them.
 // Source: thanos pkg/block/metadata/markers.go, pkg/block/block.go.
+//
+// A mark is a small JSON file in the block's directory. Its `details` give the reason to people.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { uploadOf, type Bucket } from '../clients/bucket.ts'
 
@@ -25,7 +27,10 @@ export async function markForDeletion(bucket: Bucket, ulid: string, details: str
   await mark(bucket, ulid, marks.deletion, { details, deletion_time: Math.floor(nowMs / 1000) })
 }
 
-/** Neither this compactor nor that of Thanos merges the block with others. */
+/**
+ * Neither this compactor nor that of Thanos merges the block with others. Thanos' own reasons do not apply, so the mark
+ * has `manual`.
+ */
 export async function markForNoCompaction(bucket: Bucket, ulid: string, details: string, nowMs: number): Promise<void> {
   await mark(bucket, ulid, marks.noCompaction, { details, no_compact_time: Math.floor(nowMs / 1000), reason: 'manual' })
 }

@@ -1,6 +1,9 @@
 // Repairs exemptions from deletions (exemptions.ts) that release 0.3 wrote. When it merged the patch blocks of
 // consecutive two-hour windows, it did not exempt the "seam": the time between the last sample of one block and the
 // first sample of the next. The downsampled points on both sides would count as deleted.
+//
+// An exemption is a time range in which a deletion of series does not apply to a block. A patch block adds samples to a
+// time that the bucket already has.
 import type { TimeRange } from '../block-choice.ts'
 import { union } from '../ranges.ts'
 
@@ -8,6 +11,7 @@ const windowMs = 2 * 3_600_000
 /** The longest usual interval between samples. A longer gap may be a patch with deleted samples. */
 const seamMsMax = 5 * 60_000
 
+/** Extends each exemption up to the next one, if only a short gap across the border of two windows separates them. */
 export function withoutSeams(exemptions: readonly TimeRange[]): TimeRange[] {
   return union(exemptions).map(({ startMs, endMs }, i, all) => {
     const nextMs = all[i + 1]?.startMs ?? Infinity

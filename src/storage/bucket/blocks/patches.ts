@@ -7,16 +7,17 @@ const directory = 'promhive/patches/'
 /** Takes the place of the first random letters of a ULID. */
 const mark = 'PATCHED0'
 
-/** @param key a block's name, or the key of one of its files. */
+/** The first 10 letters of a ULID are its time. @param key a block's name, or the key of one of its files. */
 export function isPatch(key: string): boolean {
   return key.startsWith(mark, 10)
 }
 
+/** Turns a ULID into the name of a patch block. */
 export function patchUlid(ulid: string): string {
   return ulid.slice(0, 10) + mark + ulid.slice(10 + mark.length)
 }
 
-/** Shows patch blocks beside the others. Lists have them after all others. */
+/** Wraps a bucket, so that the keys of patch blocks lack their directory. Lists have them after all other blocks. */
 export function withPatches(bucket: Bucket): Bucket {
   const stored = (key: string): string => (isPatch(key) ? directory + key : key)
   return {

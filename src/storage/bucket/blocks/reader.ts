@@ -31,7 +31,9 @@ export class RemoteBlock {
   readonly block: HistoryBlock
   readonly #fetcher: Fetcher
   readonly #index: IndexReader
+  /** The fetched parts of the index, in the cache on the local disk. */
   readonly #indexFile: FetchedFile
+  /** The pages of that file that are in memory. */
   readonly #paged: PagedFile
 
   /** Throws as the bucket does, and STORAGE_CORRUPT. */
@@ -43,10 +45,12 @@ export class RemoteBlock {
   ): Promise<RemoteBlock> {
     const { ulid, indexBytes } = block
     const file = fetcher.files.file(`${ulid}/index`, indexBytes)
+    // Keeps the file in the disk cache until the `use` with −1
     fetcher.files.use(file, 1)
     try {
       const isWhole = indexBytes <= wholeIndexBytes
       const endBytes = isWhole ? indexBytes : indexEndBytes
+      // The fetcher loads whole pages, so the one byte at offset 0 brings the header
       await fetcher.load(
         file,
         [{ offset: indexBytes - endBytes, length: endBytes }, ...(isWhole ? [] : [{ offset: 0, length: 1 }])],
@@ -90,6 +94,7 @@ export class RemoteBlock {
     signal: Cancellation,
     sink: (labels: Labels, ref: number) => void,
   ): Promise<void> {
+    // `reading` runs the function again each time that it has met bytes which had to be fetched first
     const refs = await this.#fetcher.reading(() => selectPostings(this.#index, matchers), signal, postingsAheadBytes)
     await this.#fetchEntries(refs, signal)
     let next = 0
@@ -97,6 +102,7 @@ export class RemoteBlock {
     const listSeries = (): void => {
       for (; next < refs.length; next++) {
         const ref = refs[next]!
+        // `this.entry` fills the shared `entry` at the end of this file
         if (hasChunkIn(this.entry(ref), range)) sink(this.#index.labels(entry), ref)
       }
     }
@@ -169,6 +175,7 @@ export class RemoteBlock {
   async #fetchEntries(refs: Uint32Array, signal: Cancellation): Promise<void> {
     const { toc, version } = this.#index
     const align = version === 1 ? 1 : seriesAlign
+    // The length of an entry is unknown until it is read, so a little more than twice the average is fetched
     const guessed = Math.ceil(((toc.postings - toc.series) / Math.max(1, this.block.series)) * 2) + 64
     await this.#fetcher.load(this.#indexFile, joined(entryRanges(refs, align, guessed)), signal)
   }

@@ -14,7 +14,10 @@ import { markForDeletion, marks } from './marks.ts'
 /** A block in the bucket, and the wall time of the check that it has passed. */
 export type BucketCopy = Readonly<{ ulid: string; checkedMs: number }>
 
-/** Evidence for a deletion mark. Until the delete delay is over, an operator can take it back. */
+/**
+ * Evidence for a deletion mark. Until the delete delay is over, an operator can take it back. `by` names the blocks
+ * that take its place, and is null if a purge (a rewrite without deleted samples) left none.
+ */
 type ForMark =
   | { reason: 'superseded'; by: readonly string[] }
   | { reason: 'expired'; resolutionMs: number; maxTime: number }
@@ -28,8 +31,8 @@ type ForMark =
 type ForObjects =
   { reason: 'marked'; markedMs: number } | { reason: 'partial'; cause: 'half removed' | 'abandoned' | 'not needed' }
 /**
- * Evidence for the expiry of a local block. `copies` is null without a bucket, and empty if its blocks were removed on
- * purpose.
+ * Evidence for the expiry of a local block. `limit` is the kind of retention. `copies` are the bucket's blocks with its
+ * samples: null without a bucket, and empty if the bucket's blocks were removed on purpose.
  */
 type ForExpiry = { reason: 'local'; limit: 'time' | 'size' | 'rules'; copies: readonly BucketCopy[] | null }
 
@@ -38,8 +41,9 @@ export type LocalRemoval = Readonly<{ ulid: string } & ForExpiry>
 /** Numbers of blocks. */
 export type RemovalCounts = Record<(BucketRemoval | LocalRemoval)['reason'], number>
 
+/** Where removals are logged and counted. */
 type Journal = Readonly<{ logger: Logger; removals?: RemovalCounts }>
-/** `requireClaim` throws if this server may not destroy blocks now. */
+/** `requireClaim` throws if this server may not destroy blocks now, as when another one holds its external labels. */
 export type FromBucket = Journal &
   Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; requireClaim?: () => Promise<void> }>
 /** `drop` gets all blocks at once, so that queries do not see a time with only some of its shards. */

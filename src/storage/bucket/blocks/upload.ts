@@ -14,6 +14,7 @@ export type UploadedAs = Readonly<{
   labels: Labels
   /** Which program wrote the block: Thanos distinguishes blocks of a sidecar from those of its compactor. */
   source: 'sidecar' | 'compactor'
+  /** The distance of downsampled points; 0 for raw samples. */
   resolutionMs: number
   nowMs: number
 }>
@@ -51,7 +52,7 @@ export async function uploadBlock(
     try {
       await bucket.put(`${meta.ulid}/${path}`, source, signal)
     } catch (thrown) {
-      // An interrupted upload may have left the file in a bucket that replaces no object
+      // Some buckets refuse to overwrite objects. That is no failure if an interrupted upload has left the same bytes
       if (!(await isStored(bucket, `${meta.ulid}/${path}`, source).catch(() => false))) throw thrown
     } finally {
       file.close()
@@ -60,6 +61,7 @@ export async function uploadBlock(
   await bucket.put(`${meta.ulid}/meta.json`, uploadOf(describedForThanos(meta, files, as)), signal)
 }
 
+/** Whether the bucket's object begins with the bytes of the source. */
 async function isStored(bucket: Pick<Bucket, 'get'>, key: string, { sizeBytes, read }: UploadSource): Promise<boolean> {
   for (let offset = 0; offset < sizeBytes; offset += comparedAtOnceBytes) {
     const length = Math.min(comparedAtOnceBytes, sizeBytes - offset)
@@ -73,6 +75,7 @@ function describedForThanos(
   files: readonly Readonly<{ rel_path: string; size_bytes: number }>[],
   { labels, source, resolutionMs, nowMs }: UploadedAs,
 ): Uint8Array {
+  // The uploaded meta.json names no shard, so Promhive's own key is left out
   const plain = JSON.parse(utf8Text(encodeMeta({ ...meta, shard: null }))) as Record<string, unknown>
   const thanos = {
     version: 1,

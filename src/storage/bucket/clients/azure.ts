@@ -22,7 +22,7 @@ import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 
 const serviceVersion = '2021-12-02'
-/** Larger objects are uploaded in blocks of this size. */
+/** Larger objects are uploaded in parts of this size. Azure calls them blocks; they are not TSDB blocks. */
 const blockBytes = 4 << 20
 /** A larger difference to Azure's clock is corrected for. Azure refuses signatures whose time is 15 minutes off. */
 const skewMsMin = 5 * 60_000
@@ -33,6 +33,7 @@ export class AzureBucket implements Bucket {
   readonly #prefix: string
   readonly #ports: BucketPorts
   readonly #client: BucketClient
+  /** Returns the headers with an OAuth token, for requests without an account key or a shared access signature. */
   readonly #token: () => Promise<Record<string, string>>
   /** How far Azure's clock is ahead of this machine's. */
   #aheadMs = 0
@@ -62,6 +63,7 @@ export class AzureBucket implements Bucket {
         this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
+    // `below` removes the configured prefix from the keys
     for await (const page of pages) yield below(this.#prefix, page)
   }
 
@@ -125,6 +127,7 @@ export class AzureBucket implements Bucket {
   async #mend(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'ContainerNotFound' && this.#options.createsContainer) {
       const { status } = await this.#send({ method: 'PUT', key: '', query: { restype: 'container' } })
+      // 409: the container exists by now
       return status === 201 || status === 409
     }
     if (response.status !== 403 || this.#options.accountKey.isEmpty) return false
@@ -134,6 +137,7 @@ export class AzureBucket implements Bucket {
     return isSkewed
   }
 
+  /** Signs the request, and makes one attempt. The key '' addresses the container itself. */
   async #send(request: ObjectRequest): Promise<HttpResponse> {
     const { method, key, headers, body } = request
     const { url: container, account, accountKey, signedQuery } = this.#options
@@ -171,6 +175,7 @@ function decodePage(body: Uint8Array): Page<BucketObject> {
   return { objects, next: marker === '' ? null : { marker } }
 }
 
+/** Without a secret or a managed identity, `sdk` looks for credentials as Azure's SDK does. */
 function identityOf({ tenantId, clientId, clientSecret, machineClientId }: AzureOptions): AzureIdentity {
   if (!clientSecret.isEmpty) return { kind: 'secret', tenantId, clientId, secret: clientSecret.reveal() }
   return machineClientId === '' ? { kind: 'sdk', tenantId: '' } : { kind: 'machine', clientId: machineClientId }

@@ -76,6 +76,7 @@ export class BucketClient {
     const { clock } = this.#ports
     const { readAttempts, writeAttempts, delayMs, delayMsMax, attemptTimeoutMs } = this.#transport.retries
     const attempts = request.method === 'GET' ? readAttempts : writeAttempts
+    // Without a timeout for each attempt (0), all attempts share the timeout of the request
     const untilMs = attemptTimeoutMs > 0 ? Infinity : clock.monotonicMs() + timeoutOf(request)
     const mended = new Set<string>()
     for (let attempt = 1; ;) {
@@ -107,6 +108,7 @@ export class BucketClient {
 
   /** Waits until fewer requests than the limit are running, or until this one is cancelled. */
   async #acquire(signal: Cancellation | undefined): Promise<void> {
+    // 0 means no limit
     const { concurrencyMax } = this.#transport
     while (concurrencyMax > 0 && this.#running >= concurrencyMax && signal?.aborted !== true) {
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -146,6 +148,7 @@ type Failure = Readonly<{
   cause?: unknown
 }>
 
+/** Classifies an error that came instead of a response. */
 function failureOfTransport(thrown: unknown): Failure {
   const { code = 'UNAVAILABLE', detail = {} } = thrown instanceof PromhiveError ? thrown : {}
   // DISCOVERY: an error response of the service that issues tokens

@@ -12,7 +12,11 @@ export class ConfiguredBucket implements Bucket {
   #text: string
   #bucket: Bucket
 
-  /** @param path for messages. Throws CONFIG_INVALID, and as `read` does. */
+  /**
+   * Throws CONFIG_INVALID, and whatever `read` throws.
+   * @param read returns the text of the configuration.
+   * @param path for messages.
+   */
   constructor(read: () => string, path: string, ports: BucketPorts) {
     this.#read = read
     this.#path = path
@@ -39,6 +43,7 @@ export class ConfiguredBucket implements Bucket {
       }
     } catch (thrown) {
       if (!this.#isReplaced(used, thrown)) throw thrown
+      // List again with the new credentials, and skip the keys that were already yielded
       for await (const page of this.#bucket.list(...args))
         yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
     }
@@ -57,6 +62,7 @@ export class ConfiguredBucket implements Bucket {
     return this.#bucket.close()
   }
 
+  /** Runs a request, and once more if the configuration has changed after its failure. */
   async #run<T>(operation: (bucket: Bucket) => Promise<T>): Promise<T> {
     const used = this.#bucket
     try {

@@ -20,7 +20,9 @@ export class DirectoryBucket implements Bucket {
 
   /** @param prefix of all keys: '' or a path that ends with a slash. */
   constructor(disk: Disk, directory: string, prefix = '') {
+    // Removes trailing slashes, except that of the root
     this.#directory = directory.replace(/(?<=.)\/+$/, '')
+    // The name is also the path under which the keys lie
     this.name = `${this.#directory}/${prefix}`.slice(0, -1)
     this.#disk = disk
   }
@@ -84,7 +86,7 @@ export class DirectoryBucket implements Bucket {
 
   async close(): Promise<void> {}
 
-  /** @param directory '' or a path that ends with a slash. */
+  /** Walks a directory, in the order of keys. @param directory '' or a path that ends with a slash. */
   *#below(directory: string, prefix: string): Generator<BucketObject> {
     const isWanted = (key: string): boolean => key.startsWith(prefix) || prefix.startsWith(key)
     const found: (BucketObject & { isDirectory: boolean })[] = []

@@ -16,6 +16,7 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
   const login = googleLogin(ports, scope, { text: serviceAccount.reveal() })
   const logins = loginApi(ports, http)
   const client = new BucketClient({ ...options, http: { ...login.http, ...http } }, ports)
+  // `mend` never asks for a repeated request
   const dialect: S3Dialect = {
     name: `gs://${bucket}`,
     host,
@@ -36,6 +37,7 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
   return new S3Bucket(dialect, options.prefix)
 }
 
+/** The checksum as Google expects it: big-endian, in Base64. */
 export function crc32cText(body: Uint8Array): string {
   const bytes = new Uint8Array(4)
   new DataView(bytes.buffer).setUint32(0, crc32c(body))

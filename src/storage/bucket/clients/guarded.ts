@@ -25,6 +25,7 @@ export class GuardedBucket implements Bucket {
     readBytes: 0,
     writtenBytes: 0,
   }
+  /** The failure that further requests get at once, and its time on the monotonic clock. A success clears it. */
   #trouble: Readonly<{ thrown: PromhiveError; atMs: number }> | null = null
 
   constructor(bucket: Bucket, clock: Pick<Clock, 'monotonicMs'>) {
@@ -81,6 +82,7 @@ export class GuardedBucket implements Bucket {
     } catch (thrown) {
       this.traffic.failures[operation]++
       // A bucket that is full or refuses writes can still be read, and one missing object says nothing about the others
+      // `isRefusal`: the credentials or the configuration are wrong
       const isRead = operation === 'list' || operation === 'get'
       if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || (isRead && isRefusal(thrown))))
         this.#trouble = { thrown, atMs: this.#clock.monotonicMs() }

@@ -26,6 +26,7 @@ export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket
         isEmpty &&= page.every(({ key }) => key.startsWith('promhive/'))
         yield page
       }
+      // Only a list of the whole bucket decides. A name with :// is that of a service, and not of a directory.
       if (prefix === '') isUnmounted = isEmpty && !bucket.name.includes('://') && hadBlocks()
       check()
     },

@@ -54,7 +54,9 @@ export class OciBucket implements Bucket {
   readonly #ports: BucketPorts
   readonly #client: BucketClient
   readonly #login: OciLogin
+  /** The HTTP client for the services that issue credentials. */
   readonly #logins: Api
+  /** '' if none is configured; the login then finds it out. */
   readonly #region: string
   /** URL of the bucket, without a slash at its end; null: not known yet. */
   #url: string | null = null
@@ -81,6 +83,7 @@ export class OciBucket implements Bucket {
         this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body),
     })
+    // `below` removes the configured prefix from the keys
     for await (const page of pages) yield below(this.#prefix, page)
   }
 
@@ -96,6 +99,7 @@ export class OciBucket implements Bucket {
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
+    // Objects larger than `partBytes` are uploaded in parts, under the API's path `u` (unfinished uploads)
     const { partBytes, timeoutMs } = this.#options
     const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpResponse> => {
       const headers = {
@@ -124,6 +128,7 @@ export class OciBucket implements Bucket {
         { method: 'POST', key, query: { uploadId }, body, signal, timeoutMs },
         'u',
       )
+      // If the response was lost, `completed` looks whether the object exists
       await completed(committing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted

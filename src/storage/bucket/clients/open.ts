@@ -1,3 +1,4 @@
+// Parses the configuration of a bucket, which has Thanos' format, and creates the client for its kind of storage.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { parseObjstoreConfig, type ObjstoreConfig } from '../../../config/objstore/config.ts'
 import { printProblem } from '../../../core/schema/problem.ts'

@@ -1,4 +1,5 @@
-// Promhive's own small objects in a bucket, such as deletions and claims. Each is a line of JSON.
+// Promhive's own small objects in a bucket, such as deletions of series and claims on external labels. Each is a line
+// of JSON.
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Shape } from '../../../core/base/shape.ts'

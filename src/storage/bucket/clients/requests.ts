@@ -17,6 +17,7 @@ export type ObjectRequest = Readonly<{
   query?: Readonly<Record<string, string>>
   headers?: Readonly<Record<string, string>>
   body?: Uint8Array
+  /** The expected size of the response, which raises the limit `responseBytesMax`. */
   bytesMax?: number
   signal?: Cancellation | undefined
   timeoutMs?: number

@@ -29,10 +29,12 @@ export class S3Endpoint {
     return this.#candidates[0]!
   }
 
+  /** Uses only the endpoint of this region from now on. Hosts other than AWS' public ones stay as they are. */
   moveTo(region: string): void {
     this.#candidates = [this.#urlIn(region)]
   }
 
+  /** Settles on the host that has responded. */
   noteResponse(requestUrl: string, status: number): void {
     const responding = this.#candidates.find((url) => requestUrl.startsWith(url))
     if (responding === undefined) return
@@ -42,6 +44,7 @@ export class S3Endpoint {
     else this.#candidates = [responding]
   }
 
+  /** Switches to the other host, if there still is one. */
   noteUnreachable(requestUrl: string): void {
     // A concurrent request may have changed the host already
     if (requestUrl.startsWith(this.url)) this.#candidates = this.#candidates.toReversed()

@@ -22,8 +22,10 @@ export class S3Signer {
   readonly #ports: BucketPorts
   readonly #client: BucketClient
   readonly #account: AwsAccount
+  /** The HTTP client for the services that issue credentials. */
   readonly #logins: Api
   #region: string
+  /** How far the service's clock is ahead of this machine's. */
   #aheadMs = 0
 
   constructor(options: S3Options, ports: BucketPorts, client: BucketClient) {
@@ -32,6 +34,7 @@ export class S3Signer {
     this.#ports = ports
     this.#client = client
     this.#logins = loginApi(ports, options.http)
+    // `likelyRegion` is the one in the endpoint's name
     this.#region =
       options.account.region ||
       options.likelyRegion ||
@@ -78,6 +81,7 @@ export class S3Signer {
   /** Returns the headers of the request together with those of the signature. */
   async #sign(request: HttpRequest, region: string): Promise<Record<string, string>> {
     const { account, sessionToken, signatureVersion, checksum, bucketInHost } = this.#options
+    // Without a configured key, credentials are looked for as by AWS' SDK
     const credentials =
       account.accessKey === ''
         ? await this.#account.credentials(this.#logins)
@@ -89,7 +93,7 @@ export class S3Signer {
     return signRequest({ ...request, headers, body: '' }, { region, service: 's3' }, credentials, nowMs)
   }
 
-  /** Returns whether the request may succeed if it is signed again. */
+  /** Learns from an error response with this code. Returns whether the request may succeed if it is signed again. */
   async mend(code: string, response: HttpResponse): Promise<boolean> {
     if (code === 'RequestTimeTooSkewed') {
       this.#aheadMs = aheadMsOf(response, this.#ports.clock)
@@ -102,6 +106,7 @@ export class S3Signer {
       return true
     }
     if (!refusesCredentials(response.status, code)) return false
+    // Drops the cached credentials, so that the next signature gets new ones
     this.#account.forget()
     // some services report a wrong region as wrong credentials
     const region = configured === '' ? named || (code === 'SignatureDoesNotMatch' ? await this.#locate() : '') : ''
@@ -124,6 +129,7 @@ export class S3Signer {
     const response = await this.send(request, defaultRegion)
     const location =
       /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
+    // `EU` is S3's old name of that region
     return location === 'EU' ? 'eu-west-1' : location || errorIn(response).region || defaultRegion
   }
 }
@@ -143,7 +149,10 @@ function redirectOf({ status, headers }: HttpResponse, method: HttpRequest['meth
 /** The parameters that version 2 signs, of those that a bucket uses, sorted. */
 const subresources = ['location', 'partNumber', 'uploadId', 'uploads']
 
-/** Source: docs.aws.amazon.com "Signing and authenticating REST requests (AWS signature version 2)". */
+/**
+ * Source: docs.aws.amazon.com "Signing and authenticating REST requests (AWS signature version 2)". `bucketInHost` is
+ * the bucket's name if it is part of the host, and otherwise ''.
+ */
 function signVersion2(
   request: HttpRequest,
   bucketInHost: string,

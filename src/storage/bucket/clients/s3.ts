@@ -25,7 +25,7 @@ import { S3Signer } from './s3-signer.ts'
 export type S3Dialect = Readonly<{
   /** Name of the bucket in messages: `s3://name`. */
   name: string
-  /** The host as it is configured. Records of deletions name the bucket by it, so it does not follow `url`. */
+  /** The host as it is configured. Stored deletions of series name their bucket by it, so it does not follow `url`. */
   host: string
   /** URL of the bucket, with a slash at its end. It may change when the region is discovered. */
   url: () => string
@@ -34,6 +34,7 @@ export type S3Dialect = Readonly<{
   timeoutMs: number
   /** Larger objects are uploaded in parts of this size; 0: never in parts. */
   partBytes: number
+  /** Headers of the requests that create an object. */
   putHeaders: Readonly<Record<string, string>>
   /** Headers of all requests that read or write the content of an object. */
   contentHeaders: Readonly<Record<string, string>>
@@ -71,6 +72,7 @@ export class S3Bucket implements Bucket {
         this.#perform('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
       decode: ({ body }) => decodePage(body, listsByMarker),
     })
+    // `below` removes the configured prefix from the keys
     for await (const page of pages) yield below(this.#prefix, page)
   }
 
@@ -135,6 +137,7 @@ export class S3Bucket implements Bucket {
         signal,
         timeoutMs,
       })
+      // If the response was lost, `completed` looks whether the object exists
       await completed(completing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted

@@ -61,6 +61,7 @@ async function version2(
   return { url, token: access?.token?.id ?? '' }
 }
 
+/** Version 3. */
 function keystoneLogin(options: SwiftOptions, ports: BucketPorts, logins: Api): SwiftLogin {
   const login = openstackLogin(
     {

@@ -30,8 +30,8 @@ const pageShape = list(
 )
 
 /**
- * `version` changes with the content. `isSizeExact`: only servers that list the right size of a static large object
- * list `slo_etag`.
+ * `version` changes with the content. `isSizeExact`: the listed size is that of the whole object, and not that of its
+ * manifest. Only servers that list the right size of a static large object list `slo_etag`.
  */
 type Listed = BucketObject & Readonly<{ modifiedMs: number; version: string; isSizeExact: boolean }>
 
@@ -75,6 +75,7 @@ export class SwiftBucket implements Bucket {
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
+    // The cached sizes of objects that this list does not show are dropped at its end
     const gone = new Set([...this.#sizes.keys()].filter((key) => key.startsWith(prefix)))
     for await (const page of this.#pages(this.#options.container, this.#prefix + prefix, signal)) {
       const listed = below(
@@ -116,13 +117,14 @@ export class SwiftBucket implements Bucket {
     if (known?.version === version) return known.sizeBytes
     const first = await this.#firstByte(key, signal)
     if (first === 'missing') return null
+    // Content-Range ends with the size of the whole object. A server that ignores the range sends the whole body.
     const sizeBytes =
       first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
     this.#sizes.set(key, { version, sizeBytes })
     return sizeBytes
   }
 
-  /** A response with the headers of an object. */
+  /** Requests an object's first byte, to get its headers. An empty object has none, which gives status 416. */
   async #firstByte(key: string, signal?: Cancellation): Promise<HttpResponse | 'missing' | 'empty'> {
     try {
       return await this.#perform('read', { method: 'GET', key, headers: { range: 'bytes=0-0' }, signal })
@@ -179,6 +181,7 @@ export class SwiftBucket implements Bucket {
       key,
       ...(isStatic && { query: { 'multipart-manifest': 'delete' } }),
     })
+    // The header of a dynamic large object names its parts as `container/prefix`
     const [container, ...path] = decodeURIComponent(headers['x-object-manifest'] ?? '').split('/')
     // only parts where this program and Thanos put them: another prefix may be that of other objects
     if (path.join('/').startsWith(partsFolder) && path.length > 2)

@@ -23,6 +23,7 @@ const seriesPerStep = 64
 /**
  * Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the
  * finer block. Null if no sample is a number.
+ * `from` is the resolution of `block`: the distance of its points in ms, or 0 for raw samples.
  */
 export function downsampleBlock(
   disk: Disk,
@@ -97,6 +98,7 @@ export function* writeSeries(
     }
     const meta = yield* writer.finishing(() => description)
     finished = true
+    // A downsampled block counts its points as its samples
     return meta && { ...meta, stats: { ...meta.stats, numSamples: points, numFloatSamples: 0, numHistogramSamples: 0 } }
   } finally {
     if (!finished) writer.abort()

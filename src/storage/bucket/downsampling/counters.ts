@@ -1,5 +1,8 @@
 // Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the
 // counter's true last value, meaning the one that was scraped, with the same timestamp.
+//
+// A point stands for the samples in one window of time. The length of the windows is the resolution; raw samples have
+// 0.
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
@@ -18,6 +21,7 @@ export function joinCounters({ length, times, values }: SampleColumns, into: Sam
   let total = 0
   for (let i = 0; i < length; i++) {
     const value = values[i]!
+    // Skips NaN
     if (value !== value) continue
     const time = times[i]!
     if (time > lastMs) {
@@ -47,6 +51,7 @@ export function endAt({ length, values }: SampleColumns, lastValue: number): voi
  * gets one point at its end.
  */
 export function alignToWindows({ columns, resolutions }: Points): void {
+  // Null means that all samples are raw
   if (resolutions === null) return
   const { times, bits, weights, startTimes, histograms, length } = columns
   let kept = 0
@@ -55,6 +60,7 @@ export function alignToWindows({ columns, resolutions }: Points): void {
    * one in a hundred is dropped.
    */
   let from = 0
+  // Moves the points [from, to) down, so that they follow the `kept` ones. `bits` has two words for each value.
   const keepUntil = (to: number): void => {
     for (const column of [times, resolutions, weights, startTimes, histograms]) column?.copyWithin(kept, from, to)
     bits.copyWithin(kept * 2, from * 2, to * 2)
@@ -66,7 +72,8 @@ export function alignToWindows({ columns, resolutions }: Points): void {
       continue
     const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
     const previousMs = i > from ? times[i - 1]! : kept > 0 ? times[kept - 1]! : -Infinity
-    // Histograms stay, because they are not added up over resets
+    // Of two points in one window, the first is dropped, and its number of samples (its weight) goes to the second.
+    // Histograms stay, because they are not added up over resets. The last point of a window is moved to its end.
     if (times[i + 1]! <= endMs && previousMs > endMs - resolutionMs * 2 && histograms === null) {
       if (weights !== null) weights[i + 1]! += weights[i]!
       keepUntil(i)

@@ -17,6 +17,7 @@ const parts = { count: 0, sum: 1, min: 2, max: 3, counter: 4 } as const
 /** Which value of each window a query reads. `average`: weighted by the number of samples. */
 export type Aggregate = 'average' | 'min' | 'max' | 'counter'
 
+/** These and the other columns of this file are buffers that all calls reuse. */
 const sums = new SampleColumns()
 const counts = new SampleColumns()
 
@@ -54,6 +55,7 @@ export function decodeDownsampled(
     const histogram = sums.histograms?.[i] ?? null
     if (histogram === null) into.push(sums.times[i]!, sums.values[i]! / weight)
     else into.push(sums.times[i]!, 0, divide(histogram, weight))
+    // Records for how many samples the point stands
     into.weigh(into.length - 1, weight)
   }
 }
@@ -74,6 +76,7 @@ function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, end
   while (from < to && times[from]! < startMs) from++
   while (from < to && times[to - 1]! > endMs) to--
   if (from === to) return
+  // Without a reset, the accumulated counter ends with the last true value
   const hasResets = values[length - 1] !== values[length - 2]
   const pushMaximum = (timeMs: number): void => {
     const max = partOf(chunk, parts.max)
@@ -111,6 +114,7 @@ export function decodeParts(chunk: Uint8Array): DownsampledParts {
     if (part !== null) decodeChunk(part[0]!, part.subarray(1), -Infinity, Infinity, columns[name])
   }
   const { count, sum, min, max, counter } = columns
+  // A float counter has two more entries: its first and last true value
   const isWhole =
     sum.histograms === null
       ? min.length === count.length && max.length === count.length && counter.length === count.length + 2
@@ -126,7 +130,7 @@ export function pointsIn(chunk: Uint8Array): number {
   return count === null ? 0 : sampleCount(count[0]!, count.subarray(1))
 }
 
-/** Encoding and data of a part; null where there is none. */
+/** A part of the chunk: byte 0 is its encoding, and the rest its data. Null if it is missing. */
 function partOf(chunk: Uint8Array, wanted: number): Uint8Array | null {
   let at = 0
   for (let part = 0; ; part++) {

@@ -4,6 +4,9 @@
 // The growth of a float counter between two chunks is known, because each chunk has its first and last true value.
 // So finer points are merged only as whole chunks.
 // A native histogram has no such values; there a chunk ends where its counter is reset.
+//
+// A point has the count, sum, minimum, maximum and counter of the samples in one window of `resolutionMs`. The counter
+// adds up growth over resets, whereas a true value is one as it was scraped.
 import { assert } from '../../../core/base/assert.ts'
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { add, boundsMatch, withCounterReset } from '../../../core/model/histogram-arithmetic.ts'
@@ -22,11 +25,13 @@ type FloatColumns = Readonly<
 
 export class Downsampler {
   readonly #resolutionMs: number
+  /** The five aggregates of the closed windows in the current chunk. */
   readonly #count = new SampleColumns()
   readonly #sum = new SampleColumns()
   readonly #min = new SampleColumns()
   readonly #max = new SampleColumns()
   readonly #counter = new SampleColumns()
+  /** The finished chunks of the series. */
   #chunks: ChunkData[] = []
   /** The window that is being filled: its last millisecond, the time of its newest sample, and its aggregates. */
   #endMs = -Infinity
@@ -61,6 +66,7 @@ export class Downsampler {
       if (this.#histogram !== null || (time > this.#endMs && this.#count.length >= samplesPerChunk - 1)) this.#cut()
       this.#grow(time, value)
       this.#addFloat(time, 1, value, value, value)
+      // The fast path takes the following samples, and the loop continues where it has stopped
       if (histograms === null) i = this.#addRun(floats, i + 1, length, samplesPerChunk - 1) - 1
     }
   }
@@ -80,6 +86,7 @@ export class Downsampler {
     }
     if (this.#histogram !== null || this.#count.length >= samplesPerChunk - 1) this.#cut()
     this.#grow(counter.times[0]!, counter.values[0]!)
+    // The counter's entry 0 is the first true value, so that of window i is at i + 1
     const counters = counter.values.subarray(1)
     const floats = {
       times: count.times,
@@ -168,6 +175,7 @@ export class Downsampler {
     return i
   }
 
+  /** Adds a value to the counter. After a reset, the whole value counts as growth. */
   #grow(time: number, value: number): void {
     if (this.#counter.length === 0) {
       this.#counter.push(time, value)
@@ -197,6 +205,7 @@ export class Downsampler {
     this.#histogram = counter
   }
 
+  /** If the time is beyond the current window, closes that and begins the one with this time. */
   #open(time: number): void {
     if (time > this.#endMs) {
       this.#close(this.#endMs)
@@ -205,6 +214,7 @@ export class Downsampler {
     this.#lastMs = time
   }
 
+  /** Appends the current window as a point at this time, unless it is empty. */
   #close(time: number): void {
     if (this.#samples === 0) return
     this.#count.push(time, this.#samples)
@@ -215,6 +225,7 @@ export class Downsampler {
       this.#counter.push(time, this.#closing)
     } else {
       const isGauge = this.#histogram.counterReset === counterReset.gauge
+      // Sums of windows rise and fall, so they are stored as gauges
       this.#sum.push(time, 0, asFloat(this.#histograms!, true))
       this.#counter.push(time, 0, asFloat(this.#histogram, isGauge))
     }
@@ -270,6 +281,7 @@ function asFloat(histogram: Histogram, isGauge: boolean): Histogram {
 
 const out = new ByteWriter(4096)
 
+/** Encodes a chunk from its count, sum, min, max and counter. Null stands for a missing part. */
 export function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
   out.length = 0
   for (const part of parts) {

@@ -1,6 +1,10 @@
 // A series may have both downsampled points and finer samples for one time: in the storage, or in a patch block. They
 // cannot be merged, because a point does not tell which samples it stands for. So each window is taken from the side
 // that has more samples of it.
+//
+// "The storage" is the local data, and a patch block adds late samples to a time that the bucket already has. A piece
+// is the series' chunks in one time range of one block. Its `resolutionMs` is the window of its points, or 0 for raw
+// samples.
 import { firstAtOrBeyond } from '../../../promql/kernels/counter.ts'
 import { firstAfter } from '../../../promql/kernels/window.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
@@ -41,8 +45,10 @@ export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | 
   const { raw = [], coarse = [] } = Object.groupBy(pieces, ({ resolutionMs }) =>
     resolutionMs === 0 ? 'raw' : 'coarse',
   )
+  // Raw samples are decoded as they are, whatever the aggregate
   const samples = decoded(raw, 'average')
   if (local !== null) mergeInto(samples, local)
+  // Begins with all raw samples. Each coarser piece then takes the windows in which it has more samples.
   let chosen = [rawPiece(samples, pieces[0]!.replica)]
   for (const piece of coarse.sort((a, b) => a.resolutionMs - b.resolutionMs)) {
     const rivals = chosen.flatMap((one) => within(one, intersection([one.range], [piece.range])))
@@ -69,6 +75,7 @@ function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRan
     // At the edges of the range, the rivals have more samples than were read
     const isCut = span.startMs < read.startMs || span.endMs > read.endMs
     if (rivalCount >= counts.values[i]! || (isCut && rivalCount > 0)) continue
+    // Spans with no rival between them are joined
     if (from === lastTo) won.at(-1)!.endMs = span.endMs
     else won.push({ ...span })
     lastTo = to
@@ -97,6 +104,7 @@ function within(piece: Piece, ranges: readonly TimeRange[]): Piece[] {
   return ranges.map((range) => ({ ...piece, range }))
 }
 
+/** Presents decoded samples as a piece. Each counts as 1, except NaN, which downsampling leaves out too. */
 function rawPiece(samples: SampleColumns, replica: number): Piece {
   return {
     range: allTime,

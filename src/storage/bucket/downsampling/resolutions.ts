@@ -5,6 +5,9 @@
 //   samples ─ when their two days are over ─▶ 5 minutes ─ when their two weeks are over ─▶ 1 hour
 //
 // Unlike Thanos' compactor, this one removes no block before its coarser points have been made.
+//
+// A resolution is the distance of a block's points in ms. A block's sources are the uploaded blocks from which it was
+// made, so a coarser block with the same sources shows that it has been downsampled.
 import type { HistoryBlock } from '../blocks/description.ts'
 import { marks } from '../blocks/marks.ts'
 import type { CatalogEntry } from '../catalog.ts'
@@ -52,7 +55,8 @@ export class Resolutions {
     for (const [from, rangeMs] of rangesMs) {
       const all = this.#entries.filter(({ block }) => block.resolutionMs === from)
       const newestMs = Math.max(this.endedMs, all.at(-1)?.block.minTime ?? -Infinity)
-      // overlapping blocks are left for people to resolve, as in compaction
+      // Overlapping blocks are left for people to resolve, as in compaction.
+      // Patch blocks, which add late samples to another block, overlap on purpose.
       const overlapping = overlappingAmong(all.filter(({ block }) => !isPatch(block.ulid)))
       for (const entry of all) {
         const { minTime } = entry.block
@@ -63,6 +67,7 @@ export class Resolutions {
     }
   }
 
+  /** The blocks that are older than their retention, and need no further downsampling. */
   expired(): CatalogEntry[] {
     return this.#entries.filter(
       (entry) => this.#isOld(entry.block, entry.block.resolutionMs) && this.#missing(entry) === null,
@@ -89,7 +94,7 @@ export class Resolutions {
   }
 }
 
-/** @param entries by start. */
+/** Returns the blocks that overlap another one. @param entries by start. */
 function overlappingAmong(entries: readonly CatalogEntry[]): Set<CatalogEntry> {
   const found = new Set<CatalogEntry>()
   let endMs = -Infinity

@@ -17,6 +17,7 @@ export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
     for (let i = from; i < to; i++) copySample(part, i, kept)
     return kept
   }
+  // Native histograms have neither minimum nor maximum
   const rest =
     sum.histograms === null ? [slice(min), slice(max), counterSlice(all, from, to)] : [null, null, slice(counter)]
   return [
@@ -32,9 +33,11 @@ export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
 /**
  * A float counter begins and ends with values as they were scraped (downsampled.ts). Where it is cut, these are
  * unknown, so the maximum of the window is used instead, as in queries.
+ * Entry 0 of `counter` is the first scraped value, so the entry of point i is at i + 1.
  */
 function counterSlice({ count, max, counter }: DownsampledParts, from: number, to: number): SampleColumns {
   const kept = new SampleColumns()
+  // Shifts the counter so that it continues from its new first value
   const shift = from === 0 ? 0 : max.values[from]! - counter.values[from + 1]!
   copySample(from === 0 ? counter : max, from, kept)
   for (let i = from; i < to; i++) kept.push(count.times[i]!, counter.values[i + 1]! + shift)

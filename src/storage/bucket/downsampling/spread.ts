@@ -56,6 +56,7 @@ export class Spreader {
     let to = 0
     for (let i = 0; i < length; i++) {
       const timeMs = times[i]!
+      // The length of the window that the point stands for; 0 for a raw sample
       const resolutionMs = resolutions?.[i] ?? 0
       if (resolutionMs === 0) {
         copyPoint(columns, i, timeMs, 1, into)
@@ -71,6 +72,8 @@ export class Spreader {
       const windowAfterMs = beforeWindow(timeMs, resolutionMs)
       const follows = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs
       const afterMs = follows ? times[i - 1]! : windowAfterMs
+      // [from, to) become the wanted times within this point's window. A call with an empty range adds no samples
+      // there.
       while (to < wanted.length && wanted[to]! <= afterMs) to++
       const from = to
       while (to < wanted.length && wanted[to]! < timeMs) to++
@@ -96,6 +99,7 @@ export class Spreader {
     copyPoint(columns, index, columns.times[index]!, 1, into)
   }
 
+  /** Cuts the window that begins after `afterMs` at the wanted times. Each piece gets its share of the weight. */
   #divide(columns: SampleColumns, index: number, afterMs: number, from: number, to: number, into: SampleColumns): void {
     const endMs = columns.times[index]!
     let startMs = afterMs
@@ -110,6 +114,7 @@ export class Spreader {
     copyPoint(columns, index, endMs, (endMs - startMs) / (endMs - afterMs), into)
   }
 
+  /** Interpolates linearly from the previous point, or from 0 after a reset. */
   #interpolate(columns: SampleColumns, index: number, from: number, to: number, into: SampleColumns): void {
     const { times, values, histograms } = columns
     const endMs = times[index]!
@@ -136,6 +141,7 @@ export class Spreader {
     to: number,
     into: SampleColumns,
   ): void {
+    // Null after a reset, or if the two cannot be subtracted: the histogram then grows from zero
     const growth = detectReset(end, start) ? null : (subtract(end, start)?.result ?? null)
     for (let k = from; k <= to; k++) {
       const timeMs = k < to ? this.#times[k]! : endMs
@@ -173,7 +179,10 @@ function copyFloats(
   return i
 }
 
-/** @param share of the point's samples that the copy stands for. */
+/**
+ * Appends a copy of a point with another time. Its weight is the number of samples that it stands for. @param share of
+ * the point's samples that the copy stands for.
+ */
 function copyPoint(from: SampleColumns, index: number, timeMs: number, share: number, into: SampleColumns): void {
   copySample(from, index, into)
   into.times[into.length - 1] = timeMs

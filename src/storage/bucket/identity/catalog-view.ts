@@ -38,9 +38,11 @@ export function emptyView(): CatalogView {
   return { listed: emptyCatalog, confirmed: emptyCatalog, catalog: emptyCatalog, lineage, pasts: [] }
 }
 
+/** `renamed` gives blocks their present labels, and `withSharedPast` adds an original's blocks to those of its copy. */
 export function viewOf(listed: Catalog, identity: HistoryIdentity, nowMs: number): CatalogView {
   const own = identity.externalLabels
-  // Reading can be undone, so it does not wait until a change of labels is final
+  // Reading can be undone, so it does not wait until a change of labels is final. With Infinity as the time, every
+  // waiting period is over.
   const lineage = lineageOf(listed, Infinity, own)
   return {
     listed,
@@ -62,6 +64,7 @@ export function ownBlocksOf({ catalog }: CatalogView, identity: HistoryIdentity)
 }
 
 function stateOf(entry: CatalogEntry | DamagedBlock): BucketBlock['state'] {
+  // Only a damaged block has a `why`. `marked` means marked for deletion.
   if ('why' in entry) return 'damaged'
   return entry.markedForDeletionMs === null ? 'intact' : 'marked'
 }
@@ -93,6 +96,7 @@ export function deletionsForStorage(
 
   const proven = [...own, ...deletionsBefore(related, deletions)]
   const unproven = deletionsBefore(undecided, deletions)
+  // Deletions after `deletionsUntilMs` are not yet known to be this storage's
   const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
     deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
   )

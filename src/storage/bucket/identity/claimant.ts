@@ -89,7 +89,9 @@ const overlappingRenewalsMax = 10
 export class Claimant {
   readonly #options: ClaimOptions
   readonly #deps: ClaimantDependencies
+  /** Runs one check at a time. */
   readonly #serial = new Serial()
+  /** When this process started. The stored identity's `startedMs` may be that of an earlier one. */
   readonly #startedMs: number
   /** The bucket that a release without claims has used last; '' if that is unknown. */
   readonly #olderBucket: string
@@ -105,7 +107,10 @@ export class Claimant {
   #lastRenewal = { atMs: -Infinity, records: 0 }
   /** Why the last check could not read or write the claim; null if it could. */
   #failure: string | null = null
-  /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
+  /**
+   * By labels: the claims whose expiry is awaited, their tokens and renewal times as text, and since when these are
+   * unchanged.
+   */
   readonly #awaitedClaims = new Map<string, { versions: string; sinceMs: number; isProbed?: true }>()
   #timer: Timer | null = null
 
@@ -180,6 +185,7 @@ export class Claimant {
       this.#failure = null
       if (history.listed === null) await history.list()
 
+      // Release 0.4 may have left changes of labels on the disk that the bucket lacks
       for (const rename of unwrittenRenames(this.#identity.stored.renames, history.listed!))
         await this.#putRename(rename)
 
@@ -224,7 +230,7 @@ export class Claimant {
     return { ...(await this.#take(from, occasion)), problem, isRefused: standing.isRefused }
   }
 
-  /** Takes or renews the claim on some labels, if this server may. */
+  /** Takes or renews the claim on some labels, if this server may. `move` is given if it had other labels before. */
   async #take(labels: Labels, occasion: Occasion, move?: LabelChange): Promise<Standing> {
     const holders = await this.#readHolders(labels)
     const isRenewal = this.#heldLabels !== null && labelsEqual(this.#heldLabels, labels) && holders.rivals.length === 0
@@ -365,6 +371,7 @@ export class Claimant {
     // Until the change is final, a directory that had the labels before may take them back: the other one was then only
     // a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
+    // `presentOf` follows the changes of labels that are final at the given time; at Infinity, pending ones count too
     const present = lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
     const successors = labelsEqual(present, labels) ? [] : (await this.#readHolders(present)).rivals
     return all[0]?.isReleased && !successors.every(({ isReleased }) => isReleased) ? [] : successors
@@ -429,6 +436,7 @@ export class Claimant {
   ): boolean {
     const { history } = this.#deps
     const { id, rivalRenewals } = this.#identity.stored
+    // Renames of these kinds are the operator's decisions
     const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
     // A newer backup may replace an earlier copy of the same original
     const isSame = (rival: Claim): boolean =>
@@ -480,6 +488,7 @@ export class Claimant {
 
     // In case this is a copy, record until when it shares the samples of its original, and since when it runs by
     // itself. A backup was made at `renewedMs`, and a data directory was copied at most one interval later.
+    // With 0, the time of the copy is unknown, so only the other bounds apply.
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
     const forkedMs = startedMs || rename.atMs
     const shared = {

@@ -33,8 +33,8 @@ export type Claim = Readonly<{
   /** The last tokens of earlier holders. One that returns finds its token here, and so knows that it was replaced. */
   replaced: readonly string[]
   /**
-   * When the labels last passed to an unrelated storage, for whose samples no earlier deletion was meant. Release 0.5
-   * drops it.
+   * When the labels last passed to an unrelated storage; 0 if they never did. Earlier deletions of series were not
+   * meant for that storage's samples. When it writes a claim, release 0.5 drops it.
    */
   reusedMs?: number
 }>
@@ -45,6 +45,7 @@ export const claimsPrefix = 'promhive/claims/'
  * after a probe.
  */
 export const missedRenewalsMax = 3
+/** The default length of that interval. */
 export const renewEveryMsUsual = 60_000
 
 export const decodeClaim = recordDecoder<Claim>(
@@ -91,6 +92,7 @@ export async function probe(bucket: Bucket, claims: readonly Claim[]): Promise<t
   return true
 }
 
+/** Whether someone has asked for a renewal of this very claim. A probe that cannot be read counts as none. */
 export async function isProbed(bucket: Bucket, { labels, node, token }: Claim): Promise<boolean> {
   return token === (await bucket.get(`${prefixOf(labels)}${node}.probe`).then(utf8Text, () => null))
 }
@@ -125,7 +127,7 @@ export function runningAmong(claims: readonly Claim[], nowMs: number): Claim | u
 /** The claims that count for these labels: that of a single server, or those of a hive's nodes. */
 export function holdersOf(labels: Labels, claims: readonly Claim[]): Claim[] {
   const found = claims.filter((claim) => labelsEqual(claim.labels, labels))
-  // Two storages may have taken the same term at once
+  // Two storages may have taken the same term at once. The hive's id then decides.
   const [top] = found.toSorted((a, b) => b.term - a.term || (a.hive < b.hive ? -1 : 1))
   return found.filter(({ term, hive }) => term === top!.term && hive === top!.hive)
 }

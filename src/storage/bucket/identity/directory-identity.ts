@@ -1,5 +1,7 @@
 // The identity of this data directory while its server runs (identity-file.ts). Each renewal of the claim on the
 // external labels (claims.ts) has a new token. This class makes and stores the tokens, and so knows its own claims.
+//
+// A claim is the object in the bucket that says which storage may write under some external labels.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -23,6 +25,7 @@ export class DirectoryIdentity {
   readonly #deps: DirectoryIdentityDependencies
   #stored: StoredIdentity
 
+  /** @param origin what a backup says of its storage, if this directory was restored from one. */
   constructor(origin: Origin | null, deps: DirectoryIdentityDependencies) {
     const { disk, directory, logger } = deps
     this.#deps = deps
@@ -43,10 +46,12 @@ export class DirectoryIdentity {
     return this.#stored.labels.length + this.#stored.tokens.length > 0
   }
 
+  /** Whether the claim has one of this directory's tokens. */
   hasWritten({ token }: Claim): boolean {
     return this.#stored.tokens.includes(token)
   }
 
+  /** Whether the claim names this directory as an earlier holder. */
   wasReplacedBy({ replaced }: Claim): boolean {
     return replaced.some((token) => this.#stored.tokens.includes(token))
   }

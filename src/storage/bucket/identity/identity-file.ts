@@ -1,5 +1,8 @@
 // ‹data›/promhive/history/labels.json: the external labels and id that a data directory has in its bucket, and the
 // tokens of its claims on these labels, which prove that it wrote them (claimant.ts).
+//
+// A claim is the object in the bucket that says which storage may write under these labels. Each renewal of it has a
+// new token.
 import { success, type Result } from '../../../core/base/result.ts'
 import { count, integer, list, object, text, withDefault } from '../../../core/base/shape.ts'
 import type { Labels } from '../../../core/model/labels.ts'
@@ -11,11 +14,17 @@ import { renameShape, type Rename } from './renames.ts'
 export type StoredIdentity = Readonly<{
   /** The external labels with which the samples were last uploaded. */
   labels: Labels
-  /** '' for an empty disk, and for the samples of a release before 0.5. */
+  /**
+   * The storage's random id, which its backups and copies share. '' for an empty disk, and for the samples of a release
+   * before 0.5.
+   */
   id: string
   /** The newest tokens that were made here, oldest first. Empty in a restored backup. */
   tokens: readonly string[]
-  /** A copy of this directory has the same samples as its original up to about this time; 0 if it is unknown. */
+  /**
+   * The last renewal of the claim. A copy of this directory has the same samples as its original up to about this time;
+   * 0 if it is unknown.
+   */
   renewedMs: number
   /**
    * The first start since `renewedMs`; 0 if there was none. If this directory is a copy, deletions that its original
@@ -26,7 +35,10 @@ export type StoredIdentity = Readonly<{
   rivalRenewals: number
   /** Changes of labels that release 0.4 may not have written to the bucket yet. */
   renames: readonly Rename[]
-  /** When this directory began a new history in the bucket without a known origin; 0 if it did not. */
+  /**
+   * When this directory first used labels that had no blocks, without knowing whether it is a backup of another server;
+   * 0 if it did not. Warnings about duplicate samples use it.
+   */
   unnamedMs: number
 }>
 
@@ -61,6 +73,7 @@ const format: StateFormat<StoredIdentity> = {
 export function readIdentityFile(disk: Disk, directory: string): Result<StoredIdentity | null> {
   const found = readState(disk, `${directory}/labels.json`, format)
   if (found.value !== null || found.problem !== null) return found
+  // Release 0.3 had no such file, but its other files may show the labels
   const labels = olderLabels(disk, directory)
   return success(labels === undefined ? null : { ...noIdentity, labels })
 }

@@ -1,4 +1,7 @@
 // Describes a server's change of external labels for the bucket (renames.ts).
+//
+// A rename is the bucket's record of such a change. `listed` is the bucket's list of blocks and records. A claim is the
+// record that says which server uses some labels.
 import { largest } from '../../../core/base/extremes.ts'
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
@@ -21,12 +24,15 @@ export function newRename(
       labelsEqual(rename.from, from) || labelsEqual(rename.to, from) ? [rename.atMs + 1] : [],
     ),
   ])
+  // `untilMs` is the time after which the server has uploaded no samples with the old labels
   const ends = listed.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
   return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
 }
 
 /** Whether the bucket has blocks with these labels, or with earlier labels of the same storage. */
 export function hasBlocks(labels: Labels, listed: Catalog): boolean {
+  // `presentOf` maps former labels to present ones. With Infinity as the time, changes that are still pending count
+  // too.
   const { presentOf } = lineageOf(listed, Infinity)
   return listed.entries.some(
     ({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels),

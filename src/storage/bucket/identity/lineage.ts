@@ -1,5 +1,9 @@
 // Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are former labels of
 // the same storage, and which belong to a fork: a copy of a storage that runs with labels of its own.
+//
+// A rename records a change of labels. Servers write the kind `unconfirmed`, which becomes final at its `finalMs` if it
+// has one. The operator writes `same` (one server) or `copy` (two servers with a common past). Release 0.4 wrote
+// `occupied` if the new labels were in use. A claim says which storage uses some labels, and when it last ran.
 import { largest } from '../../../core/base/extremes.ts'
 import { labelsEqual, withoutLabels, type Labels } from '../../../core/model/labels.ts'
 import { interned } from '../blocks/description.ts'
@@ -41,10 +45,11 @@ type Link = Readonly<{
   decision: Rename | undefined
   /** Whether the old labels are still in use, or in use again. */
   isUsed: boolean
+  /** Whether the operator has decided on `same`, or there is no decision and the waiting period is over. */
   isFinal: boolean
 }>
 
-/** @param own labels that are known to be in use. */
+/** With Infinity as `nowMs`, all waiting periods are over. @param own labels that are known to be in use. */
 export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineage {
   const renames = catalog.renames.filter(({ kind }) => kind !== 'occupied').sort((a, b) => a.atMs - b.atMs)
   const links = [...Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to])).values()].flatMap(
@@ -52,6 +57,7 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
       const last = all.findLast(({ kind }) => kind !== 'copy')
       if (last === undefined) return []
       const decision = all.findLast(({ kind }) => kind !== 'unconfirmed')
+      // Whether a later rename leads to the old labels again
       const isRetaken = renames.some(
         ({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from),
       )
@@ -72,8 +78,10 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
     .sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
   const present = new Map<Labels, Labels>()
   const presentOf = (given: Labels): Labels => {
+    // Equal labels become one object, so they can be map keys and be compared with ===
     const labels = interned(given)
     if (!present.has(labels)) {
+      // Set first, so that a cycle of renames ends the recursion
       present.set(labels, labels)
       const move = moves.find(({ last }) => labelsEqual(last.from, labels))
       if (move !== undefined) present.set(labels, presentOf(move.last.to))
@@ -97,6 +105,7 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
  * were forked while they used another bucket. The most recently used come first.
  */
 export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog): Labels[] {
+  // A storage and all its forks have the same family; '' if no claim names one
   const family = familyOf(holdersOf(labels, claims)[0]?.id ?? '')
   const relatives = claims
     .filter(({ id }) => family !== '' && familyOf(id) === family)
@@ -106,6 +115,7 @@ export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog):
   return relatives.map((claim) => interned(claim.labels)).filter((one) => !linked.has(one))
 }
 
+/** The labels to which a chain of links leads, in either direction. All labels must be interned. */
 function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<Labels> {
   const reached = new Set([start])
   for (const labels of reached)
@@ -139,6 +149,7 @@ export function separatedByRename(
   identity: HistoryIdentity,
   isInHive: boolean,
 ): (labels: Labels) => boolean {
+  // A group is the labels without replica labels, so HA partners have the same one
   const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
   const groupsOf = ({ from, to }: Pick<Rename, 'from' | 'to'>): Labels[] => [groupOf(from), groupOf(to)]
   const isOneHive = ({ from, to }: SharedPast): boolean => {
@@ -147,6 +158,7 @@ export function separatedByRename(
     // Without a claim, nothing says whose the labels were, so a hive takes them for its own
     return a === undefined ? isInHive : a !== '' && a === b
   }
+  // The links between servers that are known to be different ones
   const apart = [
     ...renames.filter(({ kind }) => kind === 'copy'),
     ...shared.filter((one) => one.kind === 'fork' && !isOneHive(one)),

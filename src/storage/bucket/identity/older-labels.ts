@@ -15,10 +15,12 @@ import { touches } from '../ranges.ts'
 /** How far the uploads of a running server may be behind those of this one. */
 const uploadLagMs = 4 * 3_600_000
 
+/** The labels that release 0.3 has used in this directory; undefined if they are unknown. */
 export function olderLabels(disk: Disk, directory: string): Labels | undefined {
   const servers = readServers(disk, `${directory}/servers.json`)?.extents ?? []
   const path = `${directory}/coverage.json`
   const coverage = disk.exists(path) ? utf8Text(disk.read(path)) : ''
+  // `target` ends with a space and the printed labels. So look for that text, escaped, with its closing quote.
   return servers.find(({ labels }) => coverage.includes(JSON.stringify(` ${printLabels(labels)}`).slice(1)))?.labels
 }
 
@@ -46,9 +48,11 @@ export function possibleOrigins(
   const isNeighbour = (server: SourceExtent): boolean =>
     own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
     [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))
+  // Neither its blocks nor its claims (which a running server renews) are newer than `unnamedMs`
   const hasStopped = (server: SourceExtent): boolean =>
     server.endMs < unnamedMs && holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs <= unnamedMs)
   return servers.filter((server) => {
+    // A rename is a recorded change of labels. The kind `occupied` says that the new labels were in use.
     const renames = renamesBetween(server.labels, labels, listed)
     if (renames.length > 0) return renames.every(({ kind, untilMs }) => kind === 'occupied' && server.endMs < untilMs)
     return hasStopped(server) && touches(own, server) && !isNeighbour(server)

@@ -4,6 +4,9 @@
 // A deletion's `owner` is the external labels of the server that made it, and its id is a ULID with the time of the
 // request. Labels can change: `presentOf` maps former labels to the present ones of the same storage. The ledger is the
 // storage's own list of applied deletions.
+//
+// `lineageOf(catalog, Infinity)` also follows changes of labels that are not final yet. A claim is the bucket's record
+// of which storage, by its random `id`, uses some labels.
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
@@ -42,6 +45,7 @@ export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: 
  */
 export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
+  // When the labels last passed to an unrelated storage; 0 if they never did
   const reusedMsOf = (labels: Labels): number => holdersOf(labels, catalog.claims)[0]?.reusedMs ?? 0
   return deletions.filter(({ id, owner }) => ulidTimeMs(id) > Math.max(reusedMsOf(owner), reusedMsOf(presentOf(owner))))
 }

@@ -1,5 +1,8 @@
 // Finds the cases in which a bucket's claims and renames do not show whether two sets of external labels are one
 // server's. The operator gets a message for each, and decides with `bucket rename`.
+//
+// A claim says which server uses some labels, and a rename records a change of labels. The lineage is what follows from
+// both. `kindOf` tells whether labels are this server's (`own`), its HA partner's, or an `other` server's.
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import type { Catalog } from '../catalog.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from '../sources.ts'
@@ -10,6 +13,7 @@ import { possibleOrigins } from './older-labels.ts'
 import { duplicateWarning, renameQuestion } from './renames.ts'
 
 type View = Readonly<{ listed: Catalog; lineage: Lineage; identity: HistoryIdentity }>
+/** A server's labels and the time range of its blocks, with the message for the operator. */
 export type Duplicate = SourceExtent & Readonly<{ problem: string }>
 
 /** A message for each server that this one was copied from and that has not been seen since: does this replace it? */
@@ -21,13 +25,19 @@ export function openQuestions(pasts: readonly SharedPast[], { listed, identity }
   return open.map(({ from, to }) => renameQuestion(from, to))
 }
 
-/** The servers whose blocks may repeat the samples of another one. @param unnamedMs see older-labels.ts. */
+/**
+ * The servers whose blocks may repeat the samples of another one. `unnamedMs` is when this data directory began a new
+ * history in the bucket without a known origin; 0 if it did not.
+ */
 export function possibleDuplicates(
   servers: readonly SourceExtent[],
   { listed, lineage, identity, unnamedMs, isInHive }: View & Readonly<{ unnamedMs: number; isInHive: boolean }>,
 ): Duplicate[] {
   const own = identity.externalLabels
+  // Servers of which this one may be a backup
   const origins = possibleOrigins(servers, own, unnamedMs, listed)
+  // Tests for a partner, or a node of this hive, that looks unrelated because only one of the two has changed its
+  // labels
   const isSeparated = separatedByRename(listed, lineage, identity, isInHive)
   const renewedMs = (labels: Labels): number => holdersOf(labels, listed.claims)[0]?.renewedMs ?? 0
   /** The labels of the server whose samples `server` may repeat. */
@@ -35,6 +45,7 @@ export function possibleDuplicates(
     const { labels } = server
     if (isSeparated(labels)) return asReplica(labels, identity)
     if (origins.includes(server)) return own
+    // That leaves copies of one storage that no rename links. The one that ran last is the counterpart.
     const isLater = (other: Labels): boolean => labelsEqual(other, own) || renewedMs(other) >= renewedMs(labels)
     // Replicas are merged anyway
     return unlinkedRelatives(labels, listed).find(

@@ -27,7 +27,8 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
   const changes = catalog.renames.filter((one) => one.kind !== 'copy')
   if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
 
-  // Nor if `to` already reads the past of `from`, or if the two storages have a common origin
+  // Nor if `to` already reads the old blocks of `from` as its own, or if the two storages have a common origin. With
+  // Infinity as the time, changes that are still pending count as final.
   const isShared = lineageOf(catalog, Infinity).shared.some(
     (past) => labelsEqual(past.from, from) && labelsEqual(past.to, to),
   )

@@ -3,6 +3,11 @@
 //                   ─────── shared past ───────┐ copied
 //   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
 //   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
+//
+// The lineage says which external labels are former labels of a server (`presentOf`), and which pasts are shared. In a
+// shared past, the server `to` reads the blocks of `from` up to `untilMs` as its own. Its kind is `fork` if `to` is a
+// copy that runs beside its original. A partner is the other server of an HA pair. Equal labels are one (interned)
+// object, so === compares them.
 import { largest } from '../../../core/base/extremes.ts'
 import { labelsEqual, type Labels } from '../../../core/model/labels.ts'
 import { interned, storedLabelsOf, type HistoryBlock } from '../blocks/description.ts'
@@ -25,6 +30,7 @@ export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {
 export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: HistoryIdentity): Catalog {
   if (shared.length === 0) return catalog
   const pasts = pastsOf(shared, identity)
+  // The originals' deletions apply to the inherited blocks only if they were made before the fork
   const sharedBy = pasts.map(({ from, forkedMs }) => ({ labels: from, untilMs: forkedMs }))
   const repeated = repeatedTimes(catalog, shared, identity)
   return withBlocks(catalog, (block) => {
@@ -55,6 +61,7 @@ function repeatedTimes(
   identity: HistoryIdentity,
 ): Map<Labels, TimeRange[]> {
   const own = interned(identity.externalLabels)
+  // A lower `rank` is preferred: this server, and then the others by the number of forks that they descend from
   const relatives = Array.from(new Set(shared.flatMap(({ from, to }) => [from, to])), (labels) => {
     const pasts = pastsOf(shared, { externalLabels: labels, replicaLabels: [] })
     return {
@@ -70,6 +77,7 @@ function repeatedTimes(
   }).sort((a, b) => a.rank - b.rank)
   const repeated = relatives.map(({ labels, untilMs }, i) => {
     const times = relatives.slice(0, i).flatMap((preferred) => {
+      // Up to this time both have the samples of a common original; not finite if there is none, or no end is known
       const commonMs = largest(
         Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)),
       )
@@ -95,6 +103,7 @@ export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity
     ...usable.filter(({ to }) => to === own),
     ...usable.filter(({ to }) => kindOf(to, identity) === 'partner'),
   ]
+  // Follows chains of copies: the loop also visits the pasts that it adds
   for (const later of pasts)
     for (const past of usable) {
       if (past.to !== later.from || pasts.some(({ from }) => from === past.from)) continue
@@ -133,10 +142,12 @@ function relabelled(block: HistoryBlock, labels: Labels): HistoryBlock {
   return labels === block.labels ? block : { ...block, labels, storedLabels: storedLabelsOf(block) }
 }
 
+/** One view of the block for each range, with only that time. */
 function clipped(block: HistoryBlock, ranges: readonly TimeRange[]): HistoryBlock[] {
   return ranges.map(({ startMs, endMs }) => ({ ...block, minTime: startMs, maxTime: endMs + 1 }))
 }
 
+/** Replaces each block, in all lists of the catalog, by its parts. */
 function withBlocks(catalog: Catalog, partsOf: (block: HistoryBlock) => HistoryBlock[]): Catalog {
   const parts = new Map([...catalog.entries, ...catalog.damaged].map(({ block }) => [block, partsOf(block)]))
   const divided = <T extends Readonly<{ block: HistoryBlock }>>(entries: readonly T[]): T[] =>

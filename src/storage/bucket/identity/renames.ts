@@ -5,6 +5,9 @@
 // If the server holds the claim on the old labels (claimant.ts), its change becomes final without the operator. A
 // copy or a backup that starts with new labels only shares the past of the old ones, unless the operator says that it
 // replaces their owner (lineage.ts).
+//
+// A claim is the object in the bucket that says which server uses some labels. To share a past means to read the older
+// blocks of other labels as one's own, without the right to change them.
 import { shellWord } from '../../../core/base/escapes.ts'
 import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../../core/base/shape.ts'
 import { labelPairs, printLabels, type Labels } from '../../../core/model/labels.ts'
@@ -21,6 +24,7 @@ export type Rename = Readonly<{
   from: Labels
   to: Labels
   kind: (typeof kinds)[number]
+  /** When the change was recorded. */
   atMs: number
   /** The server has uploaded no later samples with the old labels. */
   untilMs: number
@@ -61,6 +65,7 @@ export function putRename(bucket: Bucket, rename: Rename): Promise<void> {
   return putRecord(bucket, renameKey(rename), rename)
 }
 
+/** A flag `--‹name›=label=value` for each label, quoted for a shell. */
 export function labelFlags(name: string, labels: Labels): string[] {
   return Array.from(labelPairs(labels), (pair) => shellWord(`--${name}=${pair.join('=')}`))
 }

@@ -64,7 +64,9 @@ export class BlockChecks {
     // A block that is marked for deletion is no safe copy
     if (markedAmong(state.coverage.expected ?? [], ownBlocks).some(isInRange)) return null
 
+    // The raw blocks, and downsampled ones where no finer blocks are left
     const blocks = finestBlocks(ownBlocks).filter(isInRange)
+    // A block without a check gets an infinite age
     const unchecked = blocks.filter(
       (block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block),
     )
@@ -78,6 +80,7 @@ export class BlockChecks {
 
   /** Whether a new download shows the block to be intact. */
   async isIntact(ulid: string): Promise<boolean> {
+    // With an age of 0, no earlier result counts
     return (await this.#attempt({ ulid, ageMsMax: 0 })).kind === 'intact'
   }
 
@@ -114,6 +117,7 @@ export class BlockChecks {
     for (const map of [this.#checkedMs, this.#retryAtMs, this.#failed])
       for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
 
+    // `trouble` is set while the bucket cannot be used
     if (status().trouble !== null || clock.monotonicMs() < (this.#retryAtMs.get(ulid) ?? -Infinity))
       return { kind: 'unknown' }
 

@@ -59,13 +59,13 @@ export class HistoryClient {
     }
   }
 
-  /** Changes the identity under which this server's blocks are uploaded. */
+  /** Changes the external labels under which this server's blocks are uploaded, also for a restarted thread. */
   async identify(identity: HistoryCalls['identify'][0]): Promise<void> {
     this.#setup = { ...this.#setup, options: { ...this.#setup.options, identity } }
     await this.call('identify', identity)
   }
 
-  /** Sets the storage's deletions, also for a restarted thread. */
+  /** Sets the local deletions of series, which reads of the bucket apply too, also for a restarted thread. */
   async hide(deletions: HistoryCalls['hide'][0]): Promise<void> {
     this.#setup = { ...this.#setup, deletions }
     await this.call('hide', deletions)
@@ -98,6 +98,7 @@ export class HistoryClient {
     this.#thread.then(() => this.call('list', null)).catch(() => {})
   }
 
+  /** Answers the thread's request for local series or samples. */
   async #serve({ id, call, name, body }: FromHistory & { kind: 'local' }): Promise<ToHistory> {
     try {
       const storage = this.#storages.get(call)

@@ -111,6 +111,8 @@ export class Deleting {
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
   async #addToState(requests: readonly RequestedDeletion[]): Promise<void> {
     const own = this.scope().owner
+    // `owner` is the labels of the server that made the deletion. An inherited one came from another storage, and is
+    // never written to the bucket.
     const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({
       ...request,
       owner,
@@ -165,6 +167,7 @@ export class Deleting {
     return status !== this.#lastCompleteStatus
   }
 
+  /** Those of the deletions that the storage has not applied, and that no applied one covers. */
   #missed(deletions: readonly Deletion[]): Deletion[] {
     return missingFrom(this.#deps.state.deletions, deletions)
   }

@@ -12,6 +12,7 @@ import { deletionsPrefix } from '../deletions.ts'
 
 export type KeptSamplesDependencies = Readonly<{
   logger: Logger
+  /** Shows messages to the operator until they are removed. */
   notices?:
     | Readonly<{ add(text: string, details: readonly string[], manual: ManualTopic): void; remove(text: string): void }>
     | undefined
@@ -36,6 +37,7 @@ const reports = {
 export class KeptSamples {
   readonly #place: keyof typeof reports
   readonly #deps: KeptSamplesDependencies
+  /** The deletions that the notice lists. */
   #deletions: readonly Deletion[] = []
 
   /** @param place where the samples are. */
@@ -45,6 +47,7 @@ export class KeptSamples {
   }
 
   report(deletions: readonly Deletion[]): void {
+    // Leaves out those that a reported deletion already covers
     const added = missingFrom(this.#deletions, deletions)
     for (const deletion of added) {
       const file = this.#place === 'storage' && { file: `${deletionsPrefix}${deletion.id}.json` }
@@ -56,7 +59,7 @@ export class KeptSamples {
 
   /**
    * Ends the notice for the deletions that the operator has sent again.
-   * @param ledger also has the reported deletions.
+   * @param ledger the storage's list of all applied deletions, which also has the reported ones.
    */
   update(ledger: readonly Deletion[]): void {
     if (this.#deletions.length === 0) return

@@ -1,5 +1,8 @@
 // What a leaf (the part of a query that reads one selector) needs of a bucket: the resolution to read, the aggregate of
 // downsampled windows, and the steps that the bucket serves.
+//
+// A resolution is the length of the windows of downsampled points, in ms; 0 stands for raw samples. The leaf's `work`
+// is a `range` function, the `lookback` of an instant selector, or `raw`: returning the samples as they are.
 import type { TimeRange } from '../block-choice.ts'
 import type { Aggregate } from '../downsampling/downsampled.ts'
 import type { LookedAt } from '../downsampling/spread.ts'
@@ -21,6 +24,7 @@ const aggregates: ReadonlyMap<string, Aggregate> = new Map([
   ['min_over_time', 'min'],
   ['rate', 'counter'],
 ])
+/** Functions in which a point counts as many times as it has samples. */
 const weighted = new Set(['avg_over_time', 'count_over_time', 'sum_over_time'])
 /** Functions that need raw samples, which downsampled blocks do not contain. */
 const needingSamples = new Set(['changes', 'resets'])
@@ -52,6 +56,10 @@ export function dependsOnEachSample(func: string): boolean {
   return needingSamples.has(func) || func === 'count_over_time' || func === 'sum_over_time'
 }
 
+/**
+ * The times that the steps read; null if all samples are returned. `shiftMs` is the offset, and `fixedMs` the time of
+ * `@`.
+ */
 function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {
   if (work.kind === 'raw') return null
   const times =
@@ -66,6 +74,7 @@ function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedA
  * points.
  */
 function resolutionFor({ work, grid }: Leaf, resolution: Resolution): number {
+  // `finest` and instant queries prefer raw samples
   const automaticMs = resolution === 'auto' && grid.steps > 1 ? grid.stepMs / 5 : 0
   const allowedMs = typeof resolution === 'number' ? resolution : automaticMs
   if (work.kind !== 'range') return allowedMs

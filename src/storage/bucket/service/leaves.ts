@@ -39,12 +39,13 @@ import type { HistoryLeaf, LeafResponse, LocalStorage } from './protocol.ts'
 export type LeafDependencies = Readonly<{
   /** The query's access to the bucket. */
   reading: Reading
+  /** Requests this server's local samples from the main thread. */
   storage: LocalStorage
   budget: Budget
   /** The memory of the query's finished results. */
   kept: LiveMemory
   resolution: Resolution
-  /** Up to this number of samples, a pass reads raw ones whatever the resolution allows. */
+  /** Up to this number of samples, a pass reads raw ones whatever the resolution allows. 0 turns that off. */
   rawSamplesMax: number
   /** Lets other work of the thread run. */
   pause: () => Promise<void>
@@ -224,6 +225,7 @@ async function runPass(
   { reading, storage, budget, kept, pause }: LeafDependencies,
 ): Promise<LeafResult[]> {
   const { selector, selection, local, omitted } = pass
+  // Without `wantsVector`, the leaf returns only partial aggregates, and no series
   const hasOnlyAggregates = !leaf.wantsVector && leaf.work.kind !== 'raw'
   const samplesBefore = budget.current
   let results: LeafResult[] = []
@@ -264,6 +266,7 @@ async function runPass(
   }
 
   for (const result of results) kept.addLeaf(result)
+  // The inputs are no longer needed, so only the results stay reserved
   budget.settle(() => kept.bytes)
   // The storage has also run this leaf and counted the local series, which must not count twice
   if (results.length > 0 && !isSkippedLocally) results[0]!.stats.series -= local?.labels.length ?? 0

@@ -19,6 +19,7 @@ const sampleBytes = 16 * 4
 const seriesBytes = 600
 /** The scrape interval that is assumed until the first samples have arrived. */
 const intervalMsAssumed = 5_000
+/** A matcher with a longer value is left out, which only makes the request return more series. */
 const patternLengthMax = 256 << 10
 
 export async function localLabels(
@@ -30,6 +31,7 @@ export async function localLabels(
   return (await storage.series({ matchers, startMs, endMs })).flatMap(unpackLabels)
 }
 
+/** Lists the local series of a selector; their samples are fetched later. `localFromMs` is the oldest local sample. */
 export async function localSeries(
   storage: LocalStorage,
   { matchers, startMs, endMs }: TimeRange & Readonly<{ matchers: readonly Matcher[] }>,
@@ -52,6 +54,7 @@ export async function localSeries(
         found.reduce((sum, { times }) => sum + times.length, 0) / wanted.length,
       )
       const byLabels = Map.groupBy(found, (series) => labelsKey(series.labels))
+      // A series may be in the response several times, so its parts are merged
       return wanted.map((one) => () => {
         const [first, ...others] = byLabels.get(labelsKey(one)) ?? []
         if (first === undefined) return null
@@ -73,6 +76,7 @@ export function localBytes({ labels, batchLength }: LocalSeries): number {
  * match.
  */
 export function matchersOf(series: readonly Labels[]): Matcher[] {
+  // Labels are a flat list: name, value, name, value, …
   const names = new Set(series.flatMap((labels) => labels.filter((_, i) => i % 2 === 0)))
   return Array.from(names, (name): Matcher => {
     const values = [...new Set(series.map((labels) => labelValue(labels, name)))]

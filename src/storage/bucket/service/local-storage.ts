@@ -1,5 +1,7 @@
 // Serves the history thread's requests for local samples on the main thread: from the storage of this server or of the
 // whole hive, and from the series that remote read has fetched for the query.
+//
+// The history thread reads the bucket, and joins its samples with these.
 import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
 import { labelValue } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
@@ -9,7 +11,10 @@ import type { Gaps } from '../../shards/shared/gaps.ts'
 import { operations, type Operation, type SeriesColumns, type SeriesHolders } from '../../shards/shared/operations.ts'
 import type { LocalStorage } from './protocol.ts'
 
-/** @param gaps collects the shards that cannot be read. */
+/**
+ * @param holders the workers or nodes with the shards.
+ * @param gaps collects the shards that cannot be read.
+ */
 export function localStorage(
   holders: SeriesHolders,
   remote: readonly SeriesColumns[],
@@ -34,6 +39,7 @@ export function localStorage(
   }
   return {
     async series(request) {
+      // A limit of 0 means none
       const own = await requestAll(operations.series, { ...request, limit: 0 })
       return [...own, packLabels(request.matchers.flatMap(matching).map(({ labels }) => labels))]
     },

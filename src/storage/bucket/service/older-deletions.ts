@@ -7,6 +7,7 @@ import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 import type { HistoryState } from './state.ts'
 
+/** The deletions that this process has already added to the ledger. */
 const recorded = new WeakSet<Deletion>()
 
 export function olderDeletions(state: HistoryState): Deletion[] {
@@ -20,6 +21,7 @@ export async function recordOlderDeletions(
   for (const deletion of state.deletions) {
     // Only deletions that come from a ledger have `isInherited`
     if (deletion.isInherited !== undefined || recorded.has(deletion)) continue
+    // `recordOnly` makes an entry that deletes no samples
     await append(recordOnly(deletion))
     recorded.add(deletion)
   }

@@ -1,5 +1,8 @@
 // The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the
 // bucket.
+//
+// "The storage" is the local data. A leaf is the part of a query that reads one selector. A partner is the other server
+// of an HA pair. `missing` lists the samples that could not be read.
 import type { HistoryOverview } from '../../../../protocols/http/history-responses.ts'
 import type { Deletion } from '../../../../protocols/bus/history-messages.ts'
 import type { ReadQuery } from '../../../../protocols/remote/read.ts'
@@ -24,6 +27,7 @@ import type { BucketExtraction } from '../extract.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
+  /** For the claim: the object in the bucket by which this server holds its external labels. */
   claim: ClaimOptions
   /**
    * The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the
@@ -32,7 +36,7 @@ export type HistorySetup = Readonly<{
   config: string
   configFile: string
   userAgent: string
-  /** As for the call `hide`. */
+  /** The storage's deletions of series, which reads apply from the start. The call `hide` updates them. */
   deletions?: readonly Deletion[]
   /** The memory of all queries. */
   queryPool: PoolSetup
@@ -45,12 +49,13 @@ export type HistoryLeaf = Readonly<{
   /** 1 for each step at which the storage may lack samples that a partner has; null if this was not checked. */
   incomplete: Uint8Array | null
 }>
-/** `reservation`: the request's slot in the pool of query memory. */
+/** For which times the bucket is read. `reservation`: the request's slot in the pool of query memory; 0: none. */
 export type QueryScope = ReadScope & Readonly<{ reservation: number }>
 export type HistoryLeavesRequest = QueryScope &
   Readonly<{
     leaves: readonly HistoryLeaf[]
     resolution: Resolution
+    /** Up to this many raw samples are read even if `resolution` allows downsampled points. */
     rawSamplesMax: number
     limits: LeavesRequest['request']
   }>
@@ -97,24 +102,29 @@ export type HistoryCalls = Readonly<{
   labelTexts: [QueryScope & LabelRequest, LabelResponse]
   samples: [RawRequest & Readonly<{ samplesMax: number }>, RawResponse<SeriesColumns>]
   chunks: [RawRequest & Readonly<{ bytesMax: number }>, RawResponse<SeriesChunks>]
+  /** Sets new external labels. */
   identify: [HistoryIdentity, null]
   /** Uploads the blocks that are queued for upload. */
   upload: [null, null]
-  /** Uploads what the bucket lacks of a window. */
+  /** Uploads what the bucket lacks of a window: the time range of one block. */
   ship: [CollectedWindow, Comparison]
-  /** Marks a damaged block whose samples were all uploaded again. */
+  /** Marks the damaged block with this ULID for deletion, after its samples were all uploaded again. */
   discard: [string, null]
+  /** Downloads a block and compares its checksums. */
   check: [CheckRequest, CheckResult]
+  /** Writes a shard's samples from the bucket as a local block, for a repair. */
   extract: [BucketExtraction, null]
   /** Sets the storage's deletions, which reads apply from then on. */
   hide: [readonly Deletion[], null]
+  /** Writes the storage's deletions to the bucket. */
   uploadDeletions: [null, null]
   /** The storage's deletions that were not made for this bucket, but may match samples in it. */
   earlierDeletions: [null, readonly Deletion[]]
   /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
   drop: [null, null]
-  /** Merges blocks in the bucket, if this is enabled. */
+  /** Merges blocks in the bucket, if this is enabled. Returns whether there may be more to do at once. */
   compact: [null, boolean]
+  /** Frees the disk space of fetched data that no query uses. */
   emptyCache: [null, null]
   status: [null, HistoryStatus]
   overview: [null, Omit<HistoryOverview, 'waiting'>]

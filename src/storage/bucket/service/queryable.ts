@@ -15,7 +15,7 @@ import { plainResults } from '../../shards/shared/query-protocol.ts'
 
 /** @param holders serve local samples for the steps that need both them and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {
-  /** Null if the request does not need the bucket. Otherwise the history thread has added the local samples. */
+  /** Reads this server's series from bucket and storage together. Null if the request does not need the bucket. */
   const readOwn = async <Series>(
     { startMs, skipsBucket }: RawSelection,
     read: Read,
@@ -23,6 +23,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
   ): Promise<(readonly Series[])[] | null> => {
     if (skipsBucket === true) return null
     const gaps = new Gaps({ startMs })
+    // `gaps` collects the shards that cannot be read. The empty list says that no series come from `remote_read`.
     const found = await fromHistory(localStorage(holders, [], gaps, read.signal))
     if (found === null) return null
     read.note({ lacks: [...found.lacks, ...gaps.warnings()] })
@@ -56,6 +57,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       if (query.form === 'cost') return inner.leaves(stage, query, read)
 
       read.note({ warnings: history.warnings() })
+      // A stage is a set of leaves that run together. `localLeaves` are their versions for the storage.
       const bucketStage = await history.stage(stage.leaves, query)
       const local = await inner.leaves({ ...stage, leaves: bucketStage.localLeaves }, query, read)
 

@@ -276,6 +276,7 @@ export class HistoryQueries {
 
     // The history thread uses the query's memory reservation, which must last until the call has ended
     const reservation = reservationOf(signal)
+    // A resolution that the client has chosen applies however few the samples are, hence 0
     const rawSamplesMax = bucket?.resolution === undefined ? this.#deps.rawSamplesMax : 0
     const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
@@ -291,6 +292,7 @@ export class HistoryQueries {
 
     const rangeWarnings = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
+    // The times of servers whose blocks may repeat this one's samples
     const doubled =
       scope.isRule === true
         ? []
@@ -335,6 +337,7 @@ export class HistoryQueries {
   ): Promise<HistoryCalls[Name][1]> {
     const { client, clock, timeoutMs } = this.#deps
     const reservation = reservationOf(signal)
+    // Slot 0 stands for work without a reservation
     const request = { ...body, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
 

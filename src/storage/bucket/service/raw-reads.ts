@@ -4,6 +4,8 @@
 // Where the raw samples have expired, downsampled points take their place. A response cannot mark them, and the client
 // evaluates them as samples. So its hints choose the aggregate, and the read fails if they show that its function
 // cannot work on points.
+//
+// "The storage" is the local data, and a partner is the other server of an HA pair.
 import type { UseHints } from '../../../../protocols/remote/read.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { MemoryAccount } from '../../../core/base/query-memory/account.ts'
@@ -74,6 +76,7 @@ async function readEach<T>(
   { reading, storage, memory, pause }: RawReadDependencies,
   convert: (labels: Labels, columns: SampleColumns) => T,
 ): Promise<RawResponse<T>> {
+  // Prefers raw samples (resolution 0), but accepts any downsampled points. These are not resampled (`lookedAt`).
   const selector = {
     matchers,
     startMs,
@@ -96,6 +99,7 @@ async function readEach<T>(
   if (tooCoarse.length > 0) return { series: [], missing: [], tooCoarse }
 
   memory.reserve(selection.sizeBytes + localBytes(local))
+  // Finds out from `up` when each server of an HA pair failed to scrape a target
   const order = await replicaOrder(selection, selector, { reading, sources, local: readLocal, expect, pause })
   const series: T[] = []
   const columns = new SampleColumns()
@@ -118,6 +122,7 @@ async function readEach<T>(
 function resolutionLimitOf(hints: UseHints | undefined): number {
   // An export evaluates nothing, and a list of series needs only labels
   if (hints === undefined || hints.func === 'series') return Infinity
+  // An instant selector must find a point within its lookback
   if (hints.rangeMs === 0) return lookbackMs
   // A range without a function is returned as it is
   if (hints.func === '') return Infinity

@@ -113,16 +113,19 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScop
     Math.min(clock.nowMs(), smallest([...some, ...heads].map(({ minTime }) => minTime)))
   const localFromMs = startOf(blocks)
 
-  // With neither a coverage nor a list, the bucket may have any sample that is old enough for an upload
+  // With neither a coverage nor a list, the bucket may have any sample that is old enough for an upload.
+  // (Revision 0 means that no coverage was ever recorded.)
   if (coverage.revision === 0 && status.listedMs === null)
     return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
 
-  // Collect the times at which the bucket may have samples that the storage lacks
+  // Collect the times at which the bucket may have samples that the storage lacks.
+  // `losses` are the times at which local blocks are known to lack samples.
   const damaged = intersection(storage.workers.losses.uncovered, before(status.uploadedUntilMs))
   const downtime = status.listedMs === null ? difference(deps.downtime, before(coverage.uploadedUntilMs)) : []
   const uncovered = [...before(leavingMs), ...downtime, ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
 
-  // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
+  // A partner may have any series of the time before this server's first scrape, whatever was backfilled there.
+  // So blocks of other programs and blocks of late samples do not count as the start of the storage.
   const scraped = blocks.filter(
     ({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder),
   )

@@ -1,4 +1,7 @@
 // Serves the calls of queries in the history thread.
+//
+// That thread reads the bucket. `history.read` gives each query a `Reading`, its access to the blocks. `memory.open`
+// charges the work to the query's memory reservation, which the main thread has made.
 import { appendAll } from '../../../core/base/append-all.ts'
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -28,7 +31,10 @@ const sliceMs = 20
 /** Memory for a series in a response to the series API, here and on the main thread. */
 const listedSeriesBytes = 400
 
-/** The main thread cancels the call when the query's time is up. */
+/**
+ * The main thread cancels the call when the query's time is up. Evaluates the leaves: the parts of a query that each
+ * read one selector.
+ */
 export function readLeaves(
   history: Pick<History, 'read'>,
   request: HistoryLeavesRequest,
@@ -53,7 +59,7 @@ export function readLeaves(
   return history.read(request, signal, work).finally(() => account.close())
 }
 
-/** Runs a function of raw-reads.ts. */
+/** Serves a remote read. `read` returns its samples or chunks (raw-reads.ts). */
 export function readRaw<Request extends QueryScope, Response>(
   history: Pick<History, 'read'>,
   request: Request,
@@ -74,6 +80,7 @@ export function readRaw<Request extends QueryScope, Response>(
     .finally(() => account.close())
 }
 
+/** Lists the label sets for the series API. `missing` has the times that could not be read or listed. */
 export async function readSeries(
   reading: Reading,
   request: SeriesRequest,

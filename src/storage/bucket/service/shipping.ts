@@ -117,6 +117,7 @@ export class Shipping {
     this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
     if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
 
+    // Null means that the bucket has not been listed since the start
     if (status().listedMs === null) await list()
     let coverage = await this.#checkAndObserve()
     if (this.#nextWindow(coverage) === null && this.#replacedBlocks(coverage).length === 0) return false
@@ -184,7 +185,8 @@ export class Shipping {
   waiting(): Window[] {
     const { state, status, rangeMs } = this.#deps
     const { pending, headsUntilMs } = state.coverage
-    // The coverage says nothing about later times, so all of those count as waiting
+    // The coverage says nothing about later times, so all of those count as waiting.
+    // `headsUntilMs` is the end of the observed windows, or `neverMs` before the first observation.
     const unobservedMs = Math.max(headsUntilMs, status().uploadedUntilMs)
     const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
 
@@ -228,6 +230,7 @@ export class Shipping {
     const due = this.#dueParts(pending)
     const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
     const nowMs = this.#deps.clock.monotonicMs()
+    // Failed windows keep their place in the order until they have held up the others for `stallMsMax`
     const skipped = nowMs - this.#stalledSinceMs < stallMsMax ? [] : this.#failed
     const damaged = this.#failed.filter(({ isDamaged }) => isDamaged)
     const undamaged = difference(fresh, damaged)

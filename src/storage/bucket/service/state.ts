@@ -2,6 +2,9 @@
 // that it has applied, and its uploaded blocks. All are statements about this storage's samples, so they are kept in
 // its data directory, and not in a backup. The deletions are only a copy, in memory, of the ledgers of all shards
 // (src/storage/shards/shared/ledger.ts).
+//
+// The coverage records for which times the storage and the bucket are known to have the same samples. A ledger is a
+// shard's list of the deletions of series that it has applied.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { noCoverage } from '../coverage.ts'
@@ -27,14 +30,17 @@ export type HistoryStateDependencies = Readonly<{
 /** A local block in whose time the storage and the bucket had the same samples. */
 export type UploadedBlock = Readonly<{
   ulid: string
-  /** Null for a foreign block. */
+  /** Null for a foreign block: one with series of all shards, such as Prometheus writes. */
   shard: BlockShard | null
   /** The parts of its time for which the bucket had blocks, and whether there are other parts. */
   ranges: readonly TimeRange[]
   hasGaps: boolean
-  /** The sources of all raw blocks that the bucket has had of its time. Release 0.3 did not record them. */
+  /**
+   * The hashed sources (from meta.json) of all raw blocks that the bucket has had of its time. Release 0.3 did not
+   * record them.
+   */
   sources?: readonly number[]
-  /** Null if it has tombstones. */
+  /** Its number of samples; null if it has tombstones. */
   samples: number | null
   /** How many deletions the storage had applied. */
   deletions: number
@@ -63,7 +69,8 @@ export class HistoryState {
 
   get coverage(): Coverage {
     // Only the bucket is compared, not the labels. The coverage stays valid after a change of labels, because blocks
-    // that are no longer this server's count as lost
+    // that are no longer this server's count as lost.
+    // A target is the bucket, a space, and the labels in braces.
     const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
     return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target)
       ? this.#recorded.coverage
@@ -83,7 +90,7 @@ export class HistoryState {
     this.#write('uploaded.json', this.#uploaded)
   }
 
-  /** Ignores a record that is not newer, or was made for another target. */
+  /** Stores a coverage, unless it is not newer, or was made for another target. */
   record(target: string, coverage: Coverage): void {
     if (target !== this.target || coverage.revision <= this.coverage.revision) return
     this.#recorded = { target, coverage }
@@ -95,7 +102,7 @@ export class HistoryState {
     }
   }
 
-  /** Filters out the deletions that the storage has applied. */
+  /** Returns those of the deletions that the storage has not applied. */
   unapplied(deletions: readonly Deletion[]): Deletion[] {
     const applied = new Set(this.#deletions.map(({ id }) => id))
     return deletions.filter(({ id }) => !applied.has(id))

@@ -74,6 +74,7 @@ export function startUploadLoop({
   let timer: Timer
   let isClosed = false
   let isRunning = false
+  // When the next run begins, on the monotonic clock
   let dueMs = 0
 
   const troubles: Record<'upload' | 'deletion', string | null> = { upload: null, deletion: null }

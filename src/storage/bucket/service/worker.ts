@@ -28,6 +28,7 @@ type Handlers = Readonly<{
 /** How long a reload or a shutdown waits for the bucket. */
 const claimWaitMs = 2_000
 
+/** `setup.config` is the bucket's configuration as text, or '' if that is in `configFile`. */
 export function startHistory(
   port: WorkerPort,
   setup: HistorySetup,
@@ -59,6 +60,7 @@ export function startHistory(
     logger,
     history,
   })
+  // The work continues in the background if it takes longer
   const waitBriefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
 
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
@@ -84,7 +86,7 @@ export function startHistory(
       if (history.hasWaitingBlocks) await claimant.require('samples')
       return (await history.upload(), null)
     },
-    ship: (window) => claimant.require('samples').then(() => history.ship(window)),
+ship: (window) => claimant.require('samples').then(() => history.ship(window)),
     discard: async (ulid) => (await history.discard(ulid), null),
     check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),

@@ -1,5 +1,8 @@
 // Marks and removes blocks on an operator's request. This works on the list of files, not on the catalog, so that
 // damaged blocks can be marked and removed too. Source: thanos pkg/compact/clean.go.
+//
+// A mark is a small file beside a block. A block with a deletion mark is removed after the delete delay. The catalog is
+// the parsed list of the bucket.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { silentLogger } from '../../../core/base/logger.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
@@ -17,6 +20,7 @@ import { CatalogReader, readDeletionMark, stayingBlocks } from '../catalog.ts'
 import type { Bucket, BucketObject } from '../clients/bucket.ts'
 import { mergedFrom, SuccessorChecks } from '../successors.ts'
 
+/** `details` is the reason that is written into the mark. With `remove`, the mark is taken back instead. */
 export type MarkChange = Readonly<{ mark: Mark; details: string; remove: boolean; dryRun: boolean }>
 
 /** What a cleanup has decided for a block that is marked for deletion or, if not `isMarked`, half uploaded. */
@@ -78,7 +82,8 @@ export async function* removeDueBlocks(
     if (markedMs === null && has('meta.json')) continue
 
     const block = { ulid, isMarked: markedMs !== null }
-    // The name of a block does not tell its age, because Promhive names blocks by the end of their samples
+    // The name of a block does not tell its age, because Promhive names blocks by the end of their samples.
+    // The result is NaN if the bucket does not report the time of a file.
     const writtenMs = files.reduce((newest, { modifiedMs = NaN }) => Math.max(newest, modifiedMs), -Infinity)
     const dueMs = markedMs === null ? writtenMs + abandonedAfterMs : markedMs + deleteDelayMs
     if (Number.isNaN(dueMs)) yield { ...block, kind: 'unknown age' }
@@ -118,6 +123,7 @@ async function lastCopyTest(
 async function filesByBlock(bucket: Bucket): Promise<Map<string, BucketObject[]>> {
   const pages: (readonly BucketObject[])[] = []
   for await (const page of bucket.list('')) pages.push(page)
+  // The key of a block's file is its ULID of 26 characters, a slash, and a path
   const files = pages.flat().filter(({ key }) => key[26] === '/' && isUlid(key.slice(0, 26)))
   return Map.groupBy(files, ({ key }) => key.slice(0, 26))
 }

@@ -3,7 +3,10 @@ import type { Catalog } from '../catalog.ts'
 import type { Bucket } from '../clients/bucket.ts'
 import type { BucketPorts } from '../clients/requests.ts'
 
-/** `catalog` is as of the opening. `temporary` is a directory that a tool may create, and must remove. */
+/**
+ * `catalog` lists the bucket's blocks and records as of the opening. `temporary` is a directory that a tool may create,
+ * and must remove.
+ */
 export type OpenedBucket = Readonly<{
   bucket: Bucket
   catalog: Catalog

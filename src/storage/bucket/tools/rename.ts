@@ -1,5 +1,8 @@
 // Records that two sets of external labels are those of one server, or of a server and its copy
 // (../identity/renames.ts).
+//
+// The kind `same` says the former, and gives the blocks of `from` to `to`. The kind `copy` moves no blocks. A claim is
+// the object in the bucket that says which server uses some labels.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsEqual, printLabels } from '../../../core/model/labels.ts'
 import { holdersOf } from '../identity/claims.ts'

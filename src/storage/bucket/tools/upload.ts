@@ -99,6 +99,7 @@ export async function uploadBlocks(opened: OpenedBucket, from: string, options: 
 
 /** The bucket as a server with these labels sees it: the blocks with its earlier labels count as its own. */
 function catalogOfServer(listed: Catalog, labels: Labels): Catalog {
+  // The lineage follows the recorded changes of labels. With Infinity as the time, pending ones count too.
   const lineage = lineageOf(listed, Infinity, labels)
   return withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
 }
@@ -122,6 +123,7 @@ class GroupMerger {
     this.#workDirectory = `${temporary}/merged`
     this.#files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
     this.#reader = new HistoryReader(new Fetcher(bucket, this.#files), { externalLabels: labels, replicaLabels: [] })
+    // `node` is '' outside a hive
     this.#deps = { disk, clock, catalog, labels, node: '', open: (block) => this.#reader.open(block) }
     this.#bucketBlocks = catalog.blocks
     this.#uploadedSources = new Set(
@@ -151,6 +153,7 @@ class GroupMerger {
       deletions: [],
     }
     try {
+      // Writes a block with the samples that the bucket lacks, or nothing if it lacks none
       await prepareUpload(window, this.readyDirectory, this.#deps)
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown
@@ -166,6 +169,7 @@ class GroupMerger {
   /** Removes the merged block, and what was fetched of the bucket's blocks that later groups cannot overlap. */
   release({ maxTime }: Group): void {
     this.#deps.disk.remove(this.readyDirectory)
+    // `use` closes all blocks that it is not given, and drops their fetched files
     this.#reader.use(this.#bucketBlocks.filter((block) => block.maxTime > maxTime))
   }
 

@@ -30,6 +30,7 @@ export async function findProblems(
       let series = 0
       try {
         const open = await RemoteBlock.open(block, fetcher, new PageCache(8 << 20), signal)
+        // Without matchers, all series are read
         await open.read(
           [],
           { startMs: block.minTime, endMs: block.maxTime - 1 },
@@ -45,6 +46,7 @@ export async function findProblems(
       } catch (thrown) {
         found.push(`${block.ulid}: ${messageOf(thrown)}`)
       }
+      // Frees the disk space of the files fetched for this block
       files.forget(() => true)
     }
   } finally {

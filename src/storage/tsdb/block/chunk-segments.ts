@@ -23,7 +23,9 @@ export const segmentHeaderBytes = 8
 export const segmentBytesDefault = 512 << 20
 /** Larger than a chunk of 65,535 samples can be. */
 const chunkBytesMax = 64 << 20
+/** 2^32: the factor of the segment's number in a chunk's reference. */
 const refUnit = 4294967296
+/** The most bytes of a chunk's length field. */
 const lengthBytesMax = 5
 const checksumBytes = 4
 /** Reading this much takes hardly longer than reading one chunk, and is enough for nearly all chunks. */
@@ -36,7 +38,9 @@ export class ChunkSegmentsWriter {
   #file: FileWriter | null = null
   /** Full files that are not durable yet. */
   readonly #full: FileWriter[] = []
+  /** The number of the current segment, from 0; −1 before the first. */
   #segment = -1
+  /** A buffer for the length and encoding of a chunk. */
   readonly #head = new ByteWriter(16)
 
   constructor(disk: Disk, directory: string, segmentBytesMax: number) {
@@ -57,6 +61,7 @@ export class ChunkSegmentsWriter {
     if (file === null || (file.position + size > this.#segmentBytesMax && file.position > segmentHeaderBytes))
       file = this.#cut()
     const ref = this.#segment * refUnit + file.position
+    // Writes only the length. The encoding follows after `startCrc`, because the checksum covers it.
     for (let i = 0; i < head.length - 1; i++) file.u8(head.bytes[i]!)
     file.startCrc()
     file.u8(encoding)
@@ -82,6 +87,7 @@ export class ChunkSegmentsWriter {
     this.#file = null
   }
 
+  /** Begins the next segment file. */
   #cut(): FileWriter {
     if (this.#file !== null) this.#full.push(this.#file)
     this.#segment++
@@ -95,6 +101,7 @@ export class ChunkSegmentsWriter {
 
 export class ChunkSegmentsReader {
   readonly #files: PagedFile[]
+  /** By segment: whether its header has been checked. */
   readonly #checked: boolean[]
   /** Encoding of the chunk that was read last. */
   encoding = 0
@@ -131,6 +138,7 @@ export class ChunkSegmentsReader {
    */
   read(ref: number, lastRef: number): Uint8Array {
     this.#load(ref, lastRef)
+    // The returned view must stay valid, so the next read may not overwrite this memory
     this.#buffer.isShared = true
     return this.#buffer.bytes.subarray(this.#start, this.#end)
   }
@@ -144,6 +152,7 @@ export class ChunkSegmentsReader {
         decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
       else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
     } catch (thrown) {
+      // Throws the error again, with the file and the offset
       decodeAt(this.#files[Math.floor(ref / refUnit)]!.path, ref % refUnit, () => {
         throw thrown
       })

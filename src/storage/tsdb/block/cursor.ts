@@ -5,7 +5,9 @@ import { corrupt } from './corrupt.ts'
 
 export class Cursor {
   bytes: Uint8Array = noBytes
+  /** The index of the next byte in `bytes`. */
   at = 0
+  /** The index at which the readable bytes end. */
   end = 0
   #path = ''
   #offset = 0
@@ -85,6 +87,7 @@ export class Cursor {
   /** Reads a signed variable-length integer within ±2^53. */
   varint(): number {
     const value = this.uvarint()
+    // Zig-zag encoding: 0, 1, 2, 3, … stand for 0, −1, 1, −2, …
     const half = Math.floor(value / 2)
     return value === half * 2 ? half : -half - 1
   }

@@ -46,7 +46,10 @@ export function blockNames(disk: Disk, directory: string): string[] {
   return visitBlocks(disk, directory, () => {})
 }
 
-/** Opens new blocks, and closes removed ones. A damaged block does not affect the others. */
+/**
+ * Opens new blocks, and closes removed ones. A damaged block does not affect the others. `open` has the blocks of the
+ * previous call.
+ */
 export function openBlocks(
   disk: Disk,
   cache: PageCache,
@@ -67,6 +70,7 @@ export function openBlocks(
       broken.push({ ulid, error })
     }
   }
+  // What is left in `known` is no longer in the directory
   for (const block of known.values()) block.close()
   const parents = new Set(found.flatMap((block) => block.meta.compaction.parents.map(({ ulid }) => ulid)))
   const isObsolete = ({ meta }: BlockReader): boolean => parents.has(meta.ulid) || meta.compaction.deletable
@@ -101,6 +105,7 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
  * lacks resources, such as file descriptors.
  */
 export function isDamaged(disk: Disk, path: string): boolean {
+  // `ifUsable` returns null for files that are missing or damaged
   return ifUsable(() => BlockReader.open(disk, new PageCache(0), path).close()) === null
 }
 

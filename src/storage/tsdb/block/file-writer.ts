@@ -13,7 +13,9 @@ export class FileWriter {
   readonly #file: DiskFile
   #buffer = new Uint8Array(16 << 10)
   #view = viewOf(this.#buffer)
+  /** Bytes in the buffer. */
   #used = 0
+  /** Bytes that have been written to the file. */
   #flushed = 0
   #crc = 0
   /** `#crc` lacks the bytes of the buffer from here on. One pass over them costs less than one for each write. */

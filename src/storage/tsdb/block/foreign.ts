@@ -10,12 +10,14 @@ import { readMeta, writeMeta } from './meta.ts'
 import { writeTombstones, type Tombstones } from './tombstones.ts'
 import { derivedUlid } from './ulid.ts'
 
+/** How much of the end of each file `fingerprint` hashes. */
 const sampledBytes = 64 << 10
 
 /**
  * Converts a snapshot of `dataDirectory`. Blocks that are already foreign there keep their names. A block that the
  * snapshot has made of the heads of several shards has no shard either, but is renamed. Each block takes several syncs,
  * and is a step of its own.
+ * `salt` returns text that is hashed into a block's new name (see `makeBlockForeign`).
  */
 export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): Steps {
   // Listed before the first pause, because an import may end and remove its block
@@ -35,6 +37,7 @@ export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string
 export function makeBlockForeign(disk: Disk, directory: string, name: string, salt?: string): string {
   const path = `${directory}/${name}`
   const meta = readMeta(disk, path)
+  // The `generation` tells a shard's blocks from before and after a split apart
   const ulid = derivedUlid(name, `${meta.shard?.generation} ${salt ?? meta.shard?.hive ?? fingerprint(disk, path)}`)
   linkForeignCopy(disk, directory, { from: name, to: ulid })
   deleteBlock(disk, directory, name)

@@ -1,11 +1,15 @@
 // The key by which imports and the list of restored blocks identify a block. The sources would not do, because all
 // parts of a split block have the same ones. Nor would the name alone, because all servers name their blocks after
 // their windows.
+//
+// The sources in meta.json are the blocks from which one was made, and its parents those that it directly replaces. A
+// block that is rewritten, such as in another encoding, keeps the key of its original in a hint.
 import type { BlockMeta } from './meta.ts'
 import { ulidFrom } from './ulid.ts'
 
 const hintPrefix = 'original-key-'
 
+/** A hash of the block's name, times and size, unless a hint has the key of its original. */
 export function blockKey({ ulid, minTime, maxTime, stats, compaction }: BlockMeta): string {
   const hint = compaction.hints.find((one) => one.startsWith(hintPrefix))
   // A copy under a new name is another block. It has the same hints, but no parents

@@ -63,5 +63,6 @@ function mergedList(
   // A damaged block leaves out what it cannot read
   if (blocks.some(({ isDamaged }) => isDamaged)) return list
   const bytes = list.reduce((sum, text) => sum + textBytes + text.length, 0)
+  // Stores the list in `knownLists`, within the thread's budget for caches, and returns it
   return threadCaches.selections.keep(knownLists, key, list, bytes)
 }

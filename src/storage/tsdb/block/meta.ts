@@ -6,7 +6,8 @@
 // does not look like damage to older versions. A hive adds its identity as `hive`, with the checksum `hiveCheck`.
 // A file that another program has written again lacks the key, and is not checked.
 //
-// A dense block also has `"promhiveFormat": "dense"`, which must agree with the version of its index.
+// A dense block, which has floats in Promhive's own smaller encoding, also has `"promhiveFormat": "dense"`. That must
+// agree with the version of its index.
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { messageOf } from '../../../core/base/errors.ts'
@@ -16,6 +17,7 @@ import { corrupt } from './corrupt.ts'
 import { afterAllPlaces, beforeAllPlaces, isUlid, logPlaceOf } from './ulid.ts'
 
 export const metaFile = 'meta.json'
+/** The hints of blocks that have only a part of their time's samples: late ones, or those of some series. */
 export const blockHints = {
   outOfOrder: 'from-out-of-order',
   staleSeries: 'from-stale-series',
@@ -61,9 +63,9 @@ export type BlockMeta = Readonly<{
   stats: BlockStats
   compaction: BlockCompaction
   /**
-   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus that the shard had
-   * then (protocols/bus/shard-numbers.ts), or 1 if it had never split. `hive` is missing outside a hive and before
-   * release 0.3.
+   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus of the series'
+   * hashes, which each split doubles, that the shard had then (protocols/bus/shard-numbers.ts), or 1 if it had never
+   * split. `hive` is missing outside a hive and before release 0.3.
    */
   shard: BlockShard | null
   /** Missing in a plain block. */
@@ -75,7 +77,9 @@ export function isDense({ format }: Pick<BlockMeta, 'format'>): boolean {
   return format === 'dense'
 }
 
-/** The format of a block that is made from these. One dense block decides, because its samples would grow again. */
+/**
+ * The format of a block that is made from these. It is dense if any of them is, or that one's samples would grow again.
+ */
 export function mergedFormat(blocks: readonly Readonly<{ meta: BlockMeta }>[]): BlockFormat {
   return blocks.some(({ meta }) => isDense(meta)) ? 'dense' : 'plain'
 }
@@ -117,7 +121,10 @@ export function isOfLateRecords(meta: BlockMeta): boolean {
   return meta.compaction.hints.includes(blockHints.outOfOrder) && arrivalOf(meta) !== beforeAllPlaces
 }
 
-/** A sort key: the log offset in the name of the oldest late source; '' if the block has all samples of its time. */
+/**
+ * A sort key: the log offset in the name of the oldest late source; '' if the block has all samples of its time.
+ * Imported blocks get `beforeAllPlaces`, and partial blocks without late samples `afterAllPlaces`.
+ */
 function arrivalOf(meta: BlockMeta): string {
   if (!isPartOfWindow(meta)) return ''
   // The name of a compacted block says nothing about the log, but those of its sources do
@@ -249,7 +256,7 @@ export function readMeta(disk: Disk, block: string): BlockMeta {
   const { promhive, promhiveFormat: format, version: _, ...standard } = checked
   const rest = { ...standard, ...(format !== undefined && { format }) }
   if (rest.maxTime < rest.minTime) throw corrupt(path, 0, `maxTime ${rest.maxTime} is before minTime ${rest.minTime}`)
-  // A flipped bit in the key would switch off the checksum, and make the block a foreign one
+  // A flipped bit in the key would switch off the checksum, and make the block look like another program's
   if (promhive === undefined && /"generation": \d+,\s+"check": /.test(utf8Text(bytes)))
     throw corrupt(path, 0, 'the key "promhive" is damaged')
   if (promhive === undefined) return { ...rest, shard: null }

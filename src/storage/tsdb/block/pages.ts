@@ -26,6 +26,7 @@ const symbolsShare = 1 / 4
 interface Entry {
   readonly value: unknown
   readonly sizeBytes: number
+  /** Whether the entry was read since it joined the end of the queue. */
   used: boolean
 }
 
@@ -40,7 +41,9 @@ export class PageCache {
   #budgetBytes = 0
   /** Pages have numbers as keys, and decoded values strings. The order of insertion is the queue for eviction. */
   readonly #entries = new Map<number | string, Entry>()
+  /** The memory of `#entries`. */
   #bytes = 0
+  /** The number of file ids that were given out. */
   #files = 0
 
   constructor(budgetBytes: number) {
@@ -56,6 +59,7 @@ export class PageCache {
     this.#evict()
   }
 
+  /** The limit for pages, decoded values and summaries; the other parts have their own. */
   get budgetBytes(): number {
     return this.#budgetBytes
   }
@@ -65,6 +69,7 @@ export class PageCache {
     return this.#bytes + this.summaries.bytes + this.symbols.bytes + this.buffers.bytes
   }
 
+  /** The memory of only the pages and decoded values. */
   get residentBytes(): number {
     return this.#bytes
   }
@@ -201,6 +206,7 @@ export class PagedFile {
     return cursor
   }
 
+  /** Like `read`, but into new memory, without the cache. */
   readDirect(offset: number, length: number): Uint8Array {
     this.need(offset, length)
     const out = new Uint8Array(length)

@@ -4,6 +4,8 @@
 //
 // A `ref` identifies a series in the index. Reading a series fills the shared `entry` with its labels and its list of
 // chunks. A summary (summary.ts) is a few cached samples that stand in for whole chunks in queries with long windows.
+//
+// A dense block has floats in Promhive's own encoding. The version of its index says so, and must agree with meta.json.
 import { assert } from '../../../core/base/assert.ts'
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import type { Labels } from '../../../core/model/labels.ts'
@@ -153,7 +155,7 @@ export class BlockReader implements SeriesSource {
     return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
   }
 
-  /** Like `SeriesSource.outline`, for the whole block. */
+  /** Counts the matching series of the whole block, and says whether all have only floats, without reading samples. */
   outlineCompiled(matchers: readonly CompiledMatcher[]): SeriesOutline {
     const series = this.#selection(matchers).refs.length
     // Only meta.json tells the kinds of samples without reading chunks. That of an old Prometheus counts no floats
@@ -453,6 +455,7 @@ const entry = new SeriesEntry()
 
 type ReadRange = { startMs: number; endMs: number; windows: StepWindows | null; summaries: SummaryTable | null }
 
+/** In place of a chunk's reference: the series has more than one chunk in the range. */
 const severalChunks = -1
 
 export class BlockSeriesSet implements SeriesSet {
@@ -497,6 +500,7 @@ export class BlockSeriesSet implements SeriesSet {
     return this.#block.labelsOf(this.refs[index]!)
   }
   idReader(ids: LabelIds): (index: number, into: IdList) => void {
+    // For a few series, looking up each text is cheaper than building a table of the index's symbols
     if (this.length <= fewSeries) return labelIdReader((index) => this.labels(index), ids)
     const read = this.#block.idReader(ids)
     return (index, into) => read(this.refs[index]!, into)
@@ -505,6 +509,7 @@ export class BlockSeriesSet implements SeriesSet {
     into.clear()
     this.append(index, into)
   }
+  /** Like `read`, but a summary may replace whole chunks. Returns whether it did. */
   readSummary(index: number, into: SampleColumns): boolean {
     const { startMs, endMs, summaries } = this.#range
     const block = this.#block

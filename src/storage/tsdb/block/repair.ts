@@ -15,6 +15,7 @@ export function repairIndexVersion(disk: Disk, block: string): boolean {
   const meta = oldMeta(disk, block)
   if (meta === null) return false
   const index = disk.read(`${block}/index`)
+  // Byte 4 of an index, after the magic number, is its version
   if (index.length > 4) index[4] = 2
   // meta.json is written last: until it says version 1, the repair is repeated
   replaceFile(disk, `${block}/index`, index)

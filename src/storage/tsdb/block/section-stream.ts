@@ -52,6 +52,7 @@ export class SectionStream {
   }
   /** Reads a length, then returns as many bytes, which are valid until the next read. */
   blob(): Uint8Array {
+    // Peeks at the length, a varint of at most 10 bytes, to make the whole entry available at once
     const head = this.ensure(10)
     const before = head.at
     const length = head.uvarint()

@@ -75,6 +75,7 @@ export class SummaryCache {
     }
   }
 
+  /** Takes memory from the cache's limit. Returns false, and takes none, if it does not fit. */
   readonly #reserve = (bytes: number): boolean => {
     if (this.#bytes + bytes > this.#bytesMax) return false
     this.#bytes += bytes
@@ -84,12 +85,15 @@ export class SummaryCache {
 
 /** At most one summary for each series that a selector finds in a block. */
 export class SummaryTable {
+  /** The calls of `trim` since the table was last used. */
   idleTrims = 0
   readonly #kind: SummaryKind
+  /** The references of the series in the block's index, ascending. */
   readonly #refs: Uint32Array
   /** For each of `#refs`, the position of its summary in `#data`; −1: it has none. */
   readonly #positions: Int32Array
   #data: Float64Array
+  /** How many numbers of `#data` are in use. */
   #used = 0
   #bytes: number
   #reserve: (bytes: number) => boolean

@@ -76,6 +76,7 @@ function encodeSummary(
     const value = values[i]!
     summary.push(times[i]!, value)
     summary[0]!++
+    // A staleness marker (NaN) was not counted among the samples
     if (value === value) summary[1]!--
     if (previous >= 0 && (value < values[previous]! || value > values[previous]!)) summary[2]!--
     previous = i
@@ -93,6 +94,7 @@ export function summarySpans(data: Float64Array, at: number, minTime: number, ma
   return data[at + headerLength] === minTime && data[at + summaryLength(data, at) - 2] === maxTime
 }
 
+/** Appends the kept samples of the summary at `at`, and adds its counts of omitted ones. */
 export function appendSummary(data: Float64Array, at: number, into: SampleColumns): void {
   into.omitted += data[at + 1]!
   into.omittedChanges += data[at + 2]!

@@ -91,6 +91,7 @@ export function readTombstones(disk: Disk, block: string): Tombstones {
   return out
 }
 
+/** Reads a 64-bit time, whose halves the reader leaves in `high` and `low`. Beyond ±2^53 it means no bound. */
 function readTime(reader: BitReader): number {
   reader.varint64()
   const value = reader.high * 4294967296 + (reader.low >>> 0)
@@ -99,6 +100,7 @@ function readTime(reader: BitReader): number {
 
 function putTime(out: ByteWriter, time: number): void {
   if (Number.isSafeInteger(time)) return out.varint(time)
+  // Writes ±Infinity as the largest or smallest 64-bit number, given as its upper and lower half
   const bytes = new Uint8Array(10)
   const bits = time > 0 ? putVarint64(bytes, 0, 0x7fffffff, 0xffffffff) : putVarint64(bytes, 0, 0x80000000 | 0, 0)
   out.raw(bytes.subarray(0, bits >>> 3))

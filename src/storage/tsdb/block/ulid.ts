@@ -32,6 +32,7 @@ function letters(number: number, count: number): string {
 export function ulidFrom(timeMs: number, identity: string): string {
   let out = letters(Math.min(timeMs, 2 ** 48 - 1), 10)
   const bytes = utf8Bytes(identity)
+  // Four hashes with different seeds give four letters each, of 5 bits a letter
   for (let part = 0; part < 4; part++) {
     const hash = hashBytes(bytes, 0, bytes.length, 0x9e3779b9 * (part + 1))
     for (let i = 0; i < 4; i++) out += alphabet[(hash >>> (i * 5)) & 31]
@@ -57,6 +58,7 @@ export function blockUlid(
 /**
  * The name of a block with the late samples up to the record at `offset`. Names follow the order of the log: of two
  * samples with the same time, the first one counts.
+ * Its letters are: 10 for the end of the window, 10 for the offset, 2 for the shard, and 4 of a hash.
  */
 export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs: number, offset: number): string {
   const time = letters(windowEndMs, 10)
@@ -66,6 +68,7 @@ export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs:
 
 /**
  * A new name for a copy of a block. It keeps the letters that determine the block's precedence over overlapping blocks.
+ * Those are the first 20; the last 6 become a hash of `identity`.
  */
 export function derivedUlid(ulid: string, identity: string): string {
   return ulid.slice(0, 20) + ulidFrom(0, `${ulid} ${identity}`).slice(20)

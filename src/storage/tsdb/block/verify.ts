@@ -1,3 +1,4 @@
+// Checks the checksums of a block on the local disk.
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import { finishSteps, type Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -6,6 +7,7 @@ import { PageCache } from './pages.ts'
 import { BlockReader } from './reader.ts'
 
 const cacheBytes = 1 << 20
+/** The generator yields after about this many bytes, so that its thread can do other work. */
 const bytesPerStep = 256 << 10
 /** Finding a series, chunk or posting list takes about as long as checking this many bytes. */
 const lookupBytes = 256
@@ -41,5 +43,6 @@ export function* verifyBlock(disk: Disk, path: string): Steps {
 
 /** Runs `verifyBlock` without pauses. Throws only if the system lacks resources, such as file descriptors. */
 export function isIntactBlock(disk: Disk, path: string): boolean {
+  // `ifUsable` returns null for files that are missing or damaged
   return ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null
 }

@@ -21,6 +21,7 @@ export type BlockDescriptionToWrite = Readonly<{
   minTime: number
   maxTime: number
   compaction: BlockCompaction
+  /** Null for a block that belongs to no shard. */
   shard: BlockShard | null
 }>
 
@@ -32,12 +33,14 @@ export class BlockWriter {
   readonly #format: BlockFormat
   readonly #index: IndexWriter
   readonly #chunks: ChunkSegmentsWriter
+  /** The numbers of float and histogram samples, series and chunks, for meta.json. */
   #floats = 0
   #histograms = 0
   #series = 0
   #chunkCount = 0
   #done = false
 
+  /** The `format` `dense` stores floats in Promhive's own smaller encoding, which Prometheus cannot read. */
   constructor(
     disk: Disk,
     parent: string,
@@ -117,6 +120,7 @@ export class BlockWriter {
     writeTombstones(this.#disk, this.#directory, new Tombstones())
     if (check !== undefined) yield* check(this.#directory)
 
+    // A block of the same name is replaced
     const place = `${this.#parent}/${this.ulid}`
     this.#disk.remove(place)
     this.#disk.rename(this.#directory, place)

@@ -60,6 +60,7 @@ export class BitWriter {
   view: DataView
   /** How many bits have been written. */
   position: number
+  /** The first `headerBytes` are left free, for the caller to fill in. */
   constructor(headerBytes: number, capacity = 256) {
     this.bytes = new Uint8Array(capacity)
     this.view = new DataView(this.bytes.buffer)
@@ -117,6 +118,7 @@ export class BitWriter {
 export class BitReader {
   bytes: Uint8Array = noBytes
   position = 0
+  /** The number of bits in `bytes`. */
   end = 0
   high = 0
   low = 0
@@ -126,6 +128,7 @@ export class BitReader {
     this.end = bytes.length * 8
     if (bytes.length < headerBytes) throw this.short(headerBytes * 8)
   }
+  /** The error for a read of `count` bits beyond the end. */
   short(count: number): PromhiveError {
     return new PromhiveError(
       'DECODE',
@@ -169,6 +172,7 @@ export class BitReader {
       this.low = this.bits(count) | 0
     }
   }
+  /** Reads a LEB128 number into `high` and `low`. */
   uvarint64(): void {
     let low = 0
     let high = 0
@@ -189,6 +193,7 @@ export class BitReader {
       bit: this.position,
     })
   }
+  /** Reads a signed zig-zag LEB128 number into `high` and `low`. */
   varint64(): void {
     this.uvarint64()
     const sign = -(this.low & 1)

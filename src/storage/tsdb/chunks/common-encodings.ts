@@ -1,5 +1,6 @@
 // Converts chunks to encodings 1 to 3, which every program that reads Prometheus' blocks knows.
-// Thanos refuses the newer encodings, which hold start times or XOR2, and dense chunks.
+// These are XOR floats, histograms and float histograms. Thanos refuses the newer encodings, which hold start times or
+// XOR2, and dense chunks (Promhive's own encoding of floats).
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { inPrometheusEncodings } from './dense/convert.ts'

@@ -12,9 +12,10 @@ export const chunkEncoding = {
   histogram: 2,
   floatHistogram: 3,
   xor2: 4,
+  /** `St`: with start times. */
   histogramSt: 5,
   floatHistogramSt: 6,
-  /** Promhive's own. The number leaves room for new encodings of Prometheus. */
+  /** Promhive's own, smaller encoding of floats. The number leaves room for new encodings of Prometheus. */
   dense: 64,
 } as const
 export type ChunkEncoding = (typeof chunkEncoding)[keyof typeof chunkEncoding]
@@ -28,6 +29,7 @@ export function holdsFloats(encoding: number): boolean {
   return encoding === chunkEncoding.xor || encoding === chunkEncoding.xor2 || encoding === chunkEncoding.dense
 }
 
+/** Reads the number from the chunk's header, without decoding. */
 export function sampleCount(encoding: number, chunk: Uint8Array): number {
   if (encoding === chunkEncoding.histogramSt || encoding === chunkEncoding.floatHistogramSt)
     return histogramHeader(chunk, 'with start times').count

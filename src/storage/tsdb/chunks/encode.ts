@@ -54,6 +54,7 @@ export function encodeChunks(
         OpenHistogramChunk.start(times[at]!, histograms![at]!, null, withStarts ? startAt(at) : null)
       let open = begin(i)
       for (let at = i + 1; at < end; at++) {
+        // `append` returns a new chunk if the histogram cannot follow in this one, as after a counter reset
         const next = open.count < samplesPerChunk ? open.append(times[at]!, histograms![at]!, startAt(at)) : begin(at)
         if (next !== open) out.push(chunkOf(open))
         open = next

@@ -1,6 +1,9 @@
 // Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and
 // buckets are floats: whole in the first sample, XOR-compressed in the later ones.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
+//
+// A sample's numbers are in one array: count, zero count and sum at the indexes `atCount`, `atZeroCount` and `atSum`,
+// and the buckets from `atBuckets` on. The layout is the schema, zero threshold and spans that all samples share.
 import type { ReusedBuckets } from '../../../core/model/bucket-pool.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { bucketCount } from '../../../core/model/histogram-buckets.ts'
@@ -87,6 +90,7 @@ export function decodeFloatHistogram(
   }
 }
 
+/** Copies buckets, into the query's reusable memory if it has some. */
 function copyOf(numbers: Float64Array, from: number, to: number, reused: ReusedBuckets | null): Float64Array {
   if (reused === null) return numbers.slice(from, to)
   const out = reused.take(to - from)
@@ -99,6 +103,7 @@ export class FloatHistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
   #values = new XorValues(0, 'writer')
   #time = 0
+  /** The time between the two newest samples. */
   #delta = 0
 
   /** The numbers of the newest sample. The array may be longer. */
@@ -106,6 +111,7 @@ export class FloatHistogramSamples {
     return this.#values.numbers
   }
 
+  /** Writes the layout and the first sample. `stale`: the sample is a staleness marker. */
   first(time: number, histogram: Histogram, stale: boolean): void {
     const layout = stale ? emptyLayout : layoutOf(histogram)
     putLayout(this.writer, layout)
@@ -145,6 +151,7 @@ export class FloatHistogramSamples {
     into.put(this.#delta)
   }
 
+  /** Restores what `pack` has saved. `time` is that of the newest sample. */
   unpack(from: PackedNumbers, buckets: number, time: number): void {
     if (this.last.length < atBuckets + buckets) this.#values = new XorValues(atBuckets + buckets, 'writer')
     this.#values.unpack(from, atBuckets + buckets)

@@ -63,6 +63,7 @@ export function spansOf(indices: ArrayLike<number>): Span[] {
   return spans
 }
 
+/** Saves a layout in the form in which the head keeps it in memory. `putLayout` writes that of chunks. */
 export function packLayout(
   into: PackedNumbers,
   { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }: HistogramLayout,
@@ -129,6 +130,7 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
   const bounds = layout.customBounds ?? new Float64Array(0)
   putVarbitUint(writer, bounds.length)
   for (const bound of bounds) {
+    // A bound of whole thousandths is stored as their number + 1. Any other is a 0, followed by the float.
     const thousandths = Math.round(bound * 1000)
     if (bound * 1000 >= 0 && bound * 1000 <= 33_554_430 && thousandths / 1000 === bound)
       putVarbitUint(writer, thousandths + 1)
@@ -162,6 +164,7 @@ export function readLayout(reader: BitReader): HistogramLayout {
   return { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }
 }
 
+/** One byte: 0 for zero, the exponent + 244 for a power of two, or 255, which the whole float follows. */
 function putZeroThreshold(writer: BitWriter, threshold: number): void {
   scratch[0] = threshold
   const exponent = ((scratchBits[1]! >>> 20) & 0x7ff) - 1023
@@ -256,6 +259,7 @@ export function withKnownSchema(histogram: Histogram): Histogram {
   }
 }
 
+/** Merges buckets for a schema that is lower `by` this much. */
 function coarser(spans: readonly Span[], buckets: Float64Array, by: number): { spans: Span[]; buckets: Float64Array } {
   const sums = new Map<number, number>()
   bucketIndices(spans).forEach((index, i) => {

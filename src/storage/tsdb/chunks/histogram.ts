@@ -34,6 +34,7 @@ export const atZeroCount = 1
 export const atSum = 2
 export const atBuckets = 3
 
+/** The fields of a histogram that is a staleness marker. Only its sum, which is not here, marks it. */
 export const staleHistogram = {
   schema: 0,
   zeroThreshold: 0,
@@ -156,6 +157,7 @@ function readBuckets(state: Float64Array, buckets: number): void {
   for (let b = 0; b < buckets; b++) state[b]! += state[buckets + b]!
 }
 
+/** Adds up the differences between neighbours to counts, in the query's reusable memory if it has some. */
 function absolute(differences: Float64Array, from: number, length: number, reused: ReusedBuckets | null): Float64Array {
   if (length === 0) return noBuckets
   const out = reused?.take(length) ?? new Float64Array(length)
@@ -175,8 +177,10 @@ export class HistogramSamples {
   #deltas = new Float64Array(0)
   readonly #sum = new XorValues(1, 'writer')
   #time = 0
+  /** The time between the two newest samples. */
   #delta = 0
 
+  /** Writes the layout and the first sample. `stale`: the sample is a staleness marker. */
   first(time: number, histogram: Histogram, stale: boolean): void {
     const { count, zeroCount, positiveBuckets, negativeBuckets } = stale ? staleHistogram : histogram
     putLayout(this.writer, stale ? emptyLayout : layoutOf(histogram))
@@ -224,6 +228,7 @@ export class HistogramSamples {
     return true
   }
 
+  /** Writes a sample without its buckets: time, count, zero count and sum. */
   #putTotals(time: number, histogram: Histogram, stale: boolean): void {
     const delta = time - this.#time
     putVarbitInt(this.writer, delta - this.#delta)
@@ -240,7 +245,7 @@ export class HistogramSamples {
     this.#sum.put(this.writer, 0, (this.last[atSum] = histogram.sum))
   }
 
-  /** Saves the state besides the writer and the newest time. */
+  /** Saves the state besides the writer and the newest time. The head keeps it in this form between two samples. */
   pack(into: PackedNumbers, buckets: number): void {
     into.reserve(2 * (buckets + 1))
     into.putAll(this.last, atBuckets, atBuckets + buckets)
@@ -257,6 +262,7 @@ export class HistogramSamples {
 
   #packTotals(into: PackedNumbers): void {
     this.#sum.pack(into, 1)
+    // The indexes below `atSum` are those of the count and the zero count
     into.reserve(1 + 2 * atSum)
     into.put(this.#delta)
     for (let at = 0; at < atSum; at++) {
@@ -325,6 +331,7 @@ function repackGrown(from: PackedNumbers, into: PackedNumbers, buckets: Float64A
   target.setUint8(into.at, width)
   target.setUint8(deltasAt + shift, deltaWidth)
   const changes = scratch
+  // Each number is read as a 32-bit word. Shifting left and back by the unused bits leaves it with its sign.
   const unused = 32 - width * 8
   const deltaUnused = 32 - deltaWidth * 8
   let bits = 0

@@ -1,5 +1,7 @@
 // Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each
 // chunk costs a header, a checksum, an index entry, and a first time and value that are not compressed.
+//
+// To pack a chunk means to encode it as XOR again, in fewer bits than appending sample by sample takes.
 import { SampleColumns } from '../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { type ChunkData, samplesPerChunk } from './encode.ts'
@@ -87,6 +89,8 @@ function joinSteady(chunks: readonly ChunkData[], from: number, to: number): Chu
   const count = chunkSampleCount(first.bytes)
   if (count < 2) return null
   const step = (first.maxTime - first.minTime) / (count - 1)
+  // An XOR chunk begins with 2 bytes for the count, the first time, 8 bytes of the first value, and the first interval.
+  // `value` is the index of that value, and `steps` the index after that interval.
   const value = endOfTime(first.bytes, 2)
   const steps = endOfTime(first.bytes, value + 8)
   let total = 0
@@ -102,6 +106,7 @@ function joinSteady(chunks: readonly ChunkData[], from: number, to: number): Chu
     total += samples
     last = maxTime
   }
+  // The second sample adds one zero bit, and each later one two
   const out = new Uint8Array(steps + ((total * 2 - 3 + 7) >>> 3))
   out.set(first.bytes.subarray(0, steps))
   out[0] = total >>> 8

@@ -60,13 +60,16 @@ type Stored = Readonly<{
  */
 type Fit = Readonly<{ positive: Union; negative: Union }>
 type Union = Readonly<{ indices: readonly number[]; chunkLacks: boolean; sampleLacks: boolean }>
+/** The chunk and the sample have the same buckets, so no indices are needed. */
 const sameBuckets: Union = { indices: [], chunkLacks: false, sampleLacks: false }
 
 export class OpenHistogramChunk {
   readonly isFloat: boolean
+  /** The number of samples. */
   count = 0
   minTime = 0
   maxTime = 0
+  /** What the chunk says about a counter reset before its first sample, or that it has gauges. */
   #header: ResetHeader = resetHeader.unknown
   #layout: HistogramLayout = emptyLayout
   #lastStale = false
@@ -110,7 +113,7 @@ export class OpenHistogramChunk {
     return chunk
   }
 
-  /** Chunk encoding. */
+  /** The chunk encoding: 2 for integers and 3 for floats, or 5 and 6 with start times. */
   get encoding(): 2 | 3 | 5 | 6 {
     if (this.#starts !== null) return this.isFloat ? 6 : 5
     return this.isFloat ? 3 : 2
@@ -213,6 +216,7 @@ export class OpenHistogramChunk {
    */
   append(time: number, histogram: Histogram, startTime = 0): OpenHistogramChunk {
     assert(this.isFloat === isFloatChunk(histogram), 'histogram of the other kind appended to a chunk')
+    // With start times, the header has only 14 bits for the number of samples
     assert(this.count < (this.#starts === null ? 0xffff : 0x3fff), 'histogram chunk is full')
     const gauge = histogram.counterReset === counterReset.gauge
     const { fit, header } = gauge ? this.#compareGauge(histogram) : this.#compare(histogram)
@@ -286,6 +290,10 @@ export class OpenHistogramChunk {
     return a.length === b.length && a.every((bound, i) => bound === b[i])
   }
 
+  /**
+   * How a counter's histogram fits this chunk (`stale`: it is a staleness marker, which always fits). With null it
+   * needs a new chunk, and `header` says whether a reset is the reason.
+   */
   #compare(histogram: Histogram): { fit: Fit | 'stale' | null; header: ResetHeader } {
     const { notReset, reset, unknown, gauge } = resetHeader
     if (this.count > 0 && this.#header === gauge) return { fit: null, header: this.isFloat ? unknown : notReset }
@@ -391,6 +399,7 @@ function widen(histogram: Histogram, positiveSpans: readonly Span[], negativeSpa
   }
 }
 
+/** Moves buckets from the indices `from` to their places among the wider indices `to`. */
 function spread(from: Int32Array, buckets: Float64Array, to: Int32Array): Float64Array {
   const out = new Float64Array(to.length)
   let a = 0

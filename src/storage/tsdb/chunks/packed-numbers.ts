@@ -4,6 +4,7 @@
 //   small integer   LEB128 of its zig-zag form + 1        any other number   0, then its eight bytes
 //   run             the width of its numbers in bytes, then each in that width, little-endian; or 0, then each as above
 
+/** Integers of a smaller magnitude count as small. */
 const smallMax = 2 ** 29
 
 /**
@@ -11,11 +12,13 @@ const smallMax = 2 ** 29
  */
 export class PackedNumbers {
   view: DataView = new DataView(new ArrayBuffer(0))
+  /** The index of the next byte. */
   at = 0
   #reserved = 0
 
   /** Must be called before this many numbers are written. A run of n numbers counts as n + 1. */
   reserve(numbers: number): void {
+    // A number takes at most 9 bytes
     const need = this.at + numbers * 9
     if (need <= this.#reserved) return
     const grown = new Uint8Array((this.#reserved = need * 2))
@@ -97,10 +100,11 @@ function widthOf(values: Float64Array, from: number, to: number): number {
 
 /** @param bits the OR of the numbers of a run, with the negative ones inverted. */
 export function widthOfBits(bits: number): number {
+  // The significant bits and one for the sign, rounded up to bytes
   return (40 - Math.clz32(bits)) >> 3
 }
 
-/** The size of a run whose numbers have one width. */
+/** The size of a run whose numbers have one width. That is one byte for the width, and four for the last number. */
 export function runBytes(count: number, width: number): number {
   return 1 + (count - 1) * width + 4
 }

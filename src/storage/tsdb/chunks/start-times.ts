@@ -14,7 +14,9 @@ const fromMax = 0x7f
 export class StartTimes {
   /** Start time of the sample that was read last; 0 = unknown. */
   value = 0
+  /** From the header: whether the first sample has a start time. */
   #first = false
+  /** From the header: the index from which start times are stored; 0: they are not. */
   #from = 0
   #difference = 0
   reset(header: number): void {
@@ -40,6 +42,7 @@ export class StartTimes {
 /** Writes the start times of samples. `header` is the header byte for the samples written so far. */
 export class StartTimesWriter {
   header = 0
+  /** The start time of the previous sample. */
   #last = 0
   #difference = 0
   /** To be called after sample `index` (from 0) has been written. @param startTime 0 = unknown. */

@@ -34,8 +34,10 @@ export function putVarbitUint(writer: BitWriter, value: number): void {
   putRow(writer, widths.length, value)
 }
 
+/** Writes a number with the width at index `row` of `widths`; the index after the last stands for 64 bits. */
 function putRow(writer: BitWriter, row: number, value: number): void {
   const width = widths[row] ?? 64
+  // `row` + 1 ones, and a zero
   const prefix = (2 << (row + 1)) - 2
   // The fast path: prefix and number fit into 32 bits
   if (width <= 25) return writer.put((prefix << width) | (value & ((1 << width) - 1)), row + 2 + width)
@@ -60,6 +62,7 @@ function readRow(reader: BitReader): number {
 /** Exact within ±2^53, rounded beyond. */
 export function readVarbitInt(reader: BitReader): number {
   const { bytes, position } = reader
+  // The fast path below reads three bytes at once, and handles numbers of up to 12 bits
   if (position + 24 > reader.end) return readAnyInt(reader)
   const word = wordAt(bytes, position)
   const ones = Math.clz32(~word)
@@ -78,6 +81,7 @@ function wordAt(bytes: Uint8Array, position: number): number {
 function smallValue(word: number, ones: number): number {
   const size = 1 << (ones * 3)
   const bits = (word >>> (31 - ones * 4)) & (size - 1)
+  // Subtracts `size` if the bits exceed half of it, which stands for a negative number; without a branch
   return bits - (((size - bits * 2) >> 31) & size)
 }
 

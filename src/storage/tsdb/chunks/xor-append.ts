@@ -2,6 +2,10 @@
 // of them.
 //
 //   state of chunk i   counts u16 │ positions u32 (bits from the chunk's start) │ times f64 │ deltas f64 │ values u32 high, low │ windows u16 (leading << 8 | trailing)
+//
+// `times` and `values` are those of the newest sample, and `deltas` its distance from the one before. A value is stored
+// as its XOR with the previous one. The window is the part of that XOR which is written, given by its numbers of
+// leading and trailing zeros. xor.ts has the format.
 import { assert } from '../../../core/base/assert.ts'
 import { lengthen } from '../../../core/base/grow-column.ts'
 import { highAt } from '../../../core/model/staleness.ts'
@@ -82,6 +86,7 @@ export function appendXor(
   if (count > 1) {
     const delta = time - states.times[i]!
     const change = delta - states.deltas[i]!
+    // A zero bit needs no write. Other changes get the prefix 10, 110, 1110 or 1111, for 14, 17, 20 or 64 bits.
     if (change === 0) at++
     else if (change >= -0x1fff && change <= 0x2000) at = putBits(bytes, at, 0x8000 | (change & 0x3fff), 16)
     else if (change >= -0xffff && change <= 0x10000) at = putBits(bytes, at, 0xc0000 | (change & 0x1ffff), 20)
@@ -107,9 +112,11 @@ export function appendXor(
       const windowLeading = window >>> 8
       const windowTrailing = window & 0xff
       if (window !== noWindow && leading >= windowLeading && trailing >= windowTrailing) {
+        // The prefix 10: the window stays
         at = putBits(bytes, at, 2, 2)
         at = putWindow(bytes, at, changeHigh, changeLow, windowTrailing, 64 - windowLeading - windowTrailing)
       } else {
+        // The prefix 11, then a new window: 5 bits for its leading zeros, and 6 for its size
         const size = 64 - leading - trailing
         at = putBits(bytes, at, 0x1800 | (leading << 6) | (size & 63), 13)
         at = putWindow(bytes, at, changeHigh, changeLow, trailing, size)

@@ -15,7 +15,9 @@ import { highAt, staleLow } from '../../../core/model/staleness.ts'
 import { highHalf, putBits, putBits64, putUvarint64, putVarint64 } from './bits.ts'
 import { chunkTimeMax, trailingZeros, xorSampleBytesMax } from './xor-append.ts'
 
+/** The changed values in a group. */
 const groupLength = 3
+/** What a new window costs. */
 const windowBits = 11
 
 // These arrays never grow, because V8 compiles quicker code for constant ones. Pages that are never written take no
@@ -52,7 +54,7 @@ export function packXor(times: Float64Array, bits: Uint32Array, from: number, to
   return chunk
 }
 
-/** Writes all samples but the first. */
+/** Writes all samples but the first, from bit `start` on. `changed` is the result of `gather`. Returns the end. */
 function putSamples(start: number, times: Float64Array, from: number, count: number, changed: number): number {
   let at = start
   let delta = 0
@@ -74,6 +76,7 @@ function putSamples(start: number, times: Float64Array, from: number, count: num
       at++
       continue
     }
+    // The prefix 10 keeps the window. The prefix 11 begins a new one, with its leading zeros (5 bits) and size (6).
     let header = 2
     let headerBits = 2
     if (next === runEnd) {
@@ -111,6 +114,8 @@ function smaller(a: number, b: number): number {
 
 /** Plans the run from the changed value `first` on, and stores its window at that index. Returns the run's end. */
 function planRun(first: number, changed: number): number {
+  // The leading and trailing zeros of the run so far; `own` are those of the next group. A value costs 66 bits less its
+  // window's zeros: 64, and the prefix.
   let zeros = 64
   let zerosBehind = 64
   let bits = 0
@@ -131,6 +136,7 @@ function planRun(first: number, changed: number): number {
       own = leading[end]!
       ownBehind = trailing[end]!
     }
+    // The cost if the group begins a new run, and if it joins this one
     const apart = bits + windowBits + (next - end) * (66 - own - ownBehind)
     own = smaller(own, zeros)
     ownBehind = smaller(ownBehind, zerosBehind)
@@ -162,14 +168,17 @@ function gather(bits: Uint32Array, from: number, to: number): number {
     changes[n] = i - from
     highs[n] = high
     lows[n] = low
+    // The format allows at most 31 leading zeros
     leading[n] = Math.clz32(high | 1)
     trailing[n] = low !== 0 ? trailingZeros(low) : 32 + trailingZeros(high)
     n++
   }
+  // Ends the list: no later sample has the index 0
   changes[n] = 0
   return n
 }
 
+/** Writes a change of the interval, with the prefix 10, 110, 1110 or 1111 for 14, 17, 20 or 64 bits. */
 function putDelta(bytes: Uint8Array, at: number, change: number): number {
   if (change >= -0x1fff && change <= 0x2000) return putBits(bytes, at, 0x8000 | (change & 0x3fff), 16)
   if (change >= -0xffff && change <= 0x10000) return putBits(bytes, at, 0xc0000 | (change & 0x1ffff), 20)

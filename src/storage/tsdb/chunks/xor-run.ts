@@ -1,5 +1,8 @@
 // The fast path for appending to an open XOR chunk: successive samples of one series, with the chunk's state in local
 // variables. `appendXor` (xor-append.ts) handles the samples at which it stops.
+//
+// xor.ts has the format. A value is two 32-bit words, `high` and `low`, and is stored as its XOR with the previous one.
+// The window is the part of that XOR which is written: its leading zeros << 8 | its trailing zeros.
 import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xor-append.ts'
 
 /**
@@ -50,6 +53,7 @@ export function appendXorRun(
       break
     const changeHigh = lastHigh ^ high
     const changeLow = lastLow ^ low
+    // A sample with the same interval and value is two zero bits, which need no write
     const isSteady = change === 0 && (changeHigh | changeLow) === 0
     isFull = at + (isSteady ? 2 : changeBits) > limit
     if (isFull) break
@@ -61,6 +65,7 @@ export function appendXorRun(
     if (change === 0) at++
     else {
       delta = step
+      // The prefix 10, and the change of the interval in 14 bits
       put(bytes, at, 0x8000 | (change & 0x3fff), 16)
       at += 16
     }
@@ -72,6 +77,7 @@ export function appendXorRun(
     lastLow = low
     let leading = Math.min(31, Math.clz32(changeHigh))
     let trailing = changeLow !== 0 ? trailingZeros(changeLow) : 32 + trailingZeros(changeHigh)
+    // The prefix 10 keeps the window. The prefix 11 begins a new one, with its leading zeros (5 bits) and size (6).
     if (window !== noWindow && leading >= window >>> 8 && trailing >= (window & 0xff)) {
       leading = window >>> 8
       trailing = window & 0xff

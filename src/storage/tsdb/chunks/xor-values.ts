@@ -1,12 +1,18 @@
 // XOR-compressed floats outside of XOR chunks: the sums of histograms, and all numbers of float histograms.
 // The bits are the same as in XOR chunks.
+//
+// Each float is stored as its XOR with its previous value. The window is the part of that XOR which is written, given
+// by its numbers of leading and trailing zeros. The prefix 0 means the same value, 10 the same window, and 11 a new
+// one.
 import { staleHigh, staleLow } from '../../../core/model/staleness.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { putWindow, trailingZeros } from './xor-append.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 
+/** In `#leading`: the float has no window yet. */
 const noWindow = 0xff
+/** What `pack` takes for a float: its 8 bytes, and 2 for its window. */
 const packedBytes = 10
 
 /** n floats, each with its own window of significant bits. `numbers` and `bits` are views of the same memory. */

@@ -76,6 +76,8 @@ export function decodeXorWithin(
   into.reserve(count)
   const lengthBefore = into.length
   const { times, bits } = into
+  // Each sample is written at index `n`, which advances only if the sample is in the range. `at` counts bytes, and
+  // `position` bits. The value is kept as its two 32-bit words, `high` and `low`.
   let n = lengthBefore
 
   const end = (start + length) * 8
@@ -121,8 +123,8 @@ export function decodeXorWithin(
   }
 
   samples: for (let i = next; i < count; i++) {
-    // The next bits, from the top. At least 25 of them are valid: the part for the time takes 24 at most,
-    // and the part for the value (13) is read anew if needed
+    // Here, `window` is the input's next bits, from the top, so it is negative if the next bit is 1. At least 25 of
+    // them are valid: the part for the time takes 24 at most, and the part for the value (13) is read anew if needed
     let window: number
     if (i === 1) {
       const from = at
@@ -137,7 +139,8 @@ export function decodeXorWithin(
     } else {
       window = view.getInt32(position >>> 3) << (position & 7)
       if (window >>> 30 === 0) {
-        // A series with a steady interval and value takes two bits a sample: handles a whole run of them at once
+        // A series with a steady interval and value takes two bits a sample: handles a whole run of them at once.
+        // At least 24 zero bits follow, so the run may reach beyond this word.
         const isLong = window >>> 8 === 0
         const zeros = isLong ? zeroBits(view, position, end) : Math.clz32(window)
         const last = Math.min(count, i + (zeros >>> 1))
@@ -282,6 +285,7 @@ function broken(why: string): PromhiveError {
   return new PromhiveError('DECODE', `cannot decode XOR chunk: ${why}`)
 }
 
+/** The encoder's state, for one chunk with the index 0. */
 const encoding = new XorStates(1)
 let output = new Uint8Array(4096)
 
@@ -302,6 +306,7 @@ export function encodeXorView(times: Float64Array, bits: Uint32Array, from: numb
   else output.fill(0, 0, encoding.byteLength(0))
   encoding.clear(0)
   for (let i = from; i < to;) {
+    // The fast path takes as many samples as it can, and `appendXor` the one at which it has stopped
     const next = appendXorRun(encoding, 0, output, 0, output.length, times, bits, i, to, chunkTimeMax)
     if (next > i) i = next
     else appendXor(encoding, 0, output, 0, times, bits, i++)

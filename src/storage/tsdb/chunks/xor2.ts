@@ -6,6 +6,9 @@
 //
 //   sample   0 as before   10 ΔΔt = 0, changed value   110 ΔΔt <13>, value   1110 ΔΔt <20>, value   11110 ΔΔt <64>, value   11111 ΔΔt = 0, stale
 //   value    0 as before   10 window as before   110 new window   111 stale          changed value   0 window as before   1 new window
+//
+// A changed value is stored as its XOR with the previous one. The window is the part of that XOR which is written,
+// given by its numbers of leading and trailing zeros.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
 import { isStaleAt, staleHigh, staleLow } from '../../../core/model/staleness.ts'
@@ -54,6 +57,7 @@ export function decodeXor2(chunk: Uint8Array, startMs: number, endMs: number, in
       time += delta
       stale = readValue()
     } else {
+      // The number of ones in the prefix selects a case of `sample` in the table above
       let ones = 0
       while (ones < 5 && reader.bit() === 1) ones++
       if (ones === 2) delta += readSigned(13)
@@ -97,6 +101,7 @@ function readValue(): boolean {
   return false
 }
 
+/** In `#leading`: there is no window yet. */
 const noWindow = 0xff
 
 /**
@@ -164,6 +169,7 @@ class ValueWindow {
   constructor(writer: BitWriter) {
     this.#writer = writer
   }
+  /** Notes the value with which the next one is compared, as its two 32-bit words. */
   keep(high: number, low: number): void {
     this.#high = high
     this.#low = low
@@ -180,6 +186,10 @@ class ValueWindow {
     else if (high >>> 0 === this.#high >>> 0 && low >>> 0 === this.#low >>> 0) this.#writer.put(0, 1)
     else this.#change(high, low, 4, 3, 5, 3)
   }
+  /**
+   * Writes a changed value. `reuse` is the prefix that keeps the window, and `fresh` that for a new one, each with its
+   * length in bits.
+   */
   #change(high: number, low: number, reuse: number, reuseBits: number, fresh: number, freshBits: number): void {
     const changeHigh = high ^ this.#high
     const changeLow = low ^ this.#low

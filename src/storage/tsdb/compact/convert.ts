@@ -1,5 +1,8 @@
 // Rewrites one block as a dense one. Unlike a merge, this preserves everything that identifies the block: its sources,
 // which show what is uploaded, its hints, its key, and its precedence over overlapping blocks.
+//
+// A dense block has floats in Promhive's own smaller encoding. The key (../block/key.ts) identifies a block for imports
+// and restores. The precedence, which is part of its name, decides between samples of the same time.
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'

@@ -1,4 +1,7 @@
 // Finds the samples of a block that retention rules no longer keep, and writes the block again without them.
+//
+// A series' cutoff (`fromMs`) is the time before which its samples have expired. `Cutoffs` has one list of rules for
+// each set of rules. In a list, the first rule that matches a series applies.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
@@ -40,6 +43,7 @@ export function* findExpired(block: BlockReader, cutoffs: Cutoffs): Steps<Expire
   const list = cutoffs[0] ?? []
   const ruleOf = ruleFinder(list)
   let visited = 0
+  // The series that expire wholly, those that lose only older samples, and the sum of the shares that these lose
   let whole = 0
   let cut = 0
   let cutShares = 0
@@ -49,6 +53,7 @@ export function* findExpired(block: BlockReader, cutoffs: Cutoffs): Steps<Expire
     for (const ref of selectPostings(block.index, compileMatchers(rule.matchers))) {
       if (++visited % seriesPerStep === 0) yield
       const labels = block.labelsOf(ref)
+      // An earlier rule matches the series too, so it is not counted again
       if (ruleOf(labels) !== index) continue
 
       const fromMs = cutoffOf(labels)

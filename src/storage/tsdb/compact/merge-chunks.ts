@@ -8,6 +8,7 @@ import { dropDeleted } from '../block/reader.ts'
 import { type ChunkData, copySample, encodeChunks, isSameChunk } from '../chunks/encode.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 
+/** Buffers that all calls reuse. */
 const decoded = new SampleColumns()
 const merged = new SampleColumns()
 
@@ -18,10 +19,12 @@ const merged = new SampleColumns()
 export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
   // Fast path: blocks of successive times
   if (chunks.every((chunk, i) => i === 0 || chunks[i - 1]!.maxTime < chunk.minTime)) return [...chunks]
+  // `rank` remembers the order of the blocks, which decides between samples of the same time
   const order = chunks.map((chunk, rank) => ({ chunk, rank }))
   order.sort((a, b) => a.chunk.minTime - b.chunk.minTime || a.chunk.maxTime - b.chunk.maxTime || a.rank - b.rank)
   const out: ChunkData[] = []
   for (let i = 0; i < order.length;) {
+    // Collects the chunks that overlap, directly or through others. Identical copies are dropped.
     const group = [order[i]!]
     let end = order[i]!.chunk.maxTime
     let next = i + 1
@@ -67,5 +70,6 @@ function mergeSamples(chunks: readonly ChunkData[]): void {
     if (merged.length > 0 && merged.times[merged.length - 1] === times[i]) continue
     copySample(decoded, i, merged)
   }
+  // The histograms' hints about counter resets referred to their former neighbours
   forgetResets(merged, 0)
 }

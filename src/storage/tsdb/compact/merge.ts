@@ -27,7 +27,7 @@ export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels)
  * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
  * If the cause is a damaged block, only that block is marked. If it is a full disk, none is.
  * `return()` ends the compaction and removes what was written.
- * @param joinedBytesMax see joinChunks.
+ * @param joinedBytesMax the largest total size of neighbouring chunks that are joined into one.
  * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same
  * name.
  */
@@ -43,12 +43,15 @@ export function* compactBlocks(
   const sorted = [...blocks].sort((a, b) => a.meta.minTime - b.meta.minTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const metas = sorted.map((block) => block.meta)
   const description = { ...mergedDescription(metas), ...(filter !== undefined && { shard: filter.shard }) }
+  // The `generation` changes with each split, so a filtered block gets another name than an unfiltered one
   const filtered = filter === undefined ? '' : `/${filter.shard.generation}`
   const ulid = compactedUlid(
     description.maxTime,
     metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}${filtered}`),
   )
+  // Of samples with the same time, that of the first block in this order counts
   const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
+  // The new block is dense (in Promhive's own encoding of floats) if any old one is
   const format = mergedFormat(blocks)
   const series = function* (): Generator<SeriesChunks> {
     for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime, filter?.keeps))
@@ -146,6 +149,7 @@ class SeriesCursor {
       { minTime: maxTime, maxTime: Infinity },
     ]
     const without = deleted.length === 0 ? outside : [...outside, ...deleted]
+    // `decodeAt` adds the block's path to an error of the decoder
     return decodeAt(`${block.path}/chunks`, 0, () => {
       const chunks = block.chunksOf(ref, minTime, maxTime - 1)
       const isWhole =

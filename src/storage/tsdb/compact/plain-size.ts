@@ -1,5 +1,7 @@
 // Estimates the space that dense blocks take in Prometheus' format. A fixed factor would not do: noisy gauges hardly
 // grow, but constants grow more than tenfold. So some chunks are converted.
+//
+// A dense block has floats in Promhive's own smaller encoding. Prometheus' format is called plain here.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { freeBytesOf, lackingBytes, type DiskWork } from '../../../core/ports/disk-reserve.ts'
@@ -61,6 +63,7 @@ const sum = (chunks: readonly ChunkData[], of: (chunk: ChunkData) => number): nu
 
 const samplesOf = ({ encoding, bytes }: ChunkData): number => Math.max(1, sampleCount(encoding, bytes))
 
+/** The share of a block's or chunk's time that lies within the range, from 0 to 1. */
 function shareWithin({ minTime, maxTime }: Range, range: Range): number {
   const overlapMs = Math.min(maxTime, range.maxTime) - Math.max(minTime, range.minTime)
   return Math.max(0, overlapMs) / Math.max(1, maxTime - minTime)
@@ -76,7 +79,7 @@ export function* checkSpaceForRange(
   checkSpaceForPlain(disk, directory, { kind: 'transfer', bytes: yield* plainBytes(disk, blocks, range) })
 }
 
-/** Like `checkRoom`, but its message says why so much space is needed. */
+/** Throws STORAGE_FULL unless there is room for the work. Unlike `checkRoom`, it says why so much is needed. */
 export function checkSpaceForPlain(disk: Disk, directory: string, work: DiskWork): void {
   const missingBytes = lackingBytes(disk, directory, work)
   if (missingBytes === 0) return

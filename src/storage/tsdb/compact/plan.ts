@@ -1,5 +1,8 @@
 // Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names.
 // Source: prometheus tsdb/compact.go, tsdb/db.go.
+//
+// A block's generation changes when its shard splits. The cutoff of a retention rule is the time before which the
+// rule's series lose their samples.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { type BlockMeta, blockHints, isOfStaleSeries } from '../block/meta.ts'
 
@@ -40,6 +43,7 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
  * The blocks of a group that are to be compacted into one now, oldest first; [] if there are none.
  * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block
  * has the same hint.
+ * `ranges` are the lengths of blocks, from `blockRanges`.
  * @param overlapping false: does not compact blocks because they overlap.
  * @param ruleTimesMs the times of retention rules. Until a rule's cutoff has passed them, blocks are not merged beyond
  * its step, because a longer block would be rewritten at every step.
@@ -72,6 +76,10 @@ export function planCompaction(
 /** Whether blocks that end at this time may be merged into one of this length. */
 type MergeTest = (range: number, endMs: number) => boolean
 
+/**
+ * Chooses, in this order: overlapping blocks (if `merges`), blocks that fill a longer range, or one block with many
+ * tombstones.
+ */
 function planClass(
   metas: readonly BlockMeta[],
   ranges: readonly number[],
@@ -87,6 +95,7 @@ function planClass(
   if (leveled.length > 0) return leveled
   for (const meta of settled.toReversed()) {
     if (meta.compaction.failed) continue
+    // A short block is rewritten only if it has as many tombstones as series, and a long one from 5% on
     const { numTombstones, numSeries } = meta.stats
     if (meta.maxTime - meta.minTime < ranges[Math.floor(ranges.length / 2)]!) {
       if (numTombstones > 0 && numTombstones >= numSeries) return [meta]
@@ -217,6 +226,7 @@ export function planRetention(
   const deletable = sorted.filter(({ meta }) => meta.compaction.deletable).map(({ meta }) => meta.ulid)
   const { retentionMs, nowMs, maxBytes, headBytes } = limits
   const newest = Math.min(nowMs, sorted[0]?.meta.maxTime ?? 0)
+  // The newest block never expires by time
   const beyondTime =
     retentionMs <= 0
       ? []

@@ -1,8 +1,8 @@
 // Writes a block that is going to replace the blocks from which its series come.
 //
-// A dense block is read back and compared with these series before it is renamed to its final name. The comparison must
-// come first: at startup, the parents of each finished block are removed, and nothing would show that a crash had
-// interrupted the comparison.
+// A dense block, which has floats in Promhive's own encoding, is read back and compared with these series before it is
+// renamed to its final name. The comparison must come first: at startup, the parents of each finished block are
+// removed, and nothing would show that a crash had interrupted the comparison.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { labelsEqual, printLabels, type Labels } from '../../../core/model/labels.ts'
@@ -26,6 +26,7 @@ export type Replacement = Readonly<{
   segmentBytesMax: number
   /** Reads the series, sorted by labels, anew at each call. Those without chunks are left out. */
   series: () => Iterable<SeriesChunks>
+  /** Called after all series are written, for meta.json. */
   describe: () => BlockDescriptionToWrite
 }>
 

@@ -1,6 +1,9 @@
 // Writes extra copies of the data, with one block per window, for Thanos and other programs that reject overlapping
 // blocks. (Each shard cuts its own blocks.) The storage never reads these copies, so it loses nothing if a copy is
 // damaged or removed.
+//
+// A window is the time range of one block as it is cut from the head, `rangeMs` long. Such a copy, with the series of
+// all shards, is called a whole block.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -40,6 +43,7 @@ const seriesPerStep = 64
  * names.
  */
 export function wholeUlid(startMs: number, endMs: number, owner: string): string {
+  // A copy has neither a shard nor a sequence number, so both are 0
   return blockUlid(0, startMs, endMs, owner === '' ? 'whole' : `whole ${owner}`, 0)
 }
 
@@ -60,9 +64,11 @@ export function planWholeBlocks(
 ): WholeBlockPlan {
   const missing = new Map<number, WholeBlock>()
   // A window may have a copy under another name, written before the external labels were changed.
-  // It may be in the bucket already, so no second copy is written
+  // It may be in the bucket already, so no second copy is written.
+  // The time in a copy's name is the end of its window.
   const written = new Set(Array.from(present, ulidTimeMs))
-  // The sidecar of the Prometheus that used this directory before has uploaded that server's blocks
+  // The sidecar of the Prometheus that used this directory before has uploaded that server's blocks.
+  // They have no shard, and their windows get no copy.
   const others = blocks.filter(({ shard }) => shard === null)
   const own = blocks.filter(({ shard }) => shard !== null).sort(byPrecedence)
   for (const { minTime, maxTime } of own) {

@@ -1,5 +1,8 @@
 // Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to
 // show ten, so names are made only for the entries that are shown.
+//
+// A pair is the id of a label name with a value. A fingerprint is a hash of a pair that is the same in all heads. The
+// focus label is the one whose values the request wants listed by their numbers of series.
 import { selectorsOrAll, type Matcher } from '../../../core/model/matcher.ts'
 import { compileMatchers } from '../../../core/model/matching.ts'
 import type { Head } from './head.ts'
@@ -105,9 +108,11 @@ function fingerprintsOf({ pairs }: Head, postings: Counts, name: string): Float6
 
 function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, shards: Uint8Array | null): Counts {
   if (shards === null && matchers.length === 0 && createdFromMs === undefined)
+    // Without a restriction, the lengths of the posting lists are the counts
     return { series: head.live, count: (pair) => head.postings.count(pair) }
   const counts = new Uint32Array(head.pairs.count)
   const isCounted = new Uint8Array(head.count)
+  // The head has creation times in microseconds
   const fromUs = (createdFromMs ?? -Infinity) * 1000
   let total = 0
   for (const selector of selectorsOrAll(matchers)) {
@@ -121,6 +126,7 @@ function countsOf(head: Head, { matchers, createdFromMs }: CardinalityScope, sha
   return { series: total, count: (pair) => counts[pair]! }
 }
 
+/** The values of exactly the entries that `of` names. Those that are 0 are left out. */
 function valuesOf(
   { pairs }: Head,
   postings: Counts,

@@ -56,7 +56,7 @@ export type ChunkStoreProblem = Readonly<{
   lost?: Readonly<{ startMs: number; endMs: number }>
 }>
 
-/** A chunk without samples, which stands for a lost one. */
+/** An XOR chunk (encoding 1) without samples, which stands for a lost one. */
 const emptyChunk = new Uint8Array(2)
 const emptyEncoding = 1
 
@@ -95,11 +95,13 @@ export class ChunkStore {
   #foundLength = 0
   /** Unused memory for the results of `data`. */
   #copies = new Uint8Array(0)
-  /** Counts segments with damaged files, and their chunks; then failed writes of full segments. */
+  /** The numbers of segments with damaged files, and of their chunks. */
   segmentsLost = 0
   chunksLost = 0
+  /** How often a full segment could not be written. */
   failedWrites = 0
 
+  /** `residentBytesMax` limits the memory of segments. Beyond it, the oldest full ones are only in files. */
   constructor(
     disk: Disk,
     directoryOf: (shard: number) => string,
@@ -207,6 +209,7 @@ export class ChunkStore {
 
   /** Appends the samples of a chunk in [startMs, endMs]. */
   read(entry: number, startMs: number, endMs: number, into: SampleColumns): void {
+    // A full chunk is cached whole or not at all, so no least number of samples is asked for
     if (this.#decoded.find(entry, 0, startMs, endMs, into)) return
     const source = this.#find(entry)
     if (source === null) return

@@ -1,4 +1,5 @@
-// Gives the chunks of a series for a block.
+// Gives the chunks of a series in the head, for a block. The open chunk is the one that still takes samples. For
+// floats, `xor.counts` has the number of its samples, and `firstTimes` and `xor.times` their range.
 import type { ChunkData } from '../chunks/encode.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
 import type { Head } from './head.ts'
@@ -23,6 +24,7 @@ export function headChunks(head: Head, series: number, startMs: number, endMs: n
       bytes: head.openChunk(series),
     })
   }
+  // Full chunks form a list, newest first. A link is an entry of the chunk store + 1, and 0 is the end.
   for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     const maxTime = chunks.maxTime(entry)

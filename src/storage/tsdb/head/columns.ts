@@ -1,5 +1,7 @@
 // Memory for the columns and open chunks of the head. Columns grow by half, so that at most a third of a column is
 // unused.
+//
+// A column is a typed array with an entry for each series or chunk. An open chunk is one that still takes samples.
 
 /** The next capacity for a column that must hold `need` entries. */
 export function nextCapacity(capacity: number, need: number): number {
@@ -20,10 +22,12 @@ export class ByteArena {
   /** For each size: the next address in its newest page that was never used, and how many ranges follow it. */
   readonly #fresh = new Uint32Array(classes)
   readonly #left = new Uint32Array(classes)
+  /** The same memory as `pages`, in other views. */
   readonly #words: Uint32Array[] = []
   readonly #views: DataView[] = []
   /** Ranges that were released while somebody still reads them: the size class of each, then its address. */
   #held: number[] = []
+  /** The number of calls of `hold` that are still in effect. */
   #holders = 0
 
   /** Gives out a range of this size class, filled with zeroes. */
@@ -85,6 +89,7 @@ export class ByteArena {
   }
 }
 
+/** The smallest range, in bytes. Size class c, from 0 to 7, has ranges of 2^c units. */
 const unit = 32
 const pageBytes = 1 << 18
 const pageUnits = pageBytes / unit

@@ -35,6 +35,7 @@ export function byCreation(head: Head, found: Uint32Array): Uint32Array {
 function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
   let last = 0
   for (let i = 0; i < found.length; i++) last = Math.max(last, shards[found[i]!]!)
+  // A counting sort: counts the series of each shard, adds these up to each shard's start, and places the series
   const starts = new Uint32Array(last + 2)
   for (let i = 0; i < found.length; i++) starts[shards[found[i]!]! + 1]!++
   for (let shard = 1; shard <= last; shard++) starts[shard]! += starts[shard - 1]!
@@ -43,6 +44,7 @@ function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
   return out
 }
 
+/** The end of the run that begins at `from`, in which creation times do not fall. */
 function runEnd(series: Uint32Array, created: Float64Array, from: number): number {
   let end = from + 1
   while (end < series.length && created[series[end - 1]!]! <= created[series[end]!]!) end++

@@ -22,7 +22,9 @@ type Slots = Readonly<{
   owners: Uint32Array
   /** Like `owners`: the chunk that gets the slot if it is read once more. */
   candidates: Uint32Array
+  /** How many more reads of other chunks the slot resists before one of them becomes the candidate. */
   patience: Uint8Array
+  /** The number of cached samples. */
   counts: Uint8Array
   firstTimes: Float64Array
   /** Time between two samples; 0 if there is only one. */
@@ -47,6 +49,7 @@ export class DecodedChunks {
   readonly #mask: number
   /** Null until a chunk has been read. */
   #slots: Slots | null = null
+  /** Whether a chunk has been read since the last `trim`. */
   #isUsed = false
   readonly #columns = new SampleColumns(samplesMax)
   readonly #place: XorPlace = { samples: 0, position: 0, delta: 0, leading: 0, trailing: 0 }
@@ -151,7 +154,9 @@ export class DecodedChunks {
     const { times, bits } = columns
     if (known === 0) firstTimes[slot] = times[0]!
     const step = known > 1 ? steps[slot]! : columns.length > 1 ? times[1]! - times[0]! : 0
+    // A chunk with uneven times is not kept: the slot stays without an owner
     for (let i = 1; i < columns.length; i++) if (times[i]! - times[i - 1]! !== step) return
+    // Skips the two words of the last known sample, which is in the page already
     const skipped = known > 0 ? 2 : 0
     for (let i = skipped, at = base + known * 2; i < columns.length * 2; i++) page[at++] = bits[i]!
     steps[slot] = step

@@ -10,12 +10,15 @@ type Deletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs:
 
 /** Returns the number of series that were rewritten. */
 export function deleteSamples(head: Head, shard: number, deletion: Deletion): number {
+  // Paused queries must learn that their data is about to move
   head.views.beforeRemoval()
+  // Selects only this shard's series: the array has a 1 for each wanted shard
   const mine = new Uint8Array(shard + 1)
   mine[shard] = 1
   const kept = new SampleColumns()
   let changed = 0
   for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
+    // For a series from an HA pair, records up to when its samples were deleted
     head.replicas.noteDeletion(series, deletion.endMs)
     head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
     kept.clear()
@@ -25,12 +28,14 @@ export function deleteSamples(head: Head, shard: number, deletion: Deletion): nu
       touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
     if (!touched) continue
     changed++
+    // The time of the series' newest sample
     const last = head.xor.times[series]!
     head.clearSamples(series)
     for (let i = 0; i < kept.length; i++) {
       const time = kept.times[i]!
       if (time >= deletion.startMs && time <= deletion.endMs) continue
       const histogram = kept.histograms?.[i] ?? null
+      // With −Infinity as the lower bound, no histogram is too old
       if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
       else head.append(series, kept.times, kept.bits, i)
     }

@@ -7,10 +7,12 @@ type Entry = Readonly<{ series: number; exemplar: Exemplar }>
 
 export class ExemplarRing {
   #entries: (Entry | undefined)[]
+  /** The index that the next exemplar takes, which is that of the oldest one in a full ring. */
   #next = 0
   #size = 0
   /** The newest exemplar of each series, and the times of all, by which a repeated late one is recognized. */
   readonly #bySeries = new Map<number, { newest: Exemplar; newestHasTime?: boolean; readonly times: Set<number> }>()
+  /** The numbers of stored exemplars, and of those that were rejected as out of order. */
   appended = 0
   outOfOrder = 0
 
@@ -33,6 +35,7 @@ export class ExemplarRing {
     return Infinity
   }
 
+  /** The number of series that have exemplars. */
   get series(): number {
     return this.#bySeries.size
   }
@@ -48,6 +51,7 @@ export class ExemplarRing {
     windowMs = 0,
   ): boolean {
     if (this.#entries.length === 0) return true
+    // An exemplar without a time of its own gets the caller's `timeMs` or, if that is 0, `nowMs`
     const exemplar: Exemplar = {
       labels: given.labels,
       value: given.value,
@@ -103,6 +107,7 @@ export class ExemplarRing {
    */
   restore(entries: readonly Entry[]): void {
     for (const { series, exemplar } of entries.toSorted((a, b) => a.exemplar.timeMs - b.exemplar.timeMs))
+      // With an infinite window, none is rejected as too old
       this.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
   }
 
@@ -158,6 +163,7 @@ export class ExemplarRing {
 
   /** Keeps as many of the newest exemplars as fit. */
   resize(capacity: number): void {
+    // With a capacity of 0, `slice(Infinity)` keeps none; `slice(-0)` would keep all
     const entries = [...this.entries()].slice(-Math.max(0, capacity) || Infinity)
     this.#entries = new Array<Entry | undefined>(Math.max(0, capacity))
     this.#next = 0

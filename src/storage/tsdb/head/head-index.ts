@@ -1,6 +1,9 @@
 // The series of a head without their samples: numbers them, keeps their labels as ids of pairs, and finds them by
 // labels or posting lists. head.ts extends it instead of holding it, so that hot loops reach all columns of a series
 // through one object.
+//
+// A pair is a label name with a value. A column is a typed array with an entry for each series number. Canonical label
+// bytes are the sorted names and values of a series, each after its length.
 import { viewOf } from '../../../core/base/byte-ranges.ts'
 import type { ByteWriter } from '../../../core/base/bytes.ts'
 import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
@@ -22,16 +25,21 @@ export abstract class HeadIndex {
   count = 0
   /** Number of series. */
   live = 0
+  /** How many series were ever added. */
   seriesCreated = 0
   /** Called when a series was added or removed, so that lists of labels may have changed. */
   onLabels: () => void = () => {}
+  /** How many series were ever removed. Caches compare it, because numbers of removed series are used again. */
   seriesRemoved = 0
 
+  /** 1 if the number belongs to a series, 0 if it is free. */
   alive = new Uint8Array(firstCapacity)
   /** When each series was created, in µs. Gives series of all shards an order. */
   created = new Float64Array(firstCapacity)
   shards = new Uint16Array(firstCapacity)
+  /** The hash of each series' canonical label bytes. */
   hashes = new Uint32Array(firstCapacity)
+  /** For each series, a list in a page: the number of its pairs, and then their ids. */
   readonly labelLists = new LabelLists()
   readonly knownLabels = new KnownLabels(this)
   /**
@@ -40,12 +48,14 @@ export abstract class HeadIndex {
    */
   #freeSeries = 0
   protected readonly table = new SeriesTable()
+  /** Whether `index` has been called. */
   #isIndexed = false
   readonly #pairScratch: number[] = []
   /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
   #labelBytes: Uint8Array = new Uint8Array(0)
   #labelView = viewOf(this.#labelBytes)
 
+  /** What paused queries see of the head. */
   abstract readonly views: ReadViews
   /** Prepares the sample columns for a new series, whose number may have been used before. */
   protected abstract resetSamples(series: number): void
@@ -104,7 +114,7 @@ export abstract class HeadIndex {
     return out
   }
 
-  /** The labels whose names are marked in the mask. */
+  /** Some labels of a series. @param wanted has a 1 at the id of each name that is wanted. */
   someLabels(series: number, wanted: Uint8Array): Labels {
     const page = this.labelLists.page(series)
     const start = this.labelLists.start(series)
@@ -142,6 +152,7 @@ export abstract class HeadIndex {
     const page = this.labelLists.page(series)
     const start = this.labelLists.start(series)
     const end = start + 1 + page[start]!
+    // 123, 44 and 125 are the characters { , and }
     into.byte(123)
     for (let k = start + 1; k < end; k++) {
       if (k > start + 1) into.byte(44)
@@ -235,6 +246,7 @@ export abstract class HeadIndex {
     this.alive.fill(1, first, this.count)
     this.shards.fill(shard, first, this.count)
     this.hashes.set(hashes, first)
+    // Queries that pause from now on see the new series
     this.views.advance()
     return first
   }

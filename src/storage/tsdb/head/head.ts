@@ -9,6 +9,9 @@
 // A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in
 // open-histograms.ts. The head knows neither logs nor threads: shards apply batches in the order of the log, and the
 // result depends only on the batches.
+//
+// A publisher is a writer of the log, and a ref is the number by which it names a series. A link to a full chunk is its
+// entry in the chunk store + 1, and 0 ends a list.
 import { assert } from '../../../core/base/assert.ts'
 import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -27,7 +30,7 @@ import { OutOfOrder } from './out-of-order.ts'
 import { ReadViews } from './read-view.ts'
 import { StartRuns } from './start-runs.ts'
 
-/** What happened to a sample. */
+/** What happened to a sample. At the series' newest time, the same value is `unchanged`, another a `duplicate`. */
 export const outcome = { appended: 0, duplicate: 1, outOfOrder: 2, outOfBounds: 3, tooOld: 4, unchanged: 5 } as const
 export type Outcome = (typeof outcome)[keyof typeof outcome]
 
@@ -46,6 +49,7 @@ export class Head extends HeadIndex {
   readonly chunks: ChunkStore
   /** Late samples: those older than the newest sample of their series. */
   readonly outOfOrder: OutOfOrder
+  /** The start times of counters, which the head keeps apart from their samples. */
   readonly starts = new StartRuns()
   /** For series from an HA pair: which of its servers they come from. */
   readonly replicas = new PairRows()
@@ -58,6 +62,7 @@ export class Head extends HeadIndex {
   chunksCreated = 0
   chunksRemoved = 0
 
+  /** The time of the first sample in each open float chunk. */
   firstTimes = new Float64Array(firstCapacity)
   readonly #open = new OpenFloats(firstCapacity)
   /**
@@ -67,6 +72,7 @@ export class Head extends HeadIndex {
   readonly xor = this.#open.xor
   /** Number of refs that publishers and others have to each series. Only series without refs are removed. */
   holders = new Uint32Array(firstCapacity)
+  /** The link to each series' newest full chunk. */
   newestChunk = new Uint32Array(firstCapacity)
   /** 1 if the open float chunk of a series may have staleness markers. */
   marked = new Uint8Array(firstCapacity)
@@ -104,6 +110,7 @@ export class Head extends HeadIndex {
     const open = xor.counts[series]!
     const last = xor.times[series]!
     if (time <= last) {
+      // `xor.values` has the upper half first, unlike `bits`
       const isSame = xor.values[series * 2 + 1] === bits[index * 2] && xor.values[series * 2] === highAt(bits, index)
       if (time === last && isSame && !this.histograms.slots.has(series)) return outcome.unchanged
       if (!isWithinBounds) return outcome.outOfBounds
@@ -162,6 +169,7 @@ export class Head extends HeadIndex {
     return next
   }
 
+  /** @param minValidMs older samples are out of bounds. */
   appendHistogram(series: number, time: number, histogram: Histogram, minValidMs: number): Outcome {
     const last = this.xor.times[series]!
     const stale = isStale(histogram.sum)
@@ -201,6 +209,7 @@ export class Head extends HeadIndex {
   /** Moves the open chunk, if there is one, to the chunk store. */
   closeChunk(series: number): void {
     if (this.xor.counts[series] === 0) return this.histograms.close(series)
+    // The chunk store takes 0 for "unknown", which a chunk with staleness markers must be
     const samples = this.marked[series] === 1 ? 0 : this.xor.counts[series]!
     this.#keepChunk(
       series,
@@ -400,6 +409,7 @@ export class Head extends HeadIndex {
    * Memory of all columns, lists and arenas in bytes, by purpose. Includes room to grow, but not the JavaScript heap.
    */
   get memory(): HeadMemory {
+    // The bytes of one series in all columns together
     const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 4 + 4 + 1 + 4 + 1 + 4
     return {
       series: this.alive.length * perSeries + this.table.byteLength + this.starts.byteLength + this.replicas.byteLength,
@@ -412,7 +422,7 @@ export class Head extends HeadIndex {
 
   // ---- snapshots: the state of an open chunk besides its bytes
 
-  /** Index of the open chunk in `arenaPage`. Valid until the function that `holdOpenChunks` returned is called. */
+  /** Address of the open chunk in `arena`. Valid until the function that `holdOpenChunks` returned is called. */
   openChunkAt(series: number): number {
     return this.#open.address(series)
   }

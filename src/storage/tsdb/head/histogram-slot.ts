@@ -24,6 +24,7 @@ export function slotBytesFor(histogram: Histogram): number {
   return Math.ceil(bytes / 128) * 128
 }
 
+/** The encoders and cursors that all slots share. */
 const chunks = { integer: new OpenHistogramChunk(false, false), float: new OpenHistogramChunk(true, false) }
 const encoders = { integer: new HistogramSamples(), float: new FloatHistogramSamples() }
 const packing = new PackedNumbers()
@@ -34,11 +35,15 @@ export class HistogramSlot {
   isFloat = false
   minTime = 0
   maxTime = 0
+  /** The number of buckets in the newest sample. */
   buckets = 0
+  /** The size of the slot. */
   byteLength = 0
   #isGauge = false
   #endsStale = false
+  /** Where the chunk's bytes begin in the slot. */
   #chunkAt = 0
+  /** The length of the chunk in bits. */
   #chunkBits = 0
   #memory = noMemory
 
@@ -50,6 +55,7 @@ export class HistogramSlot {
     return slot
   }
 
+  /** The chunk encoding: 2 for integer histograms, 3 for float histograms. */
   get encoding(): 2 | 3 {
     return this.isFloat ? 3 : 2
   }
@@ -117,6 +123,7 @@ export class HistogramSlot {
     const { writer } = encoder
     const fullBytes = this.#chunkBits >>> 3
     const tailAt = this.#chunkAt + fullBytes
+    // The writer gets only the chunk's last, unfinished byte, and continues from there
     writer.loadByte(memory.getUint8(tailAt), this.#chunkBits & 7)
     packing.at = 0
     if (this.isFloat || !encoders.integer.nextPacked(this.#readState(), packing, this.maxTime, time, histogram)) {

@@ -38,6 +38,7 @@ export class KnownLabels {
     const labels = this.#head.labels(series)
     this.#sets.set(series, labels)
     this.#bytes += setBytes.fixed + labels.length * setBytes.perText
+    // Says that several responses will use this set, so that its texts are worth caching
     labelTexts.expect(labels)
     return labels
   }

@@ -16,9 +16,9 @@ const selectorMax = 1 << 12
 const entriesMax = 1 << 18
 
 export type Selection = Readonly<{
-  /** Never changed. */
+  /** The numbers of the series in the head. Never changed. */
   series: Uint32Array
-  /** See `PartSet.selectionId`. Only a selection that is kept has one. */
+  /** Equal ids mean the same series in the same order. Only a selection that is kept in the cache has one. */
   id?: number | undefined
   isInCreationOrder: boolean
   /**
@@ -97,6 +97,7 @@ class KnownSelections {
     const { pairs, postings, seriesCreated } = this.#head
     const metric = matchers.find(({ name, kind, value }) => name === metricNameLabel && kind === '=' && value !== '')
     if (metric === undefined) return seriesCreated
+    // The number of the metric's series; −1 says that the head does not know the metric
     const pair = pairs.find(metricNameLabel, metric.value)
     return pair === -1 ? 0 : postings.count(pair)
   }
@@ -123,6 +124,7 @@ class KnownSelections {
     return labels
   }
 
+  /** Adds to the size of the cache, and first empties it if that would exceed the limit. */
   #count(entries: number): void {
     if (this.#entries + entries > entriesMax) this.#clear()
     this.#entries += entries

@@ -1,6 +1,8 @@
 // The label set of every series as a list of pair ids, in order of their names.
 //
 //   pages   Uint32Array: [count, pair id…] per series, none across two pages        at   Uint32Array[series]: page << 16 | entry
+//
+// A pair is a label name with a value (label-pairs.ts). A place is where a list begins: page << 16 | entry.
 import { assert } from '../../../core/base/assert.ts'
 import { firstCapacity, lengthen } from '../../../core/base/grow-column.ts'
 
@@ -15,8 +17,10 @@ export const labelPageEntries = 1 << pageBits
 const inPage = labelPageEntries - 1
 
 export class LabelLists {
+  /** The place of each series' list. */
   #at = new Uint32Array(firstCapacity)
   readonly #pages: Uint32Array[] = []
+  /** The first free entry of the newest page. It begins as full, so that the first list adds a page. */
   #used = labelPageEntries
   /**
    * By number of pairs, the start of a linked list of free places: a place + 1, or 0 if there is none. The last entry
@@ -40,6 +44,7 @@ export class LabelLists {
   page(series: number): Uint32Array {
     return this.#pages[this.#at[series]! >>> pageBits]!
   }
+  /** The index of the series' list in its page. */
   start(series: number): number {
     return this.#at[series]! & inPage
   }

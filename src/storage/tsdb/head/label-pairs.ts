@@ -7,6 +7,8 @@
 //   names    one entry per label name, with the ids of its pairs
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
+//
+// The canonical bytes of a pair are its name and its value in UTF-8, each after its length as a varint.
 import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { assert } from '../../../core/base/assert.ts'
 import { commonPrefix, copyRange, viewOf } from '../../../core/base/byte-ranges.ts'
@@ -20,6 +22,7 @@ import { hashBytes } from '../../../core/model/label-bytes.ts'
 /** The arena is compacted only if it has at least this many unused bytes. */
 const deadBytesMin = 1 << 16
 
+/** The memory of a string, besides its characters. */
 const stringBytes = 24
 
 export class LabelPairs {
@@ -37,6 +40,7 @@ export class LabelPairs {
   #hashes = new Uint32Array(firstCapacity)
   #nameIds = new Uint32Array(firstCapacity)
   #table = new Uint32Array(firstCapacity * 4)
+  /** By pair: a cache of its value as a string. */
   readonly #values: (string | undefined)[] = []
   /** `bytes`: the size of the name with its length. */
   readonly #names: { name: string; bytes: number; pairs: number[] }[] = []
@@ -140,6 +144,7 @@ export class LabelPairs {
     return value
   }
 
+  /** The index of the value's text in the arena: after the name, and after the value's length. */
   #valueAt(pair: number): number {
     const arena = this.#arena
     let at = this.#starts[pair]! + this.#names[this.#nameIds[pair]!]!.bytes
@@ -198,7 +203,8 @@ export class LabelPairs {
     const end = nameAt - 1 + this.#lengths[pair]!
     const nameLength = arena[nameAt - 1]!
     const valueAt = nameAt + nameLength + 1
-    // Nearly all pairs have lengths of one byte, and need no escaping
+    // Nearly all pairs have lengths of one byte, and need no escaping.
+    // 34, 58 and 92 are the quote, the colon and the backslash. Bytes below 32 need escaping too.
     if (nameLength < 128 && arena[valueAt - 1]! < 128) {
       into.room(end - nameAt + 5)
       const { bytes } = into
@@ -351,6 +357,7 @@ export class LabelPairs {
     this.#dead = 0
   }
 
+  /** Enters a pair in the hash table. */
   #place(pair: number): void {
     const mask = this.#table.length - 1
     let slot = this.#hashes[pair]! & mask

@@ -1,6 +1,8 @@
 // The late samples that are not in a chunk yet (out-of-order.ts): a linked list for each series, newest first, in
 // columns that all series share. A backlog gives all series of a sender a few such samples, and columns of their own
 // would take a kilobyte for each.
+//
+// A late sample is older than the newest one of its series.
 import { growTo } from '../../../core/base/grow-column.ts'
 import { unpooled } from '../../../core/model/bucket-pool.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
@@ -12,11 +14,16 @@ export type LateValue = Readonly<{ high: number; low: number; histogram: Histogr
 /** A list is the index of its first entry. Index 0 is not used, and ends a list. */
 export class LateLists {
   #times = new Float64Array(0)
+  /** Two words for each entry: the lower and the upper half of its value. */
   #bits = new Uint32Array(0)
+  /** The next older entry of the same list. */
   #next = new Uint32Array(0)
   readonly #histograms = new Map<number, Histogram>()
+  /** The first entry that was never used. */
   #end = 1
+  /** The start of the list of released entries; 0 if there is none. */
   #free = 0
+  /** The number of entries in use. When it falls to 0, the columns are freed. */
   #live = 0
   readonly #columns = new SampleColumns()
 
@@ -32,6 +39,7 @@ export class LateLists {
     this.#times[entry] = time
     this.#bits[entry * 2] = low
     this.#bits[entry * 2 + 1] = high
+    // `unpooled` copies the buckets out of memory that is going to be reused
     if (histogram !== null) this.#histograms.set(entry, unpooled(histogram))
     let newer = 0
     let older = list

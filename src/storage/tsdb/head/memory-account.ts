@@ -6,8 +6,12 @@
 // An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is
 // made only when this upper bound reaches the reserve. When that happens is part of the state, which follows from the
 // log alone and is kept in snapshots.
+//
+// Kept series are those that count for the memory: a writer still has a ref to them, or their newest sample is recent
+// (series-usage.ts). To retire series means to write them to blocks early, so that they cease to count.
 import { seriesCost, type Retirement, type SeriesUsage } from './series-usage.ts'
 
+/** What a snapshot keeps. The fields are explained in `MemoryAccount`. */
 export type MemoryState = Readonly<{
   bytes: number
   unsureBytes: number
@@ -17,6 +21,7 @@ export type MemoryState = Readonly<{
   bytesMax: number
   growth: readonly (readonly [job: string | null, growth: Growth])[]
 }>
+/** What a job has taken of the reserve, and whether it was refused since the last `age`. */
 type Growth = Readonly<{ bytes: number; wasRefused: boolean }>
 
 /** The fraction of the memory at which the reserve begins. */
@@ -34,8 +39,9 @@ const retiredMax = { burst: 10, perAge: 0.5 }
 
 export class MemoryAccount {
   readonly #usage: SeriesUsage
-  /** An upper bound for the memory of the kept series, and by how much it may be too high. */
+  /** An upper bound for the memory of the kept series. */
   #bytes: number
+  /** By how much that bound may be too high. */
   #unsureBytes: number
   /** The memory of series that have just ceased to count, and stay in the head until their block is written. */
   #leavingBytes: number
@@ -99,7 +105,7 @@ export class MemoryAccount {
     return this.freeBytes < reserveBytes
   }
 
-  /** Whether retirements are within their bound. */
+  /** Whether retirements are within their bound. Version 1 of the accounting rules has none. */
   get mayRetire(): boolean {
     return this.#usage.accounting > 1 && this.#retiredBytes < this.bytesMax * retiredMax.burst
   }
@@ -113,6 +119,7 @@ export class MemoryAccount {
     this.#releasedBytes = 0
     const leftBytes = this.#usage.keptBytes(retirement)
     const freedBytes = this.#bytes + this.#leavingBytes - leftBytes
+    // In a flood, most series have ended after a single sample, and making room would only admit more of them
     if (freedBytes < this.bytesMax * retiredMin || this.#usage.isFlood(retirement)) return 0
     this.#retiredBytes += freedBytes
     this.#leavingBytes = 0
@@ -148,6 +155,7 @@ export class MemoryAccount {
     return isAdmitted
   }
 
+  /** Charges a new series with its highest possible cost. */
   add(bytesAtMost: number): void {
     this.#bytes += bytesAtMost
     this.#unsureBytes += bytesAtMost

@@ -1,4 +1,7 @@
 // Lists the label names, label values and series of a head.
+//
+// A pair is the id of a label name with a value, and its posting list has the series with that label.
+// `knownSelections(head).find(matchers, true)` returns the matching series, cached and in any order.
 import type { CompiledMatcher } from '../../../core/model/matching.ts'
 import type { JsonBytes } from '../../../core/model/json-bytes.ts'
 import type { Head } from './head.ts'
@@ -8,10 +11,12 @@ import { selectSeries } from './select.ts'
 
 /** True if the series has a chunk that overlaps [startMs, endMs]. */
 export function overlaps(head: Head, series: number, startMs: number, endMs: number): boolean {
+  // Looks at the open histogram chunk, the open float chunk (`xor`), the full chunks, and the late samples
   const open = head.openHistogram(series)
   if (open !== undefined && open.maxTime >= startMs && open.minTime <= endMs) return true
   if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs)
     return true
+  // Full chunks form a list, newest first. A link is an entry of the chunk store + 1, and 0 is the end.
   for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) {
     if (head.chunks.maxTime(link - 1) < startMs) break
     if (head.chunks.minTimes[link - 1]! <= endMs) return true
@@ -143,9 +148,11 @@ export function writeSeriesJson(
 ): boolean {
   const found = seriesInRange(head, selectors, startMs, endMs)
   const shown = limit > 0 ? Math.min(limit, found.length) : found.length
+  // 91, 44 and 93 are the characters [ , and ]
   into.byte(91)
   for (let i = 0; i < shown; i++) {
     if (i > 0) into.byte(44)
+    // Label sets come from a cache, unless there are more than it holds
     if (found.length <= knownLabelsMax) into.labels(head.knownLabels.of(found[i]!))
     else head.writeLabelsJson(found[i]!, into)
   }

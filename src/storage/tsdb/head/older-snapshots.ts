@@ -23,6 +23,7 @@ import {
 type AddedLater = 'log' | 'arrivals' | 'dated' | 'samples' | 'marked'
 export type AnyMeta = Omit<SnapshotMeta, AddedLater> & Partial<Pick<SnapshotMeta, AddedLater>>
 
+/** From this version on, the header has the numbers of series and chunks. */
 export const versionWithSizes = 2
 /** The indexes of some sections. */
 const at = { hashes: 2, counts: 4, positions: 5, open: 10, chunkTimes: 12 }
@@ -41,6 +42,7 @@ export function olderSections(bytes: Uint8Array, version: number): Uint8Array[] 
   return meta === undefined ? [] : [...sections, meta]
 }
 
+/** Pads each open chunk of version 1 to a multiple of 4 bytes. `positions` are the chunks' lengths in bits. */
 function withGaps(open: Uint8Array, counts: Uint16Array, positions: Uint32Array): Uint8Array {
   const out = new ByteWriter(open.length + 4 * counts.length)
   let from = 0
@@ -58,7 +60,10 @@ function withGaps(open: Uint8Array, counts: Uint16Array, positions: Uint32Array)
  * yet.
  */
 export function withNewerParts(meta: AnyMeta, sections: Uint8Array[]): SnapshotParts {
+  // A series' hash takes 4 bytes, and a chunk's time 8
   const series = (sections[at.hashes]?.length ?? 0) >> 2
+  // Without newer fields, the log begins at offset 1, numbers of samples are unknown (0), and any open chunk may have
+  // staleness markers (`marked`)
   const all = (): number[] => Array.from({ length: series }, (_, i) => i)
   return {
     meta: {
@@ -76,6 +81,7 @@ export function withNewerParts(meta: AnyMeta, sections: Uint8Array[]): SnapshotP
   }
 }
 
+/** The memory of each series' open histogram chunk, which follows from its newest sample. */
 function slotBytesOf({ histograms }: AnyMeta, count: number): Uint32Array {
   const column = new Uint32Array(count)
   for (const { series, isFloat, bytes } of histograms)
@@ -83,7 +89,7 @@ function slotBytesOf({ histograms }: AnyMeta, count: number): Uint32Array {
   return column
 }
 
-/** Release 0.2 never retired series to make room. */
+/** Adds the fields for retirement: moving ended series to blocks to make room, which release 0.2 never did. */
 function withRetirement({ memory, ...state }: LimiterState): LimiterState {
   const limiterDefaults = { idleCutMs: -Infinity, accounting: 1, unusedBytes: 0, resumed: [] }
   const memoryDefaults = { releasedBytes: Infinity, retiredBytes: 0 }

@@ -1,5 +1,8 @@
 // The open float chunk of each series: its bits, in an arena with ranges of growing size, and the state that the next
 // sample needs.
+//
+// An open chunk is the one that still takes samples. In `xor`, by series: `counts` has the number of its samples,
+// `positions` its length in bits, and `deltas` the time between its two newest samples.
 import { assert } from '../../../core/base/assert.ts'
 import { lengthen } from '../../../core/base/grow-column.ts'
 import { highAt } from '../../../core/model/staleness.ts'
@@ -14,7 +17,7 @@ import { DecodedChunks } from './decoded-chunks.ts'
 const steadySampleBits = 2
 const secondSampleBits = 49
 
-/** Floats in columns, whose series are named by a publisher's refs. */
+/** Floats in columns, whose series are named by refs: the numbers that their writer has given them. */
 export type RefSamples = Readonly<{ refs: Uint32Array; times: Float64Array; bits: Uint32Array; length: number }>
 /** A chunk takes no further sample if it is full, or began before the window of that sample. */
 type ChunkBounds = Readonly<{ firstTimes: Float64Array; samplesMax: number; windowStartMs: number }>
@@ -23,7 +26,9 @@ export class OpenFloats {
   readonly arena = new ByteArena()
   /** When a series' chunk has been closed, `times` and `values` (bits) still have its newest time and float. */
   readonly xor: XorStates
+  /** By series: the address of its range in the arena. */
   #addresses: Uint32Array
+  /** By series: the size class of its range. Class 0 is the smallest, and each next one is twice as large. */
   #classes: Uint8Array
   readonly #decoded = new DecodedChunks(1 << 12)
 
@@ -94,6 +99,7 @@ export class OpenFloats {
         to,
         endMs,
       )
+      // A negative result is the complement of the index, and says that the range is too small for that sample
       if (next >= 0) return next
       next = ~next
       if (classBytes(sizeClass) === arenaBytesMax) return next
@@ -166,6 +172,7 @@ export class OpenFloats {
     const page = arena.page(address)
     const offset = arena.offset(address)
     const length = this.xor.byteLength(series)
+    // The decoder reads a little beyond a chunk, so one at the end of its page is decoded from a copy
     if (offset + length + lookAheadBytes > page.length) decodeXor(this.bytes(series), startMs, endMs, into)
     else if (!this.#decoded.find(series, this.xor.counts[series]!, startMs, endMs, into))
       this.#decoded.read(series, page, arena.view(address), offset, length, startMs, endMs, into)

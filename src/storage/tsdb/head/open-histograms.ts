@@ -1,4 +1,7 @@
 // The open chunks of the head's native histograms, each in a slot (histogram-slot.ts), and when they are closed.
+//
+// An open chunk is the one that still takes samples. Its slot is a piece of memory whose size follows from the newest
+// sample. That size is 0 for a staleness marker, which closes the chunk.
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
@@ -9,6 +12,7 @@ export type OpenHistogramsDependencies = Readonly<{
   samplesPerChunk: number
   /** A chunk never belongs to two aligned windows of this length. */
   windowMs: number
+  /** Must copy the chunk, because its slot is used again. */
   onClosed: (series: number, chunk: HistogramSlot) => void
 }>
 
@@ -68,11 +72,13 @@ export class OpenHistograms {
     const open = slot.load()
     const next = open.append(time, histogram)
     if (next !== open) return next
+    // A chunk that outgrows its slot is not stored: the slot still has it without this sample, which begins the next
     return slot.store(open, slotBytes, slotBytes === 0 ? 'may exceed' : 'must fit')
       ? null
       : OpenHistogramChunk.start(time, histogram, slot.load())
   }
 
+  /** Passes the series' open chunk, if it has one, to `onClosed`. */
   close(series: number): void {
     const slot = this.#slots.get(series)
     if (slot === undefined) return
@@ -80,6 +86,7 @@ export class OpenHistograms {
     this.#deps.onClosed(series, slot)
   }
 
+  /** Discards the series' open chunk with its samples. */
   drop(series: number): void {
     this.byteLength -= this.#slots.get(series)?.byteLength ?? 0
     this.#slots.delete(series)

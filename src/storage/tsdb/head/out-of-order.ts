@@ -6,6 +6,9 @@
 // Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
 // If two samples have the same time, the first one to arrive wins, no matter when chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
+//
+// A link to a chunk is its entry in the chunk store + 1; `previous` has the link to the next older one, and 0 ends a
+// list. A list of open samples is 0 if it is empty.
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { forgetResets } from '../../../core/model/histogram-reset.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
@@ -45,7 +48,7 @@ export class OutOfOrder {
   readonly #chunks: ChunkStore
   readonly #series = new Map<number, Late>()
   readonly #lists = new LateLists()
-  /** By shard. */
+  /** By shard: the estimated memory of its late samples. */
   readonly #bytes: number[] = []
   /** By shard: the chunks that have been added since the last `freeze`. */
   readonly #newChunks: number[] = []
@@ -226,8 +229,8 @@ export class OutOfOrder {
   }
 
   /**
-   * Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, it may be newer than all
-   * in-order samples.
+   * Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, which turns all samples into
+   * late ones when the clock was set back, it may be newer than all in-order samples.
    */
   newestTime(shard: number): number {
     let time = -Infinity
@@ -300,6 +303,7 @@ export class OutOfOrder {
     )
   }
 
+  /** Encodes the open samples of a series as chunks. */
   #close(late: Late): void {
     const open = this.#lists.read(late.open)
     const { times, length } = open
@@ -325,6 +329,7 @@ export class OutOfOrder {
     }
   }
 
+  /** The samples of the chunks from `newest` on and of an open list, sorted. Valid until the next call. */
   #read(newest: number, list: number, { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
     const all = this.#scratch
     all.clear()

@@ -2,12 +2,17 @@
 // a short list in an arena of ranges whose sizes are powers of two, and a long list in a typed array of its own.
 //
 //   lengths  Uint32Array[pairs]      places  Uint32Array[pairs]   length 1: the series; ≤ longest: arena address; else index into `long`
+//
+// A pair is a label name with a value. An address in the arena is page << 16 | entry.
 import { firstCapacity, growTo, lengthen } from '../../../core/base/grow-column.ts'
 import { nextCapacity } from './columns.ts'
 import type { LabelLists } from './label-lists.ts'
 
 const pageEntries = 1 << 16
-/** Entries of the first page that are used, unless its first range is longer: see firstCapacity. */
+/**
+ * Entries of the first page that are used, unless its first range is longer. They are few, so that the code for a new
+ * page has run before V8 optimizes it (see firstCapacity).
+ */
 const firstPageEntries = 256
 /** The longest list in the arena. Its ranges have 4, 8, … 4096 entries. */
 const arenaListMax = 4096
@@ -16,7 +21,9 @@ export class Postings {
   #lengths = new Uint32Array(firstCapacity)
   #places = new Uint32Array(firstCapacity)
   readonly #pages: Uint32Array[] = []
+  /** The addresses of free ranges, by the logarithm of their size. */
   readonly #free: number[][] = []
+  /** The first entry of the newest page that was never used. */
   #fresh = 0
   readonly #long: Uint32Array[] = []
   /**
@@ -52,6 +59,7 @@ export class Postings {
       at = 0
     } else {
       let address = this.#places[pair]!
+      // The length is a power of two, so the range is full
       if (n >= 4 && (n & (n - 1)) === 0) {
         const moved = this.#allocate(n * 2)
         const from = this.#pages[address >>> 16]!
@@ -82,6 +90,7 @@ export class Postings {
   build(series: number, pairs: number, lists: LabelLists): void {
     this.#hold(pairs)
     const lengths = this.#lengths
+    // For each pair, its next series is written to `targets[pair]` at the index `ends[pair]`
     const ends = new Uint32Array(pairs)
     const targets = new Array<Uint32Array>(pairs)
     for (let pair = 0; pair < pairs; pair++) {
@@ -111,6 +120,7 @@ export class Postings {
     }
   }
 
+  /** Makes the columns long enough for this pair. */
   #hold(pair: number): void {
     if (pair < this.#lengths.length) return
     const capacity = nextCapacity(this.#lengths.length, pair + 1)
@@ -164,6 +174,7 @@ export class Postings {
     return this.#pages[place >>> 16]!.subarray(start, start + n)
   }
 
+  /** Moves a list from the arena to an array of its own. */
   #promote(pair: number, n: number): void {
     const address = this.#places[pair]!
     const start = address & 0xffff

@@ -31,7 +31,7 @@ export class ReadViews {
     this.#copyNewestTimes = newest
   }
 
-  /** @param hidden lower caps that hide unfinished appends (the query's isolation). They apply from the start. */
+  /** @param hidden lower caps that hide appends which not all shards have applied yet. They apply from the start. */
   open(hidden: SeriesCaps | null = null): ReadView {
     const view = new ReadView(
       () => (this.#caps ??= this.#copyNewestTimes()),
@@ -134,8 +134,9 @@ export class ReadView {
   }
 
   /**
-   * For the view of a second head, such as that of hinted records. The query's merged set belongs to `holder`, the view
-   * of the main head, and must also be selected again after a removal in the second head.
+   * For the view of a second head, such as that for records which have bypassed the log during an outage of NATS. The
+   * query's merged set belongs to `holder`, the view of the main head, and must also be selected again after a removal
+   * in the second head.
    */
   reportRemovalsTo(holder: ReadView): void {
     this.#holder = holder
@@ -149,6 +150,7 @@ export class ReadView {
 
   removed(series: Iterable<number>): void {
     const { caps } = this
+    // Hides all samples of the series that get these numbers next
     if (caps !== null) for (const one of series) if (one < caps.length) caps[one] = -Infinity
   }
 

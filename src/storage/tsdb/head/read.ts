@@ -100,6 +100,7 @@ function countWhole(head: Head, series: number, startMs: number, endMs: number):
     if (maxTime < startMs) break
     const minTime = chunks.minTimes[entry]!
     if (minTime > endMs) continue
+    // 0 means unknown: the range cuts the chunk, or the store has no count for it
     const samples = minTime < startMs || maxTime > endMs ? 0 : chunks.countedSamples(entry)
     if (samples === 0) return -1
     count += samples

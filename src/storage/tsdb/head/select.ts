@@ -82,6 +82,7 @@ const none = new Uint32Array(0)
 
 function passingPairs(head: Head, matcher: CompiledMatcher): readonly number[] {
   const { pairs } = head
+  // The matcher names a finite set of values, so these are looked up instead of testing all
   if (matcher.setMatches !== null) {
     const out: number[] = []
     for (const value of matcher.setMatches) {

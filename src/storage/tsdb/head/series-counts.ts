@@ -1,7 +1,7 @@
 // Counts the series of a head that are in some state. Each count reads all series.
 import type { Head } from './head.ts'
 
-/** Number of series with an open chunk. */
+/** Number of series with an open chunk: histograms have a slot for it, and floats a count of samples above 0. */
 export function openChunks(head: Head): number {
   let open = head.histograms.slots.size
   for (let series = 0; series < head.count; series++) if (head.xor.counts[series]! > 0) open++
@@ -26,7 +26,7 @@ export function staleSeries(head: Head): number {
   return stale
 }
 
-/** Number of stale series that may be removed. */
+/** Number of stale series that may be removed, because no writer refers to them and they have no late samples. */
 export function endedSeries(head: Head): number {
   let ended = 0
   for (let series = 0; series < head.count; series++) if (head.hasEnded(series)) ended++

@@ -100,8 +100,8 @@ export class SeriesLimiter {
   /** The estimated memory of series that are in the head although they no longer count. Differs between replicas. */
   unusedBytes = 0
   /**
-   * For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the
-   * shard's memory.
+   * For the temporary head of hinted records, which writers send directly while NATS is down: the limiter of the head
+   * that follows the log. Both heads share the shard's memory.
    */
   main: SeriesLimiter | null = null
   /** False for that temporary head, which therefore cannot retire series. */
@@ -114,7 +114,7 @@ export class SeriesLimiter {
     this.usage = new SeriesUsage(head, shard)
   }
 
-  /** Must be called before the announcements of each record. */
+  /** Sets the limits that came with a record; null: none. Must be called before its announcements. */
   begin(limits: ShardLimits | null): void {
     this.#limits = limits
     this.#rules = (limits?.labels ?? []).map(({ by, seriesMax, except }) => {
@@ -133,6 +133,8 @@ export class SeriesLimiter {
   /**
    * Decides on an announced series with the canonical label bytes[from, to). A refusal lasts until the ref is announced
    * again.
+   * To announce a series means to send its labels with its ref, the publisher's number for it. An exempt series is
+   * always admitted.
    */
   admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
     const cause = isExempt || this.#limits === null ? 0 : this.#judge(this.#limits, bytes, from, to)

@@ -1,5 +1,7 @@
 // Finds a series by the hash of its labels, with open addressing: a slot has a series + 1, or 0, and collisions use the
 // next free slot.
+//
+// A series' labels are given as pairs: the ids of its label names with their values.
 import { firstCapacity } from '../../../core/base/grow-column.ts'
 import type { LabelLists } from './label-lists.ts'
 
@@ -44,7 +46,10 @@ export class SeriesTable {
     slots[slot] = series + 1
   }
 
-  /** Rebuilds the table from all living series, with room for twice `live` series. The table never shrinks. */
+  /**
+   * Rebuilds the table from all living series, with room for twice `live` series. The table never shrinks. `count` is
+   * the length of the columns, which also have entries of removed series.
+   */
   rebuild(live: number, count: number, alive: Uint8Array, hashes: Uint32Array): void {
     this.#slots = this.hasRoomFor(live + 1)
       ? this.#slots.fill(0)

@@ -7,6 +7,9 @@
 //
 // Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or
 // on request. No series that counts is ever removed from the head, so all counts follow from the log alone.
+//
+// A publisher is a writer of the log, and a ref is its number for a series; the head's `holders` counts the refs. A
+// series is active from `activeFromMs` on, and kept from `keptFromMs` on. A pair is a label name with a value.
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { SampleColumns } from '../../../core/model/samples.ts'
 import type { Accounting } from '../../../core/model/series-limits.ts'
@@ -25,6 +28,7 @@ export const flatHistogramBytes = 1_500
 /**
  * The extra memory of a native histogram series, compared with a float series: its slot, the objects around it, and the
  * entries of its more numerous full chunks.
+ * `slotBytes` is the memory of its open chunk.
  */
 export function histogramBytes(slotBytes: number): number {
   // A staleness marker (`slotBytes` 0) costs nothing extra. Whether it is stored as a histogram depends on earlier
@@ -73,10 +77,13 @@ export function headBytes({ live, pairs, labelLists, histograms }: Head): number
 export class SeriesUsage {
   readonly #head: Head
   readonly #shard: number
+  /** The step that the shard's newest sample is in (see `steps`). */
   #step = -Infinity
   #activeFromMs = -Infinity
   keptFromMs = -Infinity
+  /** Decides which series are retired by now. */
   retirement = noRetirement
+  /** The version of the rules for counting memory. In version 1, ended series never make room. */
   accounting: Accounting = 1
   /**
    * Retired series that have returned with samples older than their staleness marker. A replica that has removed such a
@@ -131,6 +138,7 @@ export class SeriesUsage {
     return newestMs >= fromMs && newestMs > -Infinity && !this.#endsBefore(series, newestMs, this.retirement)
   }
 
+  /** Whether the retirement covers a series with this newest sample. */
   #endsBefore(series: number, newestMs: number, { staleMs, idleMs }: Retirement): boolean {
     return newestMs <= idleMs || (newestMs <= staleMs && this.#head.isStaleSeries(series) && !this.hasResumed(series))
   }
@@ -153,6 +161,7 @@ export class SeriesUsage {
     return `${this.#head.hashes[series]} ${this.#head.xor.times[series]}`
   }
 
+  /** Whether the series is in `resumed`, and has not been retired again since. */
   hasResumed(series: number): boolean {
     return (this.#resumptionOf(series)?.timeMs ?? -Infinity) > this.retirement.idleMs
   }
@@ -302,6 +311,7 @@ export class SeriesUsage {
         this.isRetired(series, after)
       )
         continue
+      // A series' list has its length, followed by the ids of its pairs
       const page = labelLists.page(series)
       const start = labelLists.start(series)
       bytes += seriesCost.series + page[start]! * seriesCost.label + this.histogramBytes(series)

@@ -1,6 +1,9 @@
 // Copies the series of a shard for a snapshot, in small functions that handle one series each.
 // V8 would compile a long function with several loops once for each of its loops, and completely every time, which
 // would be most of the cost of a snapshot in the first minutes of a process.
+//
+// snapshot.ts has the format. A pair is a label name with a value. Local numbers count series and pairs within the
+// snapshot. `memory.add` registers an array, so that it is freed as soon as the snapshot is written.
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { growTo } from '../../../core/base/grow-column.ts'
 import { freeColumn, type ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
@@ -28,6 +31,7 @@ export function membersOf({ alive, shards, count, live }: Head, shard: number, m
 export class SeriesColumns {
   readonly hashes: Uint32Array
   readonly created: Float64Array
+  /** From here to `values`: the state of each open float chunk (../chunks/xor-append.ts). */
   readonly firstTimes: Float64Array
   readonly counts: Uint16Array
   readonly positions: Uint32Array
@@ -122,6 +126,7 @@ export class LabelColumns implements MemberColumns {
     const lists = this.#lists
     let at = this.#length
     lists[at++] = end - start
+    // `#localPair` has the local number + 1, or 0 for a pair that is met for the first time
     for (let k = start + 1; k <= end; k++) lists[at++] = (this.#localPair[page[k]!]! || this.#addPair(page[k]!)) - 1
     this.#length = at
   }
@@ -132,6 +137,7 @@ export class LabelColumns implements MemberColumns {
     const { bytes } = this.pairs
     this.pairs.uvarint(pairs.bytesOf(pair))
     pairs.write(pair, this.pairs)
+    // The writer has moved to a larger buffer, so the old one is freed
     if (this.pairs.bytes !== bytes) freeColumn(bytes)
     this.#localPair[pair] = ++this.pairCount
     return this.pairCount
@@ -153,7 +159,10 @@ export class FullChunkColumns implements MemberColumns {
   readonly #segmentOf: ReadonlyMap<number, number>
   #end = 0
 
-  /** @param newest entry + 1 of each series' newest chunk. */
+  /**
+   * `newest` has the entry + 1 of each series' newest chunk. `segmentOf` maps the store's index of a segment to that in
+   * the snapshot, and lacks lost segments.
+   */
   constructor(chunks: ChunkStore, newest: Uint32Array, segmentOf: ReadonlyMap<number, number>) {
     this.#chunks = chunks
     this.#newest = newest
@@ -165,6 +174,7 @@ export class FullChunkColumns implements MemberColumns {
     return this.counter.counts
   }
 
+  /** Allocates the columns, after the counter has seen all series. */
   counted(): void {
     this.times = new Float64Array(this.counter.total)
     this.places = new Uint32Array(this.counter.total * 3)
@@ -176,6 +186,7 @@ export class FullChunkColumns implements MemberColumns {
     this.#end += this.counts[i]!
     let at = this.#end
     for (let link = this.#newest[i]!; link !== 0; link = previous[link - 1]!) {
+      // A place is segment << 16 | the chunk's offset in units of 16 bytes
       const place = places[link - 1]!
       const segment = this.#segmentOf.get(place >>> 16)
       if (segment === undefined) continue
@@ -247,6 +258,7 @@ export class OpenChunkBytes implements MemberColumns {
     const bytes = this.#bytes
     bytes[first] = count >>> 8
     bytes[first + 1] = count & 0xff
+    // Clears the bits and bytes after the recorded end
     const spare = length * 8 - position
     if (spare > 0 && spare < 8) bytes[first + length - 1]! &= 0xff << spare
     for (let at = first + length; at < to * 4; at++) bytes[at] = 0

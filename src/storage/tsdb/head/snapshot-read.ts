@@ -1,4 +1,8 @@
 // Checks a snapshot (snapshot.ts), and restores its series in a head.
+//
+// A snapshot has one shard's part of the head. `meta` is its last section, and the others are columns with an entry for
+// each series or chunk. A pair is a label name with a value. A publisher is a writer of the log; its `refs` map its
+// numbers for series to the snapshot's numbers + 1, or to 0.
 import { ByteReader } from '../../../core/base/bytes.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { freeColumn } from '../../../core/base/short-lived-columns.ts'
@@ -58,7 +62,7 @@ export function partsOf(bytes: Uint8Array): SnapshotParts & Readonly<{ unpacked:
  * Keeps no reference to `bytes`.
  * Throws PromhiveError STORAGE_CORRUPT if the parts contradict each other.
  * @param shard the shard that gets the series, if it may not be the one that wrote them: a new shard starts from its
- * parent's snapshot.
+ * parent's snapshot after a split.
  */
 export function restoreSnapshot(head: Head, bytes: Uint8Array, shard?: number): ShardState {
   const parts = partsOf(bytes)
@@ -114,6 +118,7 @@ function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: numb
   const late = meta.outOfOrder ?? []
   if (![...meta.histograms, ...late, ...meta.exemplars].every(({ series }) => isMember(series)))
     throw unfit('numbers of series')
+  // A chunk of late samples is four numbers: its first time, its span, its segment, and its offset there
   if (late.some(({ chunks }) => chunks.some((x, i) => i % 4 === 2 && !(x >= 0 && x < meta.segments.length))))
     throw unfit('late chunks')
   if (meta.samples.length !== chunkTimes.length) throw unfit('samples of chunks')
@@ -130,6 +135,7 @@ function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: numb
 
   const pairs = internPairs(head, pairBytes!, meta.pairs)
   const segments = meta.segments.map(({ file, used }) => head.chunks.adopt(shard, file, used))
+  // Series i of the snapshot gets the number `first` + i in the head
   const first = head.restoreSeries(shard, hashes, labels, pairs, uses)
   const { xor } = head
   head.firstTimes.set(firstTimes, first)
@@ -205,6 +211,7 @@ function pairsFit(bytes: Uint8Array, pairs: number): boolean {
   return reader.remaining() === 0
 }
 
+/** Adds the snapshot's pairs to the head. Returns their ids there, by their numbers in the snapshot. */
 function internPairs(head: Head, bytes: Uint8Array, count: number): Uint32Array {
   const pairs = new Uint32Array(count)
   const reader = new ByteReader(bytes)
@@ -244,6 +251,7 @@ function pairUses(labels: Uint32Array, n: number, pairs: number): Uint32Array | 
   return at === length ? uses : null
 }
 
+/** `places` has three numbers for each chunk: its span, its segment, and its offset there. */
 function chunksFit(counts: Uint32Array, times: Float64Array, places: Uint32Array, segments: number): boolean {
   let chunks = 0
   for (let i = 0; i < counts.length; i++) chunks += counts[i]!

@@ -6,6 +6,9 @@
 //                - labels and lists of full chunks change only with a removal, and then the caller starts again
 //                - the bits of an open XOR chunk up to the copied position do not change, and its memory is not reused
 //                - an open histogram chunk that is about to get a sample is copied first
+//
+// The members are the shard's series; in the file they have local numbers from 0. A publisher is a writer of the log,
+// and its refs are its numbers for series. `memory.add` registers an array to be freed at the end.
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { ShortLivedColumns } from '../../../core/base/short-lived-columns.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -62,6 +65,7 @@ export function* encodeSnapshot(
   const starts = head.starts.isEmpty ? undefined : head.starts.state(members)
   const replicas = head.replicas.state(members)
   const slotBytes = head.histograms.state(members)
+  // The open histogram chunks that have not been copied yet
   const waiting = new Map<number, HistogramSlot>()
   for (const [series, open] of head.histograms.slots) if (head.shards[series] === shard) waiting.set(series, open)
   const histograms: { series: number; isFloat: boolean; bytes: Uint8Array }[] = []
@@ -78,6 +82,7 @@ export function* encodeSnapshot(
     yield
     const localOf = localNumbers(members, count, memory)
     yield
+    // Maps the chunk store's index of a segment to its index in the snapshot
     const segmentOf = new Map(segments.map((segment, i) => [segment.index, i]))
     const chunks = new FullChunkColumns(head.chunks, columns.newest, segmentOf)
     yield* inSteps(n, chunks.counter)
@@ -111,6 +116,7 @@ export function* encodeSnapshot(
       if (histograms.length % 256 === 0) yield
     }
     const outOfOrder = late.map(({ newest: link, state: kept }): LateSnapshot => {
+      // Four numbers for each chunk, oldest first. A place is segment << 16 | offset; lost segments are left out.
       const list: number[] = []
       for (let at = link; at !== 0; at = head.chunks.previous[at - 1]!) {
         const place = head.chunks.places[at - 1]!
@@ -168,6 +174,7 @@ function addRange(to: MemberColumns, from: number, end: number): void {
   for (let i = from; i < end; i++) to.add(i)
 }
 
+/** Writes a column with its length before it, padded to a multiple of 8 bytes. */
 function* section(
   column: Uint8Array | Uint16Array | Uint32Array | Float64Array,
   put: (bytes: Uint8Array) => void,

@@ -16,6 +16,10 @@
 //   meta      msgpack: shard, applied, times, publishers' ids and sequences, segments, open histograms, exemplars
 //
 // older-snapshots.ts converts the versions that are no longer written.
+//
+// A pair is a label name with a value. Local numbers count pairs and series within the snapshot. A publisher is a
+// writer of the log, and a ref is its number for a series. Full chunks stay in the files of the chunk store's segments;
+// the snapshot has only their segment and their offset, in units of 16 bytes.
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
 import type { ByteReader } from '../../../core/base/bytes.ts'
 import type { Exemplar } from './exemplars.ts'
@@ -30,17 +34,21 @@ export const snapshotCodec = msgpackCodec()
 export const snapshotMagic = 0x4e534850
 export const snapshotVersion = 3
 export const snapshotHeadBytes = 16
+/** The number of sections before those with refs. */
 export const columnSections = 14
 
 export type PublisherState = Readonly<{
   id: number
+  /** The number of the publisher's last applied record, by which duplicates are dropped. */
   lastSequence: number
   refs: Uint32Array
+  /** By ref: the server of an HA pair that sends the series; 0 for none. */
   replicas?: Uint32Array | undefined
 }>
 /** The part of a shard's state that the head does not have. */
 export type ShardState = Readonly<{
   shard: number
+  /** Offset of the last record that was applied. */
   applied: number
   /** Offset where the log begins. */
   log: number
@@ -48,15 +56,20 @@ export type ShardState = Readonly<{
   arrivals: Readonly<{ from: number; offsets: readonly number[]; oldestMs: readonly number[] }>
   /** Samples before this time may be missing. Undefined: none are missing. */
   lacksUntilMs?: number
-  /** Offset of the shard's last rewind. Missing if there was none. */
+  /**
+   * Offset at which the shard last turned its samples into late ones, because they lay far in the future. Missing if it
+   * never did.
+   */
   rewoundAt?: number
-  /** The shard's modulus (protocols/bus/shard-numbers.ts). Missing if it has never split. */
+  /** The shard has the series whose hash, modulo this, is its number. Missing if it has never split. */
   modulus?: number
   /** Missing without series limits. */
   limiter?: LimiterState
   minTime: number
   maxTime: number
+  /** The end of the newest window that has been cut into a block. */
   cutUntil: number
+  /** The shard's counters of samples, by their outcome (src/storage/shards/shared/counts.ts). */
   totals: readonly number[]
   /** Each publisher's `refs` maps a ref to the number of its series in the head + 1, or to 0. */
   publishers: readonly PublisherState[]
@@ -70,7 +83,7 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     /** Says that there is a section with the creation times of series. */
     dated: true
     histograms: readonly Readonly<{ series: number; isFloat: boolean; bytes: Uint8Array }>[]
-    /** By series, see OpenHistograms. Missing if the head has no histograms. */
+    /** By series: the memory of its open histogram chunk. Missing if the head has no histograms. */
     slotBytes?: Uint32Array
     /** Missing if no start time is known. */
     starts?: StartState
@@ -82,6 +95,7 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     marked: readonly number[]
     /** Missing if the shard has no late samples. */
     outOfOrder?: readonly LateSnapshot[]
+    /** The numbers of series and of pairs. */
     series: number
     pairs: number
   }>

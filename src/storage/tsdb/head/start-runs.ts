@@ -57,6 +57,7 @@ export class StartRuns {
   insert(series: number, time: number, start: number): void {
     if (this.at(series, time) === start) return
     if (series >= this.#starts.length) this.#grow(series)
+    // Inserts a run for this millisecond, and another after it that restores the previous start time
     const next = this.at(series, time + 1)
     const runs = [...(this.#earlier.get(series) ?? []), this.#since[series]!, this.#starts[series]!]
     let place = 0
@@ -97,6 +98,7 @@ export class StartRuns {
     const earlier = this.#earlier.get(series)
     if (earlier === undefined) return
     let gone = 0
+    // A run ends where the next one begins
     while (gone < earlier.length && (earlier[gone + 2] ?? this.#since[series]!) <= beforeMs) gone += 2
     if (gone === earlier.length) this.#earlier.delete(series)
     else if (gone > 0) earlier.splice(0, gone)

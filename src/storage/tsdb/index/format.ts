@@ -17,11 +17,13 @@ export const seriesAlign = 16
 /** The version that is written. Versions 1 and 3 can be read as well. */
 export const indexVersion = 2
 /**
- * The index of a dense block has the format of version 2, but this version number, so that Prometheus refuses to start.
+ * A dense block has floats in Promhive's own encoding. Its index has the format of version 2, but this version number,
+ * so that Prometheus refuses to start.
  * With only an unknown meta.json, Prometheus would skip the block, and answer queries without its samples.
  */
 export const denseIndexVersion = 100
 
+/** The table of contents: the file offset of each section. */
 export type Toc = Readonly<{
   symbols: number
   series: number

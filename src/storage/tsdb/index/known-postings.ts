@@ -43,6 +43,7 @@ export class KnownPostings {
     const known = byIndex.get(this.#id)
     if (known !== undefined) return known
 
+    // Null if the cached posting lists of single label pairs do not settle the result
     const decided = selectByShortLists(this.#index, this.#id, matchers)
     if (decided?.length === 0) return noSeries
     const refs = decided ?? selectPostings(this.#index, matchers)

@@ -26,11 +26,12 @@ function hasShortLists(index: IndexReader, name: string, seriesCount: number): b
 
 function valuesInEntries(index: IndexReader, name: string, series: Uint32Array): string[] {
   const found = new Set<number>()
-  /** The symbol of the name, once a series with this label has been read. */
+  /** The name's number in the index's table of symbols; −1 until a series with this label has been read. */
   let nameSymbol = -1
   for (const ref of series) {
     index.seriesLabels(ref, entry)
     const { symbols, labelCount } = entry
+    // `symbols` has two numbers for each label: its name and its value
     for (let k = 0; k < labelCount * 2; k += 2) {
       if (nameSymbol === -1 && index.symbols.lookup(symbols[k]!) === name) nameSymbol = symbols[k]!
       if (symbols[k] === nameSymbol) found.add(symbols[k + 1]!)

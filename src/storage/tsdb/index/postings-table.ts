@@ -121,6 +121,7 @@ export class PostingsTable {
     const entry = this.#names.get(name)
     if (entry === undefined || entry.count === 0) return []
     const sizeBytes = entry.count * cachedValueBytes + entry.bytes
+    // `decoded` caches the list in the page cache, and returns null if it is too large for that
     return this.#file.decoded(name, sizeBytes, () => Array.from(this.#readValues(entry))) ?? this.#readValues(entry)
   }
 

@@ -60,6 +60,7 @@ const sharedCursor = new Cursor()
 
 export class IndexReader {
   readonly version: number
+  /** Whether the block has floats in Promhive's own encoding. Its index is of version 2, under another number. */
   readonly isOfDenseBlock: boolean
   readonly toc: Toc
   readonly #file: PagedFile
@@ -154,6 +155,7 @@ export class IndexReader {
 
   /** All series, sorted by labels. */
   allPostings(): Uint32Array {
+    // The empty name and value stand for the list of all series; −1 means that there is no such list
     const offset = this.table.find('', '')
     return offset === -1 ? new Uint32Array(0) : this.postings(offset)
   }
@@ -220,6 +222,7 @@ export class IndexReader {
     const { symbols } = this
     // In version 1, references to symbols are file offsets, which cannot index an array of the symbols
     if (this.version === 1) return (entry, into) => this.labels(entry).forEach((text) => into.push(ids.of(text)))
+    // The id of each symbol, or 0 until it has been looked up
     const known = new Uint32Array(symbols.count)
     return ({ labelCount, symbols: references }, into) => {
       for (let i = 0; i < labelCount * 2; i++) {

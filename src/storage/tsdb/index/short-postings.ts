@@ -1,6 +1,8 @@
 // Caches the short posting lists of the label pairs that selectors name. Each shard has its own blocks, so a selector
 // for one series finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard
 // combine the same few pairs, so with these lists, even a new selector can skip such a block without reading its index.
+//
+// `selections.keep` stores a value in a Map within the thread's budget for caches, and returns the value.
 import { threadCaches } from '../../../core/base/memory/thread-caches.ts'
 import { keyPart } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
@@ -33,6 +35,7 @@ export function selectByShortLists(
   matchers: readonly Matcher[],
 ): Uint32Array | null {
   let series: Uint32Array | null = null
+  // An empty intersection settles the result at once. Any other counts only if every matcher had a short list.
   let applied = 0
   for (const pair of pairsOf(matchers)) {
     const list = listOf(index, indexId, pair)
@@ -50,6 +53,7 @@ function inBoth(a: Uint32Array, b: Uint32Array): Uint32Array {
   return count === a.length ? a : common.slice(0, count)
 }
 
+/** The label pairs of the matchers that test for equality, each with its cached lists. */
 function pairsOf(matchers: readonly Matcher[]): readonly Pair[] {
   if (last?.matchers === matchers) return last.pairs
   const pairs = matchers

@@ -5,6 +5,7 @@ import type { Disk, DiskFile } from '../../../core/ports/disk.ts'
 
 const pageBytes = 16 << 10
 
+/** The bytes themselves, or where they are in the file. */
 type Page = Uint8Array | Readonly<{ position: number; length: number }>
 
 export class Spill {
@@ -20,6 +21,7 @@ export class Spill {
     this.#memoryLeft = memoryBytes
   }
 
+  /** Stores a copy of the bytes. `get` returns them for the result. */
   put(bytes: Uint8Array): Page {
     if ((this.#memoryLeft -= bytes.length) >= 0) return bytes.slice()
     const page = { position: this.#size, length: bytes.length }

@@ -4,6 +4,9 @@
 //   idOf ─▶ Map of recent symbols ─(full)─▶ sorted run in the spill ─┐
 //                                           …                        ├─ sort ─▶ one list without duplicates, and the rank of each id
 //                                           sorted run ──────────────┘
+//
+// A symbol is a label name or value, and its rank is its index in the sorted list. The spill (spill.ts) is temporary
+// storage, in memory or in a file.
 import { ByteReader, type ByteWriter } from '../../../core/base/bytes.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { compareText } from '../../../core/model/labels.ts'
@@ -20,6 +23,7 @@ export class SymbolSorter {
   /** After `sort`: the entries of the symbol table. */
   readonly sorted: SpilledList
   readonly #spill: Spill
+  /** The memory of recent symbols at which they are sorted and written as a run. */
   readonly #runBytes: number
   readonly #runs: SpilledList[] = []
   readonly #recent = new Map<string, number>()

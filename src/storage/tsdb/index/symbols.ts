@@ -3,6 +3,8 @@
 //
 //   length <4b> | count <4b> | count strings, each after its length as a varint | CRC32 <4b>
 //               ^ #start                                                        ^ #end
+//
+// A symbol is a label name or value, which the index stores once.
 import type { Cursor } from '../block/cursor.ts'
 import { textOf } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -24,6 +26,7 @@ export class Symbols {
   readonly #end: number
   /** File offsets of symbols 0, 32, 64, … and of the end, relative to #start. */
   readonly #places: Uint32Array
+  /** The recently used symbols, by reference. The page cache limits and empties this map. */
   readonly #remembered: Map<number, string>
 
   /** Reads and checks the section once. Throws STORAGE_CORRUPT. */
@@ -83,6 +86,7 @@ export class Symbols {
 
   /** The symbol that is `skip` entries behind the one at a file offset. */
   #at(offset: number, skip: number, expectedBytes: number): string {
+    // Reads more and more bytes until they hold the whole symbol
     for (let size = expectedBytes; ; size *= 8) {
       const bytes = this.#bytes(offset, Math.min(size, this.#end - offset))
       const text = this.#scan(bytes, skip, offset)

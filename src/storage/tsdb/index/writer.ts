@@ -5,6 +5,9 @@
 //
 //   add ──▶ spill: labels <uvarint> │ symbol ids <uvarint> … │ length <uvarint> │ chunk list as in the index
 //   finish ─▶ symbols sorted ─▶ series ─▶ postings, as many label names at a time as a budget of entries allows ─▶ tables
+//
+// A symbol is a label name or value. Its id is provisional, and its rank is its final index in the sorted table. The
+// spill (spill.ts) is the temporary storage.
 import { assert } from '../../../core/base/assert.ts'
 import { ByteReader, ByteWriter } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
@@ -104,12 +107,15 @@ export class IndexWriter {
     const symbolsAt = file.position
     yield* writeSection(file, symbols, 'symbol table')
     const seriesAt = file.position
+    // `#writeSeries` fills both: the reference of each series, and by rank the number of series with that label name
     const refs = new Uint32Array(this.#series.count)
     const uses = new Uint32Array(symbols.count)
     yield* this.#writeSeries(file, ranks, refs, uses)
+    // No label indices are written, so their section is empty
     const labelIndicesAt = file.position
     file.align(4)
     const postingsAt = labelIndicesAt
+    // The list of all series comes first. Its name and value are the empty symbol, which has rank 0.
     this.#entriesOfName(0)(0, writePostings(file, refs, 0, refs.length))
     yield* this.#writePostings(file, ranks, refs, uses)
     const tableAt = file.position
@@ -184,8 +190,10 @@ export class IndexWriter {
     }
   }
 
+  /** Returns a function that adds entries for the label name with this rank to the postings offset table. */
   #entriesOfName(name: number): AddTableEntry {
     const prefix = new ByteWriter()
+    // An entry begins with the number of its keys: the name and the value
     prefix.u8(2)
     this.#symbols.copy(name, prefix)
     const { buffer } = this.#table
@@ -257,6 +265,7 @@ function writePostings(file: FileWriter, series: Uint32Array, from: number, coun
 
 function* writeSection(file: FileWriter, entries: SpilledList, what: string): Steps {
   const start = file.position
+  // A placeholder for the length, which is filled in below
   file.u32(0)
   // The checksum covers the count, but not the length before it
   file.startCrc()

@@ -32,7 +32,10 @@ export interface SeriesPart {
   readonly maxTime: number
   /** True for data from remote read, to which `SourceScope.fromMs` does not apply. */
   readonly isElsewhere?: boolean
-  /** True for hinted records, which the log has yet to deliver. A stored sample with the same time wins. */
+  /**
+   * True for records that a writer has sent directly while NATS is down, and that the log has yet to deliver. A stored
+   * sample with the same time wins.
+   */
   readonly isPending?: boolean
   /**
    * True for a block of ended series that left the head early. If such a series returns to the head with a time that it
@@ -42,12 +45,13 @@ export interface SeriesPart {
   /** For a head: the view through which it is read. */
   readonly view?: ReadView | null
   select(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints?: SelectHints): PartSet
-  /** Absent if the part cannot tell without reading samples. */
+  /** Counts the matching series, and says if all have only floats. Absent if that takes reading samples. */
   outline?(matchers: readonly CompiledMatcher[], startMs: number): SeriesOutline
 }
 
 /**
- * `view`: the view of a query that pauses. `shards`: only series of the shards marked with 1; null: all.
+ * `view`: lets a query that pauses see the data as of its first pause. `shards`: only series of the shards marked with
+ * 1; null: all.
  * `fromMs`: leaves out older samples of the storage.
  */
 export type SourceScope = Readonly<{ view?: ReadView | null; shards?: Uint8Array | null; fromMs?: number }>
@@ -204,6 +208,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       const { reserve } = query
       const reservePeak = peakReserver(reserve)
       const selectNow = (): PartSet => selectWithPauses(query, view, (compiled) => select(query, compiled, reservePeak))
+      // `hold` selects now, and again whenever data has been removed or moved during a pause
       return view === null ? selectNow() : view.hold(selectNow, reserve)
     },
     outline: (query) =>
@@ -217,6 +222,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
   }
 }
 
+/** Parts may have the same series, so the largest of their counts is taken. Null if any part cannot tell. */
 function outlineOf(
   parts: readonly SeriesPart[],
   matchers: readonly CompiledMatcher[],

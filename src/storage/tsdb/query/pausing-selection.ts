@@ -18,7 +18,7 @@ const pausingAttemptsMax = 2
 
 class RemovedDuringPause extends Error {}
 
-/** @param view null if nothing is removed while the query runs. */
+/** Without `tick`, the query never pauses. @param view counts removals; null if there are none during the query. */
 export function selectWithPauses<T>(
   { matchers, tick }: SelectQuery,
   view: ReadView | null,

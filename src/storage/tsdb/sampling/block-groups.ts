@@ -1,5 +1,8 @@
 // Measures each group of series (groups.ts) in a block. The number of series comes from the index. The other figures
 // are estimated by reading some of them.
+//
+// A group is the series of one metric, or those that match one selector of a list first. The figures are those of
+// `GroupPart`. `denseBytes` is the size in the dense encoding, Promhive's own smaller one for floats.
 import { seededRng, type Rng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -34,6 +37,7 @@ const endedShare = 0.1
 /** Takes a step for each series that it reads. Throws STORAGE_CORRUPT. */
 export function* measureBlockGroups(block: BlockReader, options: GroupOptions): Steps<BlockParts> {
   const { index, meta, sizeBytes } = block
+  // The seed comes from the block, so that the same block always gives the same estimate
   const rng = seededRng(meta.stats.numSamples % 2 ** 31)
   const select = (matchers: readonly Matcher[]): Uint32Array => selectPostings(index, compileMatchers(matchers))
   const all = select(options.scope)
@@ -64,6 +68,7 @@ function* measure(
   const costs = indexCosts(block, series)
   const endedBeforeMs = meta.maxTime - endedShare * (meta.maxTime - meta.minTime)
   const entry = new SeriesEntry()
+  // The size of each drawn series' chunks
   const measured: { ref: number; bytes: number }[] = []
   let indexBytes = 0
   let repeatedBytes = 0
@@ -77,18 +82,21 @@ function* measure(
     measured.push({ ref, bytes: chunkBytesOf(block, entry) })
     samples += estimateSamples(block, entry, rng)
     oldestMs = Math.min(oldestMs, entry.minTimes[0]!)
+    // A series that goes on has its labels in the next block's index again
     if (entry.maxTimes[entry.chunkCount - 1]! >= endedBeforeMs) repeatedBytes += costs.perSeries
   }
 
   const chunkBytes = sumOfBytes(measured)
   const encodes = encodedMax > 0 && !isDense(meta)
   let savedBytes = 0
+  // Converts a part of some series, chosen by size. Each stands for `share` of the chunk bytes.
   for (const [{ ref }, share] of encodes ? drawBySize(measured, encodedMax, rng) : []) {
     yield
     index.series(ref, entry)
     savedBytes += share * chunkBytes * encodeRun(block, entry, rng).savedShare
   }
 
+  // Each drawn series stands for this many
   const stride = series / drawn.length
   return {
     series,

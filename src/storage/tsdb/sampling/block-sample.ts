@@ -1,4 +1,6 @@
 // Estimates from some series of a block which metrics and jobs take its bytes, and what the dense encoding would save.
+//
+// The dense encoding is Promhive's own smaller one for floats. "Sample" also means the series that were drawn.
 import { seededRng, type Rng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { labelValue, metricNameLabel } from '../../../core/model/labels.ts'
@@ -15,8 +17,9 @@ import { drawBySize, sumOfBytes } from './draw.ts'
 export type SampleOptions = Readonly<{
   /** Empty for all series. */
   matchers: readonly Matcher[]
-  /** The number of series that are measured, and of those that are also encoded. */
+  /** The most series that are measured. */
   measuredMax: number
+  /** The most of those that are also encoded. */
   encodedMax: number
   seed: number
 }>
@@ -24,6 +27,7 @@ export type SampleOptions = Readonly<{
 /** Shares are parts of the block's size. Each series also stands for those around it that were not measured. */
 export type BlockSample = Readonly<{
   series: readonly Readonly<{ metric: string; job: string; share: number }>[]
+  /** The share that the dense encoding would save. */
   savedShare: number
   encodedSamples: number
 }>
@@ -80,7 +84,7 @@ const chunkEntryBytes = 8
 
 /**
  * Attributes the bytes of a block outside its chunk files, which are mostly its index, to series and chunks.
- * @param seriesMin a known number of series, because the description of a foreign block may lack its numbers.
+ * @param seriesMin a known number of series, because the meta.json of another program's block may lack its numbers.
  */
 export function indexCosts(
   { index, chunks, meta: { stats }, sizeBytes }: BlockReader,
@@ -123,6 +127,7 @@ function drawRun({ chunks }: BlockReader, entry: SeriesEntry, rng: Rng): { plain
   const plain: ChunkData[] = []
   let samples = 0
   for (let taken = 0; taken < chunkCount; taken++) {
+    // Goes forwards from the drawn chunk to the last, and then backwards from the one before the drawn one
     const i = drawn + taken < chunkCount ? drawn + taken : chunkCount - 1 - taken
     const bytes = chunks.read(chunkRefs[i]!, chunkRefs[i]!)
     const count = sampleCount(chunks.encoding, bytes)

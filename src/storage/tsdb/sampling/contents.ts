@@ -1,5 +1,8 @@
 // Estimates what many blocks contain, with the same amount of work for a day and for years: it draws some blocks, then
 // some series of each, and encodes some hours of a few of these. The same blocks always give the same estimate.
+//
+// A dense block has floats in Promhive's own smaller encoding, and a plain one in that of Prometheus. A sample is here
+// what was measured in one drawn block.
 import { seededRng } from '../../../core/base/rng.ts'
 import { compareText } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
@@ -10,7 +13,7 @@ import { drawBySize, sumOfBytes } from './draw.ts'
 /** The part of a block's description that estimates need. It lacks the list of sources, which is long in old blocks. */
 export type BlockFacts = Readonly<{
   ulid: string
-  /** Null for a foreign block. */
+  /** Null for a foreign block: one with series of all shards, such as Prometheus writes. */
   shard: number | null
   startMs: number
   endMs: number
@@ -34,6 +37,7 @@ export type ContentsQuery = Readonly<{
   matchers: readonly Matcher[]
   /** The length of each list. */
   limit: number
+  /** Whether to estimate what converting the plain blocks to dense ones would save. */
   estimatesDense: boolean
 }>
 
@@ -43,15 +47,20 @@ export type Contents = Readonly<{
   metrics: readonly NamedBytes[]
   jobs: readonly NamedBytes[]
   sampledSeries: number
+  /** The number of drawn blocks that could not be read. */
   skippedBlocks: number
   /** The matching series in plain blocks, now and after a conversion; null if too few samples were encoded. */
   dense: Readonly<{ plainBytes: number; denseBytes: number }> | null
 }>
 
-/** These three bounds apply to the plain blocks together, and again to the dense ones. */
+/**
+ * The most blocks that are drawn, series that are measured, and series that are encoded. These three bounds apply to
+ * the plain blocks together, and again to the dense ones.
+ */
 const blocksMax = 32
 const measuredMax = 16_000
 const encodedMax = 800
+/** With fewer encoded samples, no saving is reported. */
 const encodedSamplesMin = 10_000
 
 /** `bytes` is the size of the blocks for which the sample stands. */
@@ -89,6 +98,7 @@ export async function estimateContents(
   const ofPlain = await sampleSome(plain, estimatesDense ? encodedMax : 0)
   const all = [...ofPlain, ...(await sampleSome(dense, 0))]
 
+  // With matchers, only the matching series count. Their sum over all jobs is their total.
   const plainBytes = matchers.length === 0 ? sumOfBytes(plain) : sumOfBytes(bytesBy('job', ofPlain))
   const savedBytes = ofPlain.reduce((sum, { bytes, savedShare }) => sum + bytes * savedShare, 0)
   const encodedSamples = ofPlain.reduce((sum, one) => sum + one.encodedSamples, 0)

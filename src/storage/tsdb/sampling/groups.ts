@@ -1,4 +1,6 @@
 // How series are divided into groups, and what is measured of a group in one block or head.
+//
+// The groups serve estimates of disk space, such as the forecast of retention.
 import type { Rng } from '../../../core/base/rng.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 
@@ -31,8 +33,9 @@ export type GroupPart = Readonly<{
   bytes: number
   /** The part of `bytes` that the next block repeats, and that merging saves: the labels of series that go on. */
   repeatedBytes: number
-  /** `bytes` in the dense encoding; null if no series was encoded. */
+  /** `bytes` in the dense encoding, Promhive's own smaller one for floats; null if no series was encoded. */
   denseBytes: number | null
+  /** The time of the oldest sample among the series that were read. */
   oldestMs: number
 }>
 
@@ -55,6 +58,7 @@ export function* firstMatches(
   select: (matchers: readonly Matcher[]) => Uint32Array,
 ): Iterable<[GroupKey, Uint32Array]> {
   let rest = all
+  // The added empty selector takes the series that no other one matches
   for (const [index, matchers] of [...selectors, []].entries()) {
     if (rest.length === 0) return
     const { inside, outside } = partition(rest, matchers.length === 0 ? rest : select(matchers))

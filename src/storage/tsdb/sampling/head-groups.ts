@@ -1,5 +1,8 @@
 // Measures each group of a head's series, and the rate at which it will fill blocks. A few samples of each series are
 // enough for that, so a new server has a forecast after some scrapes.
+//
+// A group is the series of one metric, or those that match one selector of a list first (groups.ts). `repeatedBytes` is
+// what the labels of continuing series take in the index of each new block.
 import { seededRng } from '../../../core/base/rng.ts'
 import type { Steps } from '../../../core/base/steps.ts'
 import { metricNameLabel } from '../../../core/model/labels.ts'
@@ -24,7 +27,7 @@ import {
 export type HeadPart = Omit<GroupPart, 'denseBytes'> &
   Readonly<{
     samplesPerMs: number
-    /** The growth of plain blocks, without `repeatedBytes`. */
+    /** The growth of blocks in Prometheus' format, without `repeatedBytes`. */
     bytesPerMs: number
   }>
 
@@ -43,8 +46,8 @@ const idleMsMin = 300_000
 const steadySamplesMin = 10
 
 /**
- * Takes a step for each series that it reads. It needs no view of the head: a series that is removed meanwhile has no
- * chunks, and one that takes its number hardly changes an estimate.
+ * Takes a step for each series that it reads. It needs no protection against changes of the head: a series that is
+ * removed meanwhile has no chunks, and one that takes its number hardly changes an estimate.
  */
 export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: number): Steps<HeadParts> {
   const rng = seededRng(1)
@@ -52,6 +55,7 @@ export function* measureHeadGroups(head: Head, options: GroupOptions, nowMs: num
   const all = select(options.scope)
 
   function* byMetric(): Iterable<[GroupKey, Uint32Array]> {
+    // A pair is the id of a label name with a value; −1 says that no series has it any more
     const { pairs, postings } = head
     // Ids of pairs may be reused during a pause, so the names are read first
     const names = pairs
@@ -102,6 +106,7 @@ function measureSeries(head: Head, series: number, { nowMs, weight }: { nowMs: n
   // The header of a chunk that has just begun is spread over the samples that the chunk will have
   const { samplesPerChunk, chunkRangeMs } = head.options
   const chunkSamples = Math.max(1, Math.min(samplesPerChunk, chunkRangeMs / intervalMs))
+  // The average size of a sample that is not the first of its chunk
   const laterBytes = Math.max(0, dataBytes - chunks.length * chunkHeaderBytes) / Math.max(1, samples - chunks.length)
   const bytesPerSample = (chunkHeaderBytes + chunkFrameBytes + laterBytes * (chunkSamples - 1)) / chunkSamples
   return {

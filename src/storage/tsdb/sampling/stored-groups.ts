@@ -1,5 +1,9 @@
 // Measures groups of series (groups.ts) in many blocks, with a bound on the work. If there are very many blocks, only
 // some are read. Each other block is assumed to have the same groups, in the same proportions, as the nearest read one.
+//
+// A group is the series of one metric, or those that match one selector of a list first. Its part of a block is its
+// number of series, samples and bytes there. `denseBytes` is the size in Promhive's own smaller encoding, and
+// `repeatedBytes` what the next block's index repeats. A block without a shard (null) is foreign: it has series of all.
 import { largest } from '../../../core/base/extremes.ts'
 import { seededRng } from '../../../core/base/rng.ts'
 import type { BlockFacts } from './contents.ts'
@@ -43,7 +47,8 @@ export function blockOptions(
   { grouping, scope, estimatesDense }: Pick<GroupOptions, 'grouping' | 'scope'> & Readonly<{ estimatesDense: boolean }>,
   share: number,
 ): GroupOptions {
-  // The weight has a lower bound, because new blocks are small, but the growth is measured in them
+  // The weight has a lower bound, because new blocks are small, but the growth is measured in them.
+  // The share is NaN if all blocks are empty.
   const weight = Math.min(1 / 8, Math.max(1 / 64, share || 0))
   return {
     grouping,
@@ -117,6 +122,7 @@ function nearest(block: BlockFacts, candidates: readonly BlockFacts[]): BlockFac
   return (ofShard.length > 0 ? ofShard : candidates).reduce((a, b) => (distanceMs(b) < distanceMs(a) ? b : a))
 }
 
+/** `seriesByShard` has the largest number of series in any one block of each shard. */
 type Sums = { bytes: number; oldestMs: number; seriesByShard: Map<number | null, number> }
 
 export function totalsOf(

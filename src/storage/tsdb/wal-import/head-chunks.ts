@@ -17,6 +17,7 @@ const outOfOrderFlag = 0x80
 export type HeadChunk = Readonly<{
   /** The file of the chunk. */
   path: string
+  /** The number by which Prometheus' log names the series. */
   ref: number
   minTime: number
   maxTime: number
@@ -44,6 +45,7 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
     cursor.at = headerBytes
     while (cursor.remaining > 0) {
       const start = cursor.at
+      // Zeros in place of a chunk's series and times (24 bytes) are the unused rest of the file
       if (onlyZeros(bytes, start, Math.min(bytes.length, start + 24))) break
       let chunk: HeadChunk
       try {
@@ -62,6 +64,7 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
 }
 
 function readChunk(cursor: Cursor, path: string): HeadChunk {
+  // Each 64-bit number is read as two halves; `| 0` gives the upper half of a time its sign
   const ref = cursor.u32be() * 4294967296 + cursor.u32be()
   const minTime = (cursor.u32be() | 0) * 4294967296 + cursor.u32be()
   const maxTime = (cursor.u32be() | 0) * 4294967296 + cursor.u32be()

@@ -5,6 +5,8 @@
 //   pass 1   wal: series, deletions, metadata      ─▶ labels by reference
 //   pass 2   chunks_head, then wal                 ─▶ samples, per series in time order
 //   pass 3   late chunks of chunks_head, then wbl  ─▶ samples that arrived late, however old they are, because no block has them yet
+//
+// wbl/ is Prometheus' log of late (out-of-order) samples.
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
 import { labelsKey, type Labels } from '../../../core/model/labels.ts'
@@ -69,6 +71,7 @@ export function* importHead(
   const chunkDirectory = `${dataDirectory}/chunks_head`
   const damages = [...missingSegments(log), ...missingSegments(late)]
   const source = { disk, decompress, damages }
+  // Pass 1
   yield* replay(source, log, numbers)
   let start = options.fromMs ?? -Infinity
   if (options.sliceMs !== undefined) {
@@ -77,6 +80,7 @@ export function* importHead(
     start = Math.max(start, numbers.minTime)
   }
 
+  // Pass 2
   const gathered = new Gathered(numbers, sink)
   const sliceMs = options.sliceMs ?? Infinity
   for (let slice = 0; ; slice++) {
@@ -96,6 +100,7 @@ export function* importHead(
     yield
     if (!(end <= numbers.maxTime)) break
   }
+  // Pass 3
   sink.late?.()
   gathered.openSlice(-Infinity, Infinity, { isFirst: true })
   for (const chunk of headChunks(source, chunkDirectory)) {
@@ -131,6 +136,7 @@ function* replay(source: Source, segments: readonly string[], sink: RecordSink):
   }
 }
 
+/** Like `replay`, without the check for truncated segments of a checkpoint. */
 function* replayed(
   { disk, decompress, damages }: Source,
   segments: readonly string[],
@@ -204,6 +210,7 @@ class SeriesNumbers implements RecordSink {
   }
   deletion(ref: number, minTime: number, maxTime: number): void {
     const series = this.#byRef.get(ref)
+    // A deletion of all time is how Prometheus records that it has moved a stale series to a block
     if (minTime === -Infinity && maxTime === Infinity) this.#evicted.add(ref)
     else if (series !== undefined)
       this.#deleted.set(series, withInterval(this.#deleted.get(series) ?? [], { minTime, maxTime }))
@@ -218,6 +225,7 @@ class SeriesNumbers implements RecordSink {
   histogram(_ref: number, time: number): void {
     this.see(time, time)
   }
+  /** Extends the time range of all samples. */
   see(minTime: number, maxTime: number): void {
     if (minTime < this.minTime) this.minTime = minTime
     if (maxTime > this.maxTime) this.maxTime = maxTime
@@ -242,7 +250,9 @@ class Gathered implements RecordSink {
   #waiting = 0
   #start = -Infinity
   #end = Infinity
+  /** Whether orphans are counted in this slice. */
   #first = true
+  /** By series: the end of its last full chunk. */
   readonly #chunkEnds = new Map<number, number>()
   readonly #numbers: SeriesNumbers
   readonly #sink: HeadSink
@@ -302,6 +312,7 @@ class Gathered implements RecordSink {
       else this.sample(ref, from.times[i]!, from.bits[i * 2 + 1]!, from.bits[i * 2]!, start)
     }
   }
+  /** Passes the collected samples to the sink if there are at least `many`; with 0, always. Returns whether it did. */
   flushWhenMany(many: number): boolean {
     if (this.#waiting < many || this.#waiting === 0) return false
     for (const [series, columns] of this.#columns) this.#sink.samples(series, columns)
@@ -309,6 +320,7 @@ class Gathered implements RecordSink {
     this.#waiting = 0
     return true
   }
+  /** Counts a sample, and returns the columns to which the caller appends it; null if it is left out. */
   #take(ref: number, time: number): SampleColumns | null {
     const series = this.#numbers.of(ref)
     if (time < this.#start) return null

@@ -35,6 +35,7 @@ export function segmentPaths(disk: Disk, directory: string, from = 0): string[] 
 
 /** The segments that describe the present state: those of the last checkpoint, then all later ones. */
 export function logSegments(disk: Disk, directory: string): string[] {
+  // `slice(11)` removes "checkpoint." from a name
   const checkpoints = disk
     .list(directory)
     .flatMap((name) => (/^checkpoint\.\d+$/.test(name) ? [Number(name.slice(11))] : []))
@@ -50,6 +51,7 @@ export function logSegments(disk: Disk, directory: string): string[] {
 export function missingSegments(segments: readonly string[]): LogDamage[] {
   return segments.slice(1).flatMap((path, i) => {
     const previous = segments[i]!
+    // The segments of a checkpoint are one directory deeper
     const followsCheckpoint = path.lastIndexOf('/') < previous.lastIndexOf('/')
     const number = Number((followsCheckpoint ? /(\d+)\/\d+$/ : /(\d+)$/).exec(previous)![1])
     const expected = path.replace(/\d+$/, (name) => String(number + 1).padStart(name.length, '0'))
@@ -81,6 +83,7 @@ export function* readLog(
   segments: readonly string[],
   decompress: Decompressors,
 ): Generator<LogEntry, LogDamage | null> {
+  // The first truncation that lost only zeros, which does not end the reading
   let cut: LogDamage | null = null
   for (const path of segments) {
     const damage = yield* readSegment(path, disk.read(path), decompress, (found) => (cut ??= found))
@@ -147,6 +150,7 @@ function* readSegment(
   return parts.length === 0 ? null : corrupt(path, at, 'the last record is torn')
 }
 
+/** Joins the fragments of a record, and decompresses it as the flags in its header byte `head` say. */
 function unpack(parts: readonly Uint8Array[], length: number, head: number, decompress: Decompressors): Uint8Array {
   let whole = parts[0]!
   if (parts.length > 1) {

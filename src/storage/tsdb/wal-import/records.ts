@@ -51,6 +51,7 @@ const newerHistograms =
   (counts: 'integer' | 'float'): Reader =>
   (reader, sink) =>
     readNewer(reader, (ref, time, start) => giveHistogram(sink, ref, time, reader.histogram(counts === 'float'), start))
+/** By the type of the record, as listed above. A start time of 0 means that there is none. */
 const readers: Readonly<Record<number, Reader>> = {
   1: readSeries,
   2: readFloats,
@@ -154,6 +155,7 @@ function readSeries(reader: RecordReader, sink: RecordSink): void {
   }
 }
 
+/** For the types 2, 4 and 7–10. `each` must read the rest of its entry. */
 function readRelative(reader: RecordReader, each: (ref: number, time: number) => void): void {
   const baseRef = reader.u64be()
   const baseTime = reader.i64be()
@@ -168,6 +170,7 @@ function readFloats(reader: RecordReader, sink: RecordSink): void {
   })
 }
 
+/** For the types 11–13. `each` must read the rest of its entry. */
 function readNewer(reader: RecordReader, each: (ref: number, time: number, startTime: number) => void): void {
   let ref = 0
   let firstTime = 0
@@ -211,6 +214,7 @@ function readDeletions(reader: RecordReader, sink: RecordSink): void {
   }
 }
 
+/** Reads a varint of up to 64 bits, in two halves, which `reader.varint` cannot do. */
 function readTime(reader: RecordReader): number {
   times.reset(reader.bytes.subarray(0, reader.end), 0)
   times.position = reader.position * 8

@@ -28,6 +28,7 @@ export function wholeBlocks(
   const whole = blocks.filter(({ meta }) => !isPartOfWindow(meta)).sort((a, b) => a.meta.maxTime - b.meta.maxTime)
   for (;;) {
     const newest = whole.at(-1)
+    // A block without parents was not merged, so it has not lost a mark
     if (newest === undefined || newest.meta.compaction.parents.length === 0) return whole
     if (whole.at(-2)?.meta.maxTime === newest.meta.maxTime || !lacksHead(newest, disk, dataDirectory, decompress))
       return whole
@@ -42,6 +43,7 @@ export function wholeBlocks(
 function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decompress: Decompressors): boolean {
   const { minTime, maxTime } = block.meta
   const labels: Labels[] = []
+  // By series: a test of whether the block has a sample at a time
   const looked = new Map<number, (time: number) => boolean>()
   let there = 0
   let missing = 0
@@ -61,6 +63,7 @@ function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decomp
     late: () => void (isLate = true),
   }
   const steps = importHead(disk, dataDirectory, decompress, sink, { fromMs: minTime })
+  // Reads the head only until enough series are compared, or its late samples begin
   while (steps.next().done !== true && !isLate && looked.size < seriesLookedAt);
   return missing * 4 > there + missing
 }

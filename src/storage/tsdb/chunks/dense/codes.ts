@@ -6,10 +6,13 @@
 //
 // Numbers are for headers. Codes are a variant of Exp-Golomb codes: short for values of about k bits, and at most twice
 // the width for outliers, such as the fall of a counter. Unlike Huffman codes, they need no table in each chunk.
+//
+// Dense chunks are Promhive's own encoding of floats (encode.ts).
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { highHalf, type BitWriter } from '../bits.ts'
 
 export const widthMax = 53
+/** The bits in which a number's width is written. */
 export const widthBits = 6
 /** How many bits a 32-bit word is sure to have if it is read from the byte of any bit position. */
 const wordBits = 25
@@ -30,6 +33,7 @@ export function toSigned(value: number): number {
   return (value + sign) * (0.5 - sign)
 }
 
+/** The length of the code for a value of this width. */
 export function codeBits(width: number, order: number): number {
   return width <= order ? 1 + order : 2 * width - order
 }
@@ -96,6 +100,7 @@ export class CodeReader {
     return this.#digits(this.bits(widthBits))
   }
 
+  /** Reads one code. Without leading zeros, it begins with a 1 that is not part of the value, and is skipped. */
   code(order: number): number {
     let zeros = Math.clz32(this.#peek())
     if (zeros < wordBits) this.skip(Math.max(1, zeros))
@@ -133,6 +138,7 @@ export class CodeReader {
 
   #skipManyZeros(): number {
     let zeros = 0
+    // The word is not negative while its first bit is 0
     for (; this.#peek() >= 0 && zeros <= widthMax; zeros++) this.skip(1)
     return zeros
   }

@@ -6,6 +6,9 @@
 //   by the divisor, 8192: residues              0       0       1       0
 //
 // The size of each layout is calculated from the widths of its residues, without writing it.
+//
+// This is part of dense chunks, Promhive's own encoding of floats. A number's width is its count of binary digits. A
+// code of order k (codes.ts) is short for residues of about k bits, and longer for wider ones.
 import { codeBits, toUnsigned, widthBits, widthMax, widthOf } from './codes.ts'
 
 /** The most integers in a column, and so the most samples in a chunk. Part of the format. */
@@ -16,6 +19,7 @@ export const integerLimit = 2 ** 50
 export type ColumnLayout = Readonly<{
   /** Whether the terms are the differences between neighbours, and not the integers themselves. */
   hasDeltas: boolean
+  /** Subtracted from each term: the least term or, if `isSigned`, about the median. */
   base: number
   /** 0 if every term equals the base. The column then has no codes. */
   divisor: number
@@ -23,6 +27,7 @@ export type ColumnLayout = Readonly<{
   isSigned: boolean
   /** Whether residues of 0 are only counted. Each gap between other residues then has one code, of `gapOrder`. */
   isSparse: boolean
+  /** The order of the residues' codes. */
   order: number
   gapOrder: number
   /** The total length of the codes. */
@@ -40,6 +45,7 @@ export function residueOf(term: number, { base, divisor, isSigned }: Reduction):
 export function chooseLayout(integers: Float64Array): ColumnLayout {
   const direct = layoutOfTerms(integers, 'values')
   if (direct.divisor === 0) return direct
+  // With deltas, the first integer must be stored too, which adds to their size
   const withDeltas = chooseDeltaLayout(integers)
   return variableBits(withDeltas) + widthBits + widthOf(toUnsigned(integers[0]!)) < variableBits(direct)
     ? withDeltas
@@ -59,6 +65,7 @@ export function deltasOf(integers: Float64Array): Float64Array {
   return deltas.subarray(0, integers.length - 1)
 }
 
+/** The part of a column's size, in bits, that differs between layouts. */
 function variableBits({ base, divisor, codesBits }: ColumnLayout): number {
   return widthOf(toUnsigned(base)) + widthOf(divisor) + codesBits
 }
@@ -134,6 +141,7 @@ function withBestCodes(terms: Float64Array, reduction: Reduction): ColumnLayout 
     if (residue === 0) gap++
     else {
       widths.gaps.add(gap)
+      // A sparse column has no residues of 0, so it stores the others less 1
       widths.nonZero.add(residue - 1)
       gap = 0
     }

@@ -4,6 +4,11 @@
 //   ┌ is signed <1> │ is sparse <1> │ order <6> │ gap order <6>, if sparse │ length of the codes │ codes ┐
 //
 // The length lets a reader stop after the integers that it needs, and still find the next column.
+//
+// Columns are part of dense chunks, Promhive's own encoding of floats. A term is an integer or, with deltas, its
+// difference from the one before. Each term is stored as a residue, (term − base) ÷ divisor, in a code whose `order` is
+// about the usual number of its bits. A divisor of 0 means that all terms equal the base. A sparse column writes only
+// the residues that are not 0, less 1, each after the number of zeros before it (the gap).
 import { assert } from '../../../../core/base/assert.ts'
 import type { BitWriter } from '../bits.ts'
 import { damage, toSigned, toUnsigned, widthBits, writeCode, writeNumber, type CodeReader } from './codes.ts'
@@ -51,6 +56,7 @@ export class ColumnReader {
   /** Filled by `decode`. */
   readonly integers = new Float64Array(columnLengthMax)
   hasDeltas = false
+  /** The first integer if the column has deltas; otherwise 0. */
   first = 0
   base = 0
   divisor = 0
@@ -59,6 +65,7 @@ export class ColumnReader {
   #isSparse = false
   #order = 0
   #gapOrder = 0
+  /** The position of the codes in the input, in bits. */
   #codesStart = 0
   #codesEnd = 0
 

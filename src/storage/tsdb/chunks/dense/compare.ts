@@ -1,4 +1,6 @@
 // Compares a series before and after a conversion, one chunk at a time.
+//
+// The conversion is to or from dense chunks, Promhive's own encoding of floats.
 import { SampleColumns } from '../../../../core/model/samples.ts'
 import { decodeChunk, holdsFloats } from '../decode.ts'
 import { isSameChunk, type ChunkData } from '../encode.ts'
@@ -27,6 +29,7 @@ function haveSameFloats(left: readonly ChunkData[], right: readonly ChunkData[])
   return !b.advance()
 }
 
+/** Compares the time, the start time, and the two 32-bit words of the value. Ignores histograms. */
 export function isSameSample(a: SampleColumns, i: number, b: SampleColumns, k: number): boolean {
   return (
     a.times[i] === b.times[k] &&

@@ -1,5 +1,7 @@
 // Converts the chunks of a series to the dense encoding and back. All functions take chunks that are sorted by time and
 // do not overlap, hold only a few of them decoded, and throw DECODE if one is damaged.
+//
+// The dense encoding is Promhive's own for floats. It is smaller than XOR, but Prometheus cannot read it.
 import { SampleColumns } from '../../../../core/model/samples.ts'
 import { chunkEncoding, decodeChunk, holdsFloats, sampleCount } from '../decode.ts'
 import { samplesPerChunk, type ChunkData } from '../encode.ts'
@@ -17,6 +19,7 @@ const joinedGapMsMax = 3_600_000
 /** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
 const chunkOverheadBytes = 12
 
+/** `decodeAll` fills this, and the functions that encode read it. */
 const samples = new SampleColumns()
 
 /**
@@ -43,13 +46,14 @@ export function inPrometheusEncodings(chunks: readonly ChunkData[]): ChunkData[]
   })
 }
 
+/** Divides the chunks into runs of neighbours that may become one dense chunk. */
 function groupsToJoin(chunks: readonly ChunkData[]): ChunkData[][] {
   const groups: ChunkData[][] = []
   let groupSamples = 0
   let groupBytes = 0
   for (const [i, chunk] of chunks.entries()) {
     const count = sampleCount(chunk.encoding, chunk.bytes)
-    // The size of a plain chunk says little about its dense size
+    // The size of a chunk in another encoding says little about its dense size
     const bytes = chunk.encoding === chunkEncoding.dense ? chunk.bytes.length : 0
     const fits = groupSamples + count <= denseSamplesMax && groupBytes + bytes <= denseBytesMax
     if (i === 0 || !fits || !canJoin(chunks[i - 1]!, chunk)) {
@@ -72,6 +76,7 @@ function decodeAll(chunks: readonly ChunkData[]): void {
   for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, samples)
 }
 
+/** Encodes chunks that are as long as allowed, and again in shorter ones if these are too large on average. */
 function encodeAllDense(): ChunkData[] {
   const encode = (from: number, to: number): Uint8Array => encodeDense(samples, from, to)
   const longest = encodeAll(chunkEncoding.dense, denseSamplesMax, encode)

@@ -36,7 +36,8 @@ export function likelyExponents({ values, length: count }: SampleColumns): Set<E
   places.sort((a, b) => a - b)
   const most = places.at(-1)!
   const candidates = [places[places.length >> 1]!, most]
-  // Sums of durations gather rounding errors, which hide that they are nanoseconds
+  // Sums of durations gather rounding errors, which hide that they are nanoseconds.
+  // An exponent of `powersOfTen.length` stands for "not a decimal", and becomes null.
   if (most > nanosecondsExponent) candidates.push(nanosecondsExponent, powersOfTen.length)
   return new Set(candidates.map((exponent) => (exponent < powersOfTen.length ? exponent : null)))
 }
@@ -54,6 +55,7 @@ function decimalPlaces(value: number): number {
 const mantissas = new Float64Array(columnLengthMax)
 const highCorrections = new Float64Array(columnLengthMax)
 const lowCorrections = new Float64Array(columnLengthMax)
+/** One float and its two 32-bit words, the lower first. */
 const quotient = new Float64Array(1)
 const quotientBits = new Uint32Array(quotient.buffer)
 
@@ -113,6 +115,7 @@ export class DecimalsReader {
   }
 }
 
+/** Adds a column to every second word of `bits`: the low halves of the floats, or the high ones. */
 function addCorrections(column: ColumnReader, from: number, to: number, bits: Uint32Array, firstWord: number): void {
   if (column.isAllZero) return
   column.decode(to)

@@ -1,5 +1,8 @@
 // Decodes a dense chunk, whose layout is in encode.ts. Dense chunks are long, so no column is read beyond the requested
 // range, and regular times are calculated. That keeps a query for one instant about as cheap as with short XOR chunks.
+//
+// A dense chunk is Promhive's own encoding of floats. It has a column of times, and one value for each run of samples
+// with the same value. `open` reads the header of a column, and `decode` its integers.
 import { firstAfter } from '../../../../promql/kernels/window.ts'
 import { SampleColumns } from '../../../../core/model/samples.ts'
 import { CodeReader, damage } from './codes.ts'
@@ -24,10 +27,12 @@ export function decodeDense(chunk: Uint8Array, startMs: number, endMs: number, i
   times.open()
   const runCount = input.number()
   if (count > columnLengthMax || runCount < 1 || runCount > count) throw damage(`${count} samples in ${runCount} runs`)
+  // The starts of the runs are stored only if they are not obvious
   if (runCount > 1 && runCount < count) runStarts.open()
   decimals.open()
   if (input.remainingBits >= 8) throw damage('bytes follow its end')
 
+  // A divisor of 0 says that all deltas equal `base`, which then is the interval between samples
   const isRegular = times.hasDeltas && times.divisor === 0 && times.base > 0
   const knownTimes = isRegular ? count : times.decode(count, endMs)
   const from = countUpTo(Math.ceil(startMs) - 1, knownTimes, isRegular)

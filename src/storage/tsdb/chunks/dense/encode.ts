@@ -33,6 +33,7 @@ export function encodeDense(samples: SampleColumns, from: number, to: number): U
   const times = samples.times.subarray(from, to)
   findRuns(samples.bits, from, to, 'joined')
   const withRuns = encodeRuns(times)
+  // Done if no value repeats, or if the runs are long enough to be surely worth it
   if (runs.length === count || runs.length < count / 2) return withRuns
 
   // Short runs may save less than their starts cost
@@ -43,12 +44,14 @@ export function encodeDense(samples: SampleColumns, from: number, to: number): U
 
 function encodeRuns(times: Float64Array): Uint8Array {
   const count = times.length
+  // Empties the writer
   out.loadByte(0, 0)
   out.put(count, sampleCountBits)
   writeAscending(times)
   writeNumber(out, runs.length)
   if (runs.length > 1 && runs.length < count) writeAscending(runs.times.subarray(0, runs.length))
 
+  // Writes the values once for each likely number of decimal places, and keeps the shortest chunk
   const beginning = out.written()
   const beginningBits = out.position
   const candidates = Array.from(likelyExponents(runs), (exponent) => {
@@ -63,7 +66,10 @@ function writeAscending(integers: Float64Array): void {
   writeColumn(out, integers, chooseDeltaLayout(integers))
 }
 
-/** Compares and copies bits, because numbers would confuse 0 with −0, and staleness markers with other NaNs. */
+/**
+ * Compares and copies bits, because numbers would confuse 0 with −0, and staleness markers with other NaNs. Fills
+ * `runs`. With `separate`, each sample is a run of its own.
+ */
 function findRuns(bits: Uint32Array, from: number, to: number, repeats: 'joined' | 'separate'): void {
   runs.clear()
   runs.reserve(to - from)

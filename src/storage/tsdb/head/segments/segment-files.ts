@@ -5,12 +5,15 @@
 // The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every
 // 256 bytes is kept in memory: any range can be checked by continuing from the value before it. Nothing else is cached,
 // because a block cut reads more chunks than any cache holds, and the operating system caches the files anyway.
+//
+// A segment is a buffer with many full chunks of one shard.
 import { crc32cOfView } from '../../../../core/base/crc32c.ts'
 import { viewOf } from '../../../../core/base/byte-ranges.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Disk, DiskFile } from '../../../../core/ports/disk.ts'
 import { lookAheadBytes } from '../../chunks/xor.ts'
 
+/** The distance between two running checksums. */
 const checkedBytes = 256
 /**
  * Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too.
@@ -85,6 +88,7 @@ export class SegmentReader {
     const start = offset - (offset % checkedBytes)
     const end = Math.min(this.#length, last * checkedBytes)
     if (start < this.#start || end > this.#end) this.#readIntoBuffer(start, end)
+    // The checked part grows if the range continues it, and otherwise begins anew
     if (start < this.#checkedStart || start > this.#checkedEnd) this.#checkedStart = this.#checkedEnd = start
     const before = this.#checksums[this.#checkedEnd / checkedBytes]
     if (crc32cOfView(this.view, this.#checkedEnd - this.#start, end - this.#start, before) !== this.#checksums[last])

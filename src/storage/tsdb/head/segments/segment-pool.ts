@@ -3,6 +3,8 @@
 //
 // A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that
 // appends do not wait for the disk. The log still has its samples. The next snapshot syncs and renames the file.
+//
+// A segment is a buffer with many full chunks of one shard. Of its `used` bytes, `saved` are durable.
 import { viewOf } from '../../../../core/base/byte-ranges.ts'
 import { messageOf } from '../../../../core/base/errors.ts'
 import type { Steps } from '../../../../core/base/steps.ts'
@@ -28,9 +30,11 @@ type SegmentPoolOptions = Readonly<{
 export class SegmentPool {
   readonly #options: SegmentPoolOptions
   readonly #disk: Disk
+  /** The bytes of all segments in memory. */
   #resident = 0
-  /** Full segments that are in memory, and segments with an open file; both oldest first. */
+  /** Full segments that are in memory, oldest first. */
   readonly #evictable = new Set<Segment>()
+  /** Segments with an open file, oldest first. */
   readonly #reading = new Set<Segment>()
 
   constructor(options: SegmentPoolOptions) {
@@ -72,6 +76,7 @@ export class SegmentPool {
       readSegmentFile(this.#disk, this.currentPath(segment), length)
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown
+      // If the bytes are still in memory, they count as unsaved, and so are written again
       if (segment.memory === null) this.lose(segment, thrown.message)
       else segment.saved = 0
     }
@@ -133,7 +138,10 @@ export class SegmentPool {
     return this.path(segment) + (segment.isSpilled ? '.tmp' : '')
   }
 
-  /** Writes and syncs the file of a segment. The caller syncs its directory. */
+  /**
+   * Writes and syncs the file of a segment. The caller syncs its directory. The steps yield an asynchronous sync. If
+   * the caller does not run it and pass in true, they sync at once.
+   */
   *save(segment: Segment): Steps {
     if (segment.isSpilled) yield* this.#saveSpilled(segment)
     else if (segment.memory !== null) yield* this.#saveFromMemory(segment, segment.memory)
