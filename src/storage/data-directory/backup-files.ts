@@ -14,6 +14,7 @@ import type { Disk } from '../../core/ports/disk.ts'
 export const backupIdleMsMax = 15 * 60_000
 export const backupPieceBytes = 4 << 20
 
+/** `paths` are the files that may be read, relative to the part's directory. Each read restarts `expiry`. */
 type Part = { readonly paths: ReadonlySet<string>; expiry: Timer }
 
 export class BackupFiles {
@@ -26,6 +27,7 @@ export class BackupFiles {
     this.#disk = disk
     this.#clock = clock
     this.#root = `${dataDirectory}/promhive/backups`
+    // Parts from before a restart can no longer be downloaded
     disk.remove(this.#root)
   }
 

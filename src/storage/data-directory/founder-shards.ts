@@ -10,7 +10,8 @@
 // removes promhive/resharding/. With that file, the next start repeats the last step.
 //
 // Unlike a node that joins, the founder remains the same storage. So it keeps all files that do not depend on shards,
-// such as its claim in a bucket, its paused targets, and the record of a takeover from Prometheus.
+// such as its claim on its external labels in a bucket, its paused targets, and the record that it has imported the
+// head of a Prometheus.
 import { largest } from '../../core/base/extremes.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { lackingBytes } from '../../core/ports/disk-reserve.ts'
@@ -43,7 +44,9 @@ export async function prepareResharding(workers: StorageWorkers, deps: Reshardin
 
   const write = async (directory: string): Promise<void> =>
     void (await workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
+  // The founder keeps its own labels and id, so the blocks carry no origin (the identity of the storage they come from)
   await seal({ ...deps, origin: () => Promise.resolve(null) }, write, sealedDirectory(deps.dataDirectory))
+  // The list of applied deletions is in the old shards, so it is saved for the new ones
   await saveDeletions(deps, workers, deps.logger)
   return true
 }
@@ -53,8 +56,9 @@ async function obstacleOf(
   workers: StorageWorkers,
   { disk, dataDirectory }: ReshardingDependencies,
 ): Promise<string | null> {
+  // The responses have the sizes of each worker's head and blocks
   const responses = await workers.requestAll(operations.maintain, null)
-  // Only the old shards know of these losses, so queries would no longer warn of them
+  // Losses are time ranges that may lack samples. Only the old shards know them, so queries would no longer warn
   if (workers.losses.all.length > 0) return 'its storage is damaged'
 
   // The heads are written as blocks, and then the blocks of each time range are merged
@@ -80,7 +84,7 @@ export function finishResharding(disk: Disk, dataDirectory: string, hiveShards: 
   const own = `${dataDirectory}/promhive`
   removeOldBlocks(disk, dataDirectory)
   for (const name of shardedEntries) disk.remove(`${own}/${name}`)
-  // `seal` has included the blocks of an interrupted join
+  // Sealed blocks wait in this directory for the hive. `seal` has included those that an interrupted join has left here
   disk.remove(broughtDirectory(dataDirectory))
   disk.syncDirectory(own)
 

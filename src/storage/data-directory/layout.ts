@@ -1,5 +1,6 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run was shut
-// down cleanly.
+// down cleanly. Its version keeps older releases from opening the directory: it rises when the directory uses a newer
+// format, such as dense blocks (Promhive's own, smaller format of blocks).
 import { utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
@@ -17,6 +18,7 @@ const layoutShape = object({
       ? value
       : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
+  /** 1 in a new directory. This release only keeps the value, which the checksum covers. */
   generation: integer,
   /** Whether the last run was shut down cleanly. */
   clean: flag,
@@ -43,7 +45,7 @@ const format: StateFormat<Layout> = {
 }
 const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt: undefined } as const
 
-/** Where a founder prepares its samples for another number of shards (founder-shards.ts). */
+/** Where a server that founds a hive prepares its samples for another number of shards (founder-shards.ts). */
 export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
 
 /** The whole content of layout.json in a snapshot or restored directory with dense blocks, until it is opened. */

@@ -6,8 +6,12 @@ import type { Disk } from '../../core/ports/disk.ts'
 import { readState, writeState } from '../../core/ports/state-file.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 
+/** `directory` is that of Prometheus. `sharesDisk`: it is on the same file system as this data directory. */
 const format = { shape: object({ directory: text, sharesDisk: flag }) }
-/** Leaves time before the usual alerts for a full disk, and room for merging blocks. */
+/**
+ * The reminder begins below this share of free space. That leaves time before the usual alerts for a full disk, and
+ * room for merging blocks.
+ */
 const freeShareMin = 0.2
 
 export const migrationSourceFile = (dataDirectory: string): string => `${dataDirectory}/migrated-from.json`
@@ -24,6 +28,7 @@ export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
   const space = disk.space(dataDirectory)
   if (space === null) return false
 
+  // `rootBytes` are reserved for the user root
   const { freeBytes, totalBytes, rootBytes = 0 } = space
   const isFilling = freeBytes < freeShareMin * (totalBytes - rootBytes)
   // The blocks may have been removed by hand

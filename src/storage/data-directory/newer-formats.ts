@@ -16,8 +16,8 @@ import { baseMagic } from '../remote-write/positions-file.ts'
 
 /**
  * Newest version of layout.json, and thereby of the whole data directory, without dense blocks. A directory gets
- * version 2 only when its log may have replica tags (src/core/model/senders/replica-tag.ts) or its hive splits shards,
- * so that earlier releases still open all others.
+ * version 2 only when its hive splits shards, or its log may have replica tags, which say from which server of an HA
+ * pair a series comes (src/core/model/senders/replica-tag.ts). So earlier releases still open all other directories.
  */
 export const layoutVersion = 2
 /**
@@ -25,9 +25,11 @@ export const layoutVersion = 2
  * it.
  */
 export const neededVersion = '0.2.0'
-/** Replaces both values while a directory has dense blocks (dense-mark.ts). */
+/** Replaces both values while a directory has dense blocks: those in Promhive's own, smaller format (dense-mark.ts). */
 export const denseLayout = { version: 3, needs: '0.8.0' } as const
+/** The version of takeover.json, which records that the head of a Prometheus has been imported. */
 export const takeoverVersion = 2
+/** The version of remote-write/places.json, which records how far remote write has sent the log. */
 export const placesVersion = 1
 
 /** A larger number is treated as damage, not as a version. */
@@ -81,6 +83,7 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
     if (!name.startsWith('base-')) continue
     const [magic] = firstWords(disk, `${promhiveDirectory}/remote-write/${name}`)
     const versionOf = (word: number): number => (word >>> 24) - 0x30
+    // The shift drops the version's byte, so that only the three fixed bytes are compared
     if ((magic ^ baseMagic) << 8 === 0 && versionOf(magic) < 10)
       refuseIfNewer(`remote-write/${name}`, versionOf(magic), versionOf(baseMagic))
   }

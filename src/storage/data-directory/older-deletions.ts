@@ -14,7 +14,9 @@ export function warnOfEarlierDeletions(
   { needs, shards }: Layout,
   logger: Logger,
 ): void {
+  // `needs` is the oldest release that can read the directory. Later releases write a higher one, so this warns once
   if (needs !== '0.1.0') return
+  // For each shard, the log offset before which it has finished its deletions; 0 if it has had none
   const offsets = Array.from(
     { length: shards },
     (_, shard) => loadManifest(disk, shardDirectory(dataDirectory, shard)).deletedUntil,

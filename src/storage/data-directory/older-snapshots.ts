@@ -35,6 +35,7 @@ export type RecoveryDependencies = Readonly<{
   logger: Logger
   /** Null in a hive, whose log is not available yet. */
   log: ShardLog | null
+  /** The hive's identity, which new blocks record; missing on a single server. */
   hive?: string | undefined
 }>
 

@@ -45,6 +45,7 @@ export async function originOf(
   // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its
   // original
   const mayBeCopy = startedMs !== 0
+  // A restored backup has no tokens, and its `renewedMs` is the time at which the backup was made
   const isRestoredBackup = tokens.length === 0 && renewedMs > 0
   const sharedUntilMs = isRestoredBackup ? renewedMs : startedMs
   const takenMs = mayBeCopy ? sharedUntilMs : Math.ceil(clock.nowMs())
@@ -61,7 +62,10 @@ export async function originOf(
   return { labels, id, takenMs, deletions, ...(used.last !== '' && { bucket: used.last }) }
 }
 
-/** Until a restored storage has listed a bucket, its last one is that of its origin. */
+/**
+ * The addresses of the buckets that the storage has used last, and last under a release before 0.8; '' for none. Until
+ * a restored storage has listed a bucket, its last one is that of its origin.
+ */
 export function usedBuckets({ disk, dataDirectory }: Files): UsedBuckets {
   const stored = readServers(disk, `${historyDirectory(dataDirectory)}/servers.json`)?.used
   return stored ?? { last: readOrigin(disk, dataDirectory, silentLogger)?.bucket ?? '', beforeUpgrade: '' }
@@ -101,6 +105,7 @@ export function unknownOriginOf(
   const directory = historyDirectory(files.dataDirectory)
   const path = `${directory}/unknown-origin`
 
+  // `isAlone`: this is a single server, or the only node of its hive
   const { labels, renewedMs } = identityOf(files)
   // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions
   // before it joined.
@@ -159,7 +164,9 @@ export async function inheritDeletions(
   const origin = readOrigin(disk, dataDirectory, logger)
   if (origin === null || origin.deletions.length === 0) return
   try {
+    // `recordOnly` makes a deletion that enters the ledger, but deletes no samples
     for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
+    // The origin keeps the deletions until the shards have applied these records
     if (!(await appender.barrier()).pending)
       writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
   } catch (thrown) {

@@ -56,7 +56,8 @@ export class OversizedHeads {
       'The heads do not fit into the memory limit: series are written to blocks, shard by shard',
     )
 
-    // Each shard shrinks to its share of the size from which the growth of heads is limited
+    // The growth of heads is limited from the fraction `reserveFrom` of their memory on. Each shard shrinks to its
+    // share of that size. `isAlone` (not in a hive) lets it also remove series that have not ended
     const request = { bytesMax: (memory.headBytes * reserveFrom) / shards.length, isAlone: log !== null }
     let remainingBytes = 0
     for (const shard of shards) {

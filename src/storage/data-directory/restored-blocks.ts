@@ -27,8 +27,8 @@ export function recordRestoredBlocks(disk: Disk, directory: string): void {
 }
 
 /**
- * Returns the `importKey` of each restored block. Names would not do, because a shard names a new block after its
- * window.
+ * Returns the `importKey` of each restored block, which also depends on its numbers of series and samples. Names would
+ * not do, because a shard names a new block after its time window, so two different blocks may have the same name.
  * @param directory the data directory before its first start, and its promhive/ afterwards.
  */
 export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {

@@ -1,5 +1,6 @@
 // The layout.json of an open storage. Its version rises only when the storage begins to use a newer format, so that
-// older releases can open the directory until then.
+// older releases can open the directory until then. It rises for the first split of a shard, and further for the first
+// dense block, which is one in Promhive's own, smaller format.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -17,6 +18,7 @@ export class RunningLayout {
   constructor(dataDirectory: string, layout: Layout, deps: Dependencies) {
     this.#dataDirectory = dataDirectory
     this.#deps = deps
+    // Until `close`, the file says that the run was not shut down cleanly
     this.#layout = { ...layout, clean: false }
   }
 
@@ -37,7 +39,7 @@ export class RunningLayout {
     })
   }
 
-  /** A split does not wait for the file. If it cannot be written now, `close` writes the version. */
+  /** Raises the version for a split of a shard. If the file cannot be written, the split goes on: `close` writes it. */
   markSplit(): void {
     if (this.#layout.version >= layoutVersion) return
     this.#layout = { ...this.#layout, version: layoutVersion }

@@ -59,6 +59,7 @@ export async function seal(
 
   // The blocks get new names. A random salt keeps these apart from the names of other nodes' blocks
   const salt = (): string => random.bytes(8).join()
+  // Rewrites the shards' blocks in `blocks` as foreign ones
   finishSteps(makeForeign(disk, blocks, dataDirectory, salt))
 
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in
@@ -115,6 +116,7 @@ export function placeSealed(disk: Disk, dataDirectory: string, node: number): vo
   const marker = `${brought}/told-${node}`
   if (!disk.exists(brought) || disk.exists(marker)) return
 
+  // Moves the external labels and deletions that accompany the blocks into the storage
   takeOrigin(disk, brought, dataDirectory)
   for (const name of blockNames(disk, `${brought}/blocks`)) {
     const path = `${dataDirectory}/${name}`

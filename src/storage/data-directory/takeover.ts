@@ -92,6 +92,7 @@ async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Pr
     'Taking over the head of a Prometheus',
   )
 
+  // Each step of the import passes some samples to `gathered`, which then appends them
   const gathered = new GatheredBatch(appender)
   const sliceMs = Math.max(chunkRangeMs / 2, sliceMsMin)
   const steps = importHead(disk, dataDirectory, decompress, gathered, { fromMs, sliceMs })
@@ -151,6 +152,7 @@ function recordPath(dataDirectory: string): string {
  * sample.
  */
 class GatheredBatch implements HeadSink {
+  /** The error of the first refused sample; '' if there was none. */
   firstRefusal = ''
   /** Number of refused samples, apart from those in `#lateRefused`. */
   #refused = 0
@@ -274,6 +276,7 @@ function newestBlockEnd(
 ): { fromMs: number; blocks: number; lateSamples: number } {
   const { blocks } = openBlocks(disk, new PageCache(1 << 20), dataDirectory)
   try {
+    // Only Promhive's blocks belong to a shard
     const ofPrometheus = blocks.filter(({ meta }) => meta.shard === null)
     const whole = wholeBlocks(disk, dataDirectory, decompress, ofPrometheus)
     const fromMs = whole.at(-1)?.meta.maxTime ?? -Infinity

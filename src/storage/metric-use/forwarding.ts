@@ -28,6 +28,7 @@ function filtersByName(rules: readonly RelabelRule[]): RelabelRule[] {
     .filter(({ sourceLabels }) => sourceLabels.every((label) => label === metricNameLabel))
 }
 
+/** Whether a rule may change the metric name. A target with `$` has a capture group, and may expand to `__name__`. */
 function mayRename({ action, targetLabel }: RelabelRule): boolean {
   return action === 'labelmap' || targetLabel === metricNameLabel || targetLabel.includes('$')
 }

@@ -42,6 +42,7 @@ const orNull =
   <T>(shape: Shape<T>): Shape<T | null> =>
   (value, path) =>
     value === null ? null : shape(value, path)
+/** A stored `MetricUseRow`. Its durations count only the time in which reads were recorded. */
 const row = object({
   name: text,
   observedMs: count,
@@ -111,8 +112,10 @@ export class UseRecorder {
       const reports = await recentUse(Math.floor(Math.min(this.#collected.wallMs, now.wallMs - elapsedMs)))
       this.#collected = now
 
+      // The elapsed time counts as observed only if no read on any node can have gone unrecorded
       if (hive?.allRecord() ?? true) this.#table.advance(Math.round(Math.min(elapsedMs, intervalMsMax)))
       for (const report of reports) {
+        // A report is urgent if a metric in use would count as unused without it. The file is then written soon
         const { value: isUrgent } = (await takeSlices(this.#table.record(report), clock))!
         if (isUrgent) this.#storeAtMs = now.monotonicMs
       }
@@ -132,7 +135,7 @@ export class UseRecorder {
     this.#isLoaded = true
   }
 
-  /** Returns warnings about the nodes whose reads are unknown. */
+  /** Merges the rows of the other nodes into the table. Returns warnings about the nodes whose reads are unknown. */
   async #exchange(): Promise<string[]> {
     const { clock, hive } = this.#deps
     if (hive === null) return []

@@ -1,5 +1,12 @@
 // The last use of each metric, and how long it has been observed. Tables of several nodes can be merged in any order,
 // and any number of times.
+//
+// The durations in a row count only time in which all reads were recorded:
+//
+//   observedMs       how long the metric has been observed
+//   absentMs         how long it has been missing from the heads
+//   sinceLossMs      the time since a worker had too many reads to remember (`lostReads`); null if that never happened
+//   lastUse.idleMs   the time since its last read, whose wall time is `lastUse.atMs`
 import type { MetricUseRow } from '../../../protocols/bus/metric-use.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
@@ -61,6 +68,7 @@ export class UseTable {
     let isUrgent = lostReads
     const use = (row: Row, atMs: number): void => {
       isUrgent ||= row.lastUse === null || row.lastUse.idleMs >= dayMs
+      // `idleMs` is 0 after another read since the last `advance`. Of such reads, the one with the latest time counts
       row.lastUse = { atMs: row.lastUse?.idleMs === 0 ? Math.max(atMs, row.lastUse.atMs) : atMs, idleMs: 0 }
     }
     for (const { name, atMs } of names) {

@@ -43,6 +43,7 @@ export class ActiveQueries {
       )
     this.#file = deps.disk.open(path, 'create')
     const zeroes = new Uint8Array(1 + slots * entryBytes)
+    // `[`
     zeroes[0] = 0x5b
     this.#file.write(zeroes, 0)
     this.#free = Array.from({ length: slots }, (_, slot) => slots - 1 - slot)
@@ -54,6 +55,7 @@ export class ActiveQueries {
     if (slot === undefined) return null
     const entry = this.#entry.fill(0)
     const timeText = `","timestamp_sec":${Math.floor(this.#deps.clock.nowMs() / 1000)}}`
+    // The query gets the slot without its final comma (1 byte), the text before the query (10 bytes), and the time
     const text = `{"query":"${trimmed(query, entryBytes - 1 - 10 - timeText.length)}${timeText}`
     encoder.encodeInto(text, entry)
     entry[entryBytes - 1] = 0x2c
@@ -117,7 +119,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** The JSON text in a slot; null if there is no complete entry. */
 function entryText(slot: Uint8Array): string | null {
-  // The comma at the end of a slot comes after the padding
+  // The text ends at the first NUL. Only more NULs and at most one comma (0x2c) may follow
   const end = slot.indexOf(0) === -1 ? slot.length : slot.indexOf(0)
   if (
     slot
@@ -150,6 +152,7 @@ function trimmed(query: string, bytesMax: number): string {
 
 /** Number of bytes that a character takes in a JSON string of JSON.stringify. */
 function jsonBytes(code: number): number {
+  // Five control characters have short escapes such as \n, and the others \u00XX. Quote and backslash are escaped too
   if (code < 0x20) return code === 8 || code === 9 || code === 10 || code === 12 || code === 13 ? 2 : 6
   if (code < 0x80) return code === 0x22 || code === 0x5c ? 2 : 1
   if (code < 0x800) return 2

@@ -1,6 +1,7 @@
 // The query behind "what changed" (src/promql/changes/). It plans a range selector for each of its selectors, so it
 // uses the same sources and limits as every other query. But its leaves return profiles (summaries of each series)
-// instead of samples, and the coordinator ranks the profiles instead of evaluating an expression.
+// instead of samples, and the coordinator (the worker that combines the leaves) ranks the profiles instead of
+// evaluating an expression.
 import type { Changes, SeriesChange } from '../../../protocols/http/changes.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
@@ -68,6 +69,7 @@ export function changesPlan(ranking: RankingRequest, planOf: (query: string) => 
   return { ...plans[0]!, leaves, stages: [[...leaves.keys()]] }
 }
 
+/** Ranks the series in the results of the leaves, and builds the response. A `limit` of 0 means all series. */
 export function* changesSteps(
   { limit, external }: QueryRequest,
   { comparison, isGrouped, profileOptions, lastTargets }: RankingRequest,
@@ -75,11 +77,14 @@ export function* changesSteps(
   budget: Budget,
 ): Steps<Changes> {
   const profiles: Profiles[] = results.flatMap((result) => result.profiles ?? [])
+  // A node of an older release returns raw samples instead of profiles. The array is a counter that is not needed here
   for (const { raw } of results)
     if (raw !== null)
       profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, profileOptions, new Float64Array(1), budget))
 
   const changes = yield* rankingSteps(profiles, comparison, budget)
+  // The series of `lastTargets`, which belong to the monitoring itself, come after all others. `withReplacements`
+  // merges a series that has ended with the one that replaces it, as after a change of a version label
   const isLast = isOfTargets(lastTargets)
   const groups = [changes.filter((change) => !isLast(change)), changes.filter(isLast)].flatMap((some) =>
     isGrouped ? groupsOf(withReplacements(some)) : some.map((change) => [change]),

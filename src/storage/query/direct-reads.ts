@@ -40,6 +40,7 @@ export function replicaReads(workers: StorageWorkers, holders: SeriesHolders): D
         // If the replicas failed verification after the query, free the response and the worker's unsent rest of it
         if (response !== null && 'data' in response) {
           releasePages(response.data)
+          // The only worker has the index 0, and knows the query by the slot of its memory reservation
           if (!response.isLast) await workers.request(0, operations.queryDrop, { id: reservationOf(signal)!.slot })
         }
 

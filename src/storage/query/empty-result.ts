@@ -84,6 +84,7 @@ export class EmptyResult {
     const { stored, timeMs, asStored } = this.#deps
     const selector = asStored(matchers)
     const text = selectorText(selector)
+    // Whether a series had a sample within the lookback before now. `diagnose` explains a selector without one
     const isCurrent = await stored.isCurrent(selector)
     const { message, lastSampleMs } = isCurrent
       ? { message: `${text} has ended.`, lastSampleMs: await stored.lastSampleMs(selector) }
@@ -103,6 +104,7 @@ export class EmptyResult {
     if (expr.op === 'unless')
       return filter(`Every series on the left of ${operator} has a match on the right, which removes it.`)
 
+    // A vector is compared with a scalar
     if (inputs.length === 1) {
       const [count, min, max] = await Promise.all(['count', 'min', 'max'].map((op) => this.#aggregate(op, inputs[0]!)))
       const [low, high] = [min, max].map((value = NaN) => String(Number(value.toPrecision(6))))
@@ -112,6 +114,7 @@ export class EmptyResult {
       return filter(`${printExpr(inputs[0]!)} has ${count} series, and none passes ${condition}: ${values}.`)
     }
 
+    // With `bool`, a comparison keeps every pair of matching series, so a result shows that there are such pairs
     if (comparisons.has(expr.op) && (await this.#aggregate('count', { ...expr, returnBool: true })) !== undefined)
       return filter(`Both sides of ${operator} have matching series, but the comparison holds for none.`)
     const message = `Both sides of ${operator} have series, but no two with the same labels. on (…) or ignoring (…) says which labels count.`

@@ -11,6 +11,7 @@ import { operations, type Holds, type ListResponse, type ListRequest } from '../
 const responsesMax = 64
 const responseBytesMax = 16 << 10
 
+/** A cached response. `holds` says for which time ranges, and for which value of the counter, it is valid. */
 type Kept = Readonly<{ response: ListResponse; holds: Holds }>
 
 export class LabelLists {
@@ -44,6 +45,7 @@ export class LabelLists {
     return response
   }
 
+  /** Whether a cached response is valid for a request. `labelStamp(0)` is the present counter of the only worker. */
   #holds({ stamp, startAfter, startUntil, endFrom, endBefore }: Holds, { startMs, endMs }: ListRequest): boolean {
     return (
       startMs > startAfter &&

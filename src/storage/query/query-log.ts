@@ -86,6 +86,7 @@ function lineOf(
   { query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery,
   nowMs: number,
 ): string {
+  // Leaves out the fields of the origin that Prometheus' log does not have
   const { span, unsynced: _unsynced, requester: _requester, ...shownOrigin } = origin ?? {}
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   const evaluatedMs = prepareMs + evalMs + sortMs

@@ -35,6 +35,7 @@ export function traceQuery(
   timings: LoggedQuery['timings'],
 ): void {
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
+  // `past` adds a child span that has already ended. The phases are shown one after the other from the start
   const whole = span.past('promqlExec', startMs, endMs, { query })
   let at = startMs
   const parts = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }

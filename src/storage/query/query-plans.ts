@@ -14,11 +14,16 @@ import { changesPlan } from './changes-query.ts'
 const trees = new Map<string, Expr>()
 /** By query. A plan is valid for requests with the same `options`. */
 const rulePlans = new Map<string, Readonly<{ options: string; plan: Plan }>>()
+/** The estimated memory of a cached entry, for each character of its query. */
 const bytesPerCharacter = { tree: 30, plan: 40 }
 
-/** @param poll is called regularly, and throws to abort the planning. @param slices see `PlanOptions`. */
+/**
+ * @param poll is called regularly, and throws to abort the planning.
+ * @param slices the number of ranges of time into which the query is divided, to need less memory.
+ */
 export function planOf(request: QueryRequest, poll: () => void, slices = 1): Plan {
   const { ranking, ...plain } = request
+  // A request with `ranking` asks "what changed". Its plan joins those of several selectors
   if (ranking !== undefined) return changesPlan(ranking, (query) => planOf({ ...plain, query }, poll))
 
   const { query, promql, external, scope, lookbackMs, plainLeaves } = request
@@ -45,7 +50,7 @@ export function planOf(request: QueryRequest, poll: () => void, slices = 1): Pla
     },
   )
 
-  // Cache the plan if it can be reused, and otherwise the syntax tree
+  // Cache the plan if it can be reused, and otherwise the syntax tree. `keep` adds to the map within a memory limit
   if (options !== null && cached === undefined && newPlan.isMovable)
     threadCaches.compiled.keep(
       rulePlans,

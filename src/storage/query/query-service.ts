@@ -79,7 +79,7 @@ export type QueryServiceOptions = Readonly<{
   reusesSteps?: boolean
   /** `global.evaluation_interval`: the default step of subqueries. */
   evaluationIntervalMs: () => number
-  /** Whether all nodes can run the operations of leaves. Default: they can. */
+  /** Whether all nodes can run leaves that also apply functions and operators to their series. Default: they can. */
   supportsLeafOperations?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
@@ -125,6 +125,7 @@ export type QueryInput = Readonly<{
   scope?: readonly Matcher[]
   /** External labels that the server's own series appear to have. */
   external?: QueryRequest['external']
+  /** Set for "what changed": the response ranks series by their change, and `query` is only shown in logs and lists. */
   ranking?: QueryRequest['ranking']
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null; requester?: Requester }>
 }>
@@ -498,6 +499,7 @@ export class QueryService {
       if (reservation.aborted) canceled()
       else reservation.addEventListener('abort', canceled)
 
+      // Keeps the memory reserved until the work has stopped, which may be after the promise has been rejected
       const release = reservation.retain()
       const end = (): void => {
         timer.cancel()
@@ -583,6 +585,7 @@ export class QueryService {
     isolate: () => Promise<Visibility>,
   ): Promise<T> {
     const { workers } = this.#options
+    // Set if the query may reuse steps. Requests with the same key share them
     const { reuseKey } = request
     const coordinator = reuseKey === undefined ? this.#turn++ % workers.count : workerOfKey(reuseKey, workers.count)
     // Joins and label functions may run on the shards only for leaves that read nothing before this time
@@ -616,6 +619,7 @@ export class QueryService {
         // `handOver` keeps the results from counting twice, because the coordinator reserves memory for them too.
         // `overlays` are results from the bucket that replace some steps, and `hidden` are steps that lack samples
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
+        // Throws if samples are missing and the request accepts no partial response
         read.check(request)
 
         // Warnings and reads of the bucket apply to a whole stage, and would affect all queries of a batch. So the

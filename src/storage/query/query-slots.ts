@@ -23,6 +23,7 @@ export class QuerySlots {
 
   /** Returns the function that frees the slot, or null if none is free. */
   tryEnter(query: string, priority: Priority): (() => void) | null {
+    // The ordinary slots are those of the file of active queries. If none is free (null), a rule takes one of its own
     const slot = this.#active.insert(query)
     if (slot === null && (priority !== priorities.rule || this.#freeRuleSlots === 0)) return null
     if (slot === null) this.#freeRuleSlots--
@@ -56,6 +57,7 @@ export class QuerySlots {
         fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')),
       )
       const waiter: Waiter = { query, priority, enter }
+      // A lower number is a higher priority. The query is inserted after all with the same or a higher one
       this.#waiting.splice(this.#waiting.findLastIndex((other) => other.priority <= priority) + 1, 0, waiter)
       if (signal.aborted) canceled()
       else signal.addEventListener('abort', canceled, { once: true })

@@ -36,6 +36,7 @@ import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../t
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
 /** `skipsBucket`: the caller wants only the samples of the shards. */
 export type RawSelection = ReadQuery & Readonly<{ skipsBucket?: boolean }>
+/** The shards' `results`, `overlays` by which the bucket replaces steps, and `hidden` steps that lack samples. */
 export type LeafResults = Required<Omit<ProvideRequest, 'id' | 'isPlain'>>
 
 /**
@@ -73,13 +74,16 @@ export interface Queryable
    * can run a leaf more than once, which is cheap only in the shards.
    */
   pushdownFromMs(query: QueryRequest): Promise<number>
-  /** Runs one stage of a query's leaves. */
+  /** Runs one stage of a query: a round of leaves that are sent together. */
   leaves(stage: LeavesRequest, query: QueryRequest, read: Read): Promise<LeafResults>
   /** The series that match any of the selectors, in any order and possibly repeated. */
   series(selection: ListSelection, read: Read): Promise<readonly Labels[]>
   /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
   labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
-  /** The samples of `latest`, written by the storage workers. Null if the caller has to write them itself. */
+  /**
+   * The newest sample of each series, as from `latest`, but encoded for /federate by the storage workers. Null if the
+   * caller has to encode them itself.
+   */
   federate(request: FederationRequest, read: Read): Promise<FederationPart[] | null>
   /** Counts series in each head. Throws UNAVAILABLE if a shard cannot be read. */
   cardinality(

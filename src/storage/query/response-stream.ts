@@ -1,6 +1,7 @@
 // Fetches a large response from a storage worker piece by piece, as fast as the client reads it. The worker keeps the
 // result in columns and writes the JSON of one piece at a time (response-writer.ts), so the whole text is never in
-// memory.
+// memory. The pieces are in pages of memory that the threads share. A reservation holds the query's memory, and is
+// also the signal that cancels it.
 import type { Reservation } from '../../core/base/query-memory/reservation.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'
 import type { StorageWorkers } from '../shards/main/workers.ts'
@@ -24,6 +25,7 @@ export function responseStream(
   const held = [first]
   let isComplete = false
   let fetching: Promise<ResponsePiece> | null = null
+  // The worker knows the query by the slot of its reservation
   const request = { id: reservation.slot }
   const fetchPiece = async (): Promise<ResponsePiece> => {
     const piece = await workers.request(worker, operations.queryMore, request, reservation)
@@ -32,6 +34,7 @@ export function responseStream(
     return piece
   }
   const close = (): void => {
+    // Keeps the memory reserved until the worker has dropped the query
     const release = reservation.retain()
     void Promise.allSettled([fetching])
       .then(() => (isComplete ? null : workers.request(worker, operations.queryDrop, request)))

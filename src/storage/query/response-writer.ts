@@ -19,7 +19,9 @@ export class ResponseWriter {
   readonly #steps: Steps<void>
   readonly #memory: MemoryAccount
   readonly #isStreamed: boolean
+  /** The number of pieces that have been passed on. */
   #pieces = 0
+  /** The number of pages that the current piece has begun. */
   #pages = 0
 
   /**
@@ -35,6 +37,7 @@ export class ResponseWriter {
   ) {
     this.#memory = memory
     this.#isStreamed = isStreamed
+    // The callback runs before each new page
     this.#written = new WrittenResponse(pages, () => {
       // Only the first piece reserves memory: once the client has a part of the response, it is too late to wait for
       // memory. The first page needs no reservation, because it is the worker's own
@@ -51,6 +54,7 @@ export class ResponseWriter {
         continue
       }
       if (this.#pieces++ === 0) this.#memory.reserve(Math.max(0, streamPages - this.#pages) * sharedPageBytes)
+      // The page that is still being filled stays for the next piece
       this.#pages = 1
       const { data, transfer } = this.#written.takeFullPages()
       return { body: { data, isLast: false }, transfer }

@@ -10,6 +10,7 @@ import type { QueryRequest, SampleCounts } from '../shards/shared/query-protocol
  */
 export function labelTextBytes(value: QueryValue): number {
   const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
+  // `samples` is the result of a bare range selector. A `matrix` lists the rows that it shows in `order`
   if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
   if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
   // `limit` may have left out series, so scale to those that remain
@@ -30,7 +31,7 @@ export function sampleCounts({ stats: requested, promql }: QueryRequest, { stats
   }
 }
 
-/** Limits a result to `limit` series. */
+/** Limits a result to `limit` series; 0 means no limit. */
 export function limited(value: QueryValue, limit: number): { value: QueryValue; truncated: boolean } {
   if (limit <= 0) return { value, truncated: false }
   switch (value.kind) {

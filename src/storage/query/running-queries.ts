@@ -31,6 +31,7 @@ export class RunningQueries {
     const { query, startedMs, client } = this.#running.get(id)!
     this.#running.delete(id)
     const tookMs = nowMs - startedMs
+    // A full list changes only for a query that is slower than its last entry, or if an entry has expired
     const last = this.#slowest[slowestMax - 1]
     if (last !== undefined && tookMs <= last.tookMs && !this.#slowest.some((one) => isOld(one, nowMs))) return
     const known: KnownQuery = { id, query: query.slice(0, textMax), startedMs, tookMs, client }

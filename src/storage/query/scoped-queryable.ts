@@ -32,6 +32,7 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     pushdownFromMs: (query) => inner.pushdownFromMs(query),
     leaves(stage, query, read) {
       const { leaves, changes } = stage
+      // A query that reuses steps may send selectors whose series are only counted. They need the scope too
       const counted = changes?.counted && { changes: { ...changes, counted: changes.counted.map(scopeSelector) } }
       return inner.leaves({ ...stage, leaves: leaves.map(scopeSelector), ...counted }, query, read)
     },
@@ -46,6 +47,7 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     samples: (request, read) => inner.samples(scopeSelector(request), read),
     chunks: (request, read) => inner.chunks(scopeSelector(request), read),
     cardinality: (request, read) => inner.cardinality({ ...request, scope: scopeSelectors(request.scope) }, read),
+    // The totals of the heads would include the series of other tenants
     statistics: async () => ({ oldestMs: (await inner.statistics()).oldestMs, totals: null }),
   }
 }

@@ -31,14 +31,17 @@ export function shardsQueryable({
 
   return {
     latest: (request, read) => readRange(operations.latest, request, read),
+    // With null, the caller encodes the samples itself, because a node of an older release cannot
     federate: async (request, read) =>
       holders.supports?.('writtenFederation') === false ? null : readRange(operations.federate, request, read),
     lastFloats: (request, read) => readRange(operations.lastFloats, request, read),
     samples: (request, read) => readRange(operations.samples, request, read),
     chunks: (request, read) => readRange(operations.chunks, request, read),
     exemplars: (request, read) => readRange(operations.exemplars, request, read),
+    // The fast path, on which a single worker with all shards answers a whole request
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
-    // A pushdown needs the operations of leaves, which are not available with `plainLeaves`
+    // Joins and label functions may run on the shards for all times (-Infinity), unless `plainLeaves` says that a node
+    // of an older release cannot run them
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return {

@@ -31,6 +31,7 @@ export function writeStats(
     `"peakSamples":${stats.peakSamples}`,
   ]
   if (request.stats === 'all' && request.promql.perStepStats) {
+    // As in Prometheus, each list of steps comes before its total
     samples.splice(0, 0, `"totalQueryableSamplesPerStep":${perStep(stats, stats.totalQueryableSamplesPerStep)}`)
     samples.splice(2, 0, `"samplesReadPerStep":${perStep(stats, stats.samplesReadPerStep)}`)
   }

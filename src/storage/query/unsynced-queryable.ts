@@ -12,9 +12,12 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
   const reversed = unsynced.toReversed()
   return {
     ...inner,
+    // The fast path would read only the storage
     direct: () => null,
     leaves(stage, query, read) {
+      // Each leaf takes its matching results along like series of another server, and the workers merge them in
       const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
+        // With this feature, a selector for classic series also reads the native histograms that are shown as such
         const native = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
         const selectors = [matchers, native].flatMap((selector) => (selector === null ? [] : new Scope(selector)))
         return reversed

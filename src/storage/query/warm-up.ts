@@ -63,6 +63,7 @@ export class WarmUp {
     if (this.#hasStarted) return
     this.#hasStarted = true
     const { head, setup } = this.#state
+    // An agent (`forgetsChunks`) keeps no samples to query. `head.live` is the number of this worker's series
     if (setup.forgetsChunks === true || head.live * (setup.workers ?? 1) < warmUpSeriesMin) return
     // Delays the first step by `quietMs`, which leaves the CPU cores to the rest of the start-up
     this.noteQuery()
@@ -102,7 +103,7 @@ export class WarmUp {
     try {
       yield* work()
     } catch (thrown) {
-      // A damaged block is found again, and recorded, by the first real query or by the scrub
+      // A damaged block is found again, and recorded, by the first real query or by the periodic check of all files
       log.debug({ err: messageOf(thrown) }, 'a part of the warm-up is skipped')
     }
     yield
@@ -146,7 +147,7 @@ function* querySteps(state: WorkerState, query: (typeof queries)[number], scope:
   const pause = (): boolean => {
     if (ports.clock.monotonicMs() - sliceStartMs < setup.sliceMs) return false
     sliceStartMs = ports.clock.monotonicMs()
-    // The worker applies records during the pause
+    // The worker applies records during the pause. Freezing the view hides their samples from the query
     view.freeze()
     return true
   }

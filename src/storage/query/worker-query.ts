@@ -108,7 +108,7 @@ type QueryState = {
   pages: SharedPages
   /** Chooses the leaves of each stage. Null if the query does not run in stages, or is only a cost estimate. */
   schedule: LeafSchedule | null
-  /** Null if joins must not narrow selectors. */
+  /** Lets one side of a join add a matcher to the other side's selector, so that it reads less. Null if not allowed. */
   narrowing: Narrowing | null
   /** Null unless the form is `plan`. */
   explanation: Explanation | null
@@ -140,10 +140,12 @@ function* stageSteps(
   context: RequestContext,
 ): Steps<WorkerResponse<LeavesResponse>> {
   const { head, blocks, queried, recent } = state
-  // The view of the head hides unfinished appends. Hints are samples of spooled records that the log has yet to deliver
+  // The view of the head hides the appends that some shard has yet to apply (`isolation`). Hints are samples that
+  // their writers have sent directly to this replica while NATS is down, and that the log has yet to deliver
   const hidden = recent.capsOf(isolation)
   const view = head.views.open(hidden)
   const hints = state.hinted.openParts(context.shards, isolation)
+  // Only for a query that may reuse steps: `endRead` returns a report of what has changed since its previous request
   const endRead =
     changes && state.changes.beginRead({ shards: context.shards, hidden, hints: hints.parts }, changes.since)
   const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
@@ -591,6 +593,7 @@ function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { s
 
 /** Returns the response to a query, or the first piece of it. */
 function* responseSteps(query: QueryState, whole: QueryResult | Changes): Steps<WorkerResponse<FinalResponse>> {
+  // Only the result of "what changed" has this field
   if ('compared' in whole) return yield* rankingResponseSteps(query, whole)
 
   const { request, timing, memory, pages, context, reuse } = query
@@ -629,6 +632,7 @@ function* responseSteps(query: QueryState, whole: QueryResult | Changes): Steps<
     out.byte(closeBrace)
   })
 
+  // Checks the size of the labels against the original budget, while the response can still be refused
   if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
   const piece = yield* pieceSteps(query)
   const body = { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples }

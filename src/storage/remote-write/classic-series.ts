@@ -14,7 +14,10 @@ export type SendFloat = (labels: Labels, value: number) => void
 const floatValue = new Float64Array(1)
 const floatBits = new Uint32Array(floatValue.buffer)
 
-/** Returns a function that adds floats to a request. The builder `former` only encodes their labels, each time. */
+/**
+ * Returns a function that adds floats to `request`. The second builder, `former`, is used only to encode their labels,
+ * which are not cached. A `startTimeMs` of 0 means that there is none.
+ */
 export function floatSender(
   former: WriteRequestBuilder,
   request: WriteRequestBuilder,
@@ -23,6 +26,7 @@ export function floatSender(
 ): SendFloat {
   return (labels, value) => {
     const bytes = former.form(labels)
+    // The request takes the value as two 32-bit halves, which `floatBits` reads from the same memory
     floatValue[0] = value
     request.startTimeMs = startTimeMs
     const form = {

@@ -6,13 +6,21 @@ import { decodeDecisions, type DecisionRange } from '../shards/shared/decisions.
 /** Returns the decisions from a record on; null if the shard has not applied that record yet. */
 export type ReadDecisions = (shard: number, from: number) => Promise<DecisionRange | null>
 
-/** A decision for each entry of a record; null if all were stored in order. For `unknown`, see unknown-decisions.ts. */
+/**
+ * A decision for each entry (sample or exemplar) of a record; null if all were stored in order. `unknown`: the file
+ * with the decisions is damaged or was never written (unknown-decisions.ts).
+ */
 export type Decisions = Uint8Array | null | 'unknown'
 
 export class DecisionReader {
   readonly #read: ReadDecisions
   readonly #shard: number
+  /**
+   * The last response, for the records up to the offset `until`. `records` has a pair of offset and encoded decisions
+   * for each record that was not stored wholly in order, and is null if the decisions are unknown.
+   */
   #range: DecisionRange = { until: 0, records: null }
+  /** The index of the first pair that has not been passed. */
   #next = 0
 
   constructor(read: ReadDecisions, shard: number) {

@@ -17,10 +17,16 @@ export type EndpointDependencies = Readonly<{
   /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
   relabel: (labels: Labels) => Labels | null
   log: SendableLog
+  /** Asks the storage which samples of the log's records it has stored. */
   decisions: ReadDecisions
+  /** The number of shards of the log. */
   shards: number
-  /** For each log shard, a checkpoint of its series refs (announced.ts) that precedes all of `positions`. */
+  /**
+   * For each log shard, a checkpoint that precedes all of `positions`. It has the labels behind the numbers by which
+   * later records name their series (announced.ts).
+   */
   bases: readonly Base[]
+  /** How far the log has been sent. The endpoint continues from there. */
   positions: EndpointPositions
   client: HttpClient
   clock: Clock
@@ -31,7 +37,7 @@ export type EndpointDependencies = Readonly<{
   metadata?: Pick<SeriesMetadata, 'of' | 'since' | 'mayLack'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
-  /** In a hive, the endpoint keeps pace with those of the other shards. */
+  /** In a hive, each shard has its own endpoint. This gives the progress of the others, so that none gets far ahead. */
   otherShards?: OtherShards | undefined
   /**
    * Stores the progress before each request. May return a promise: true allows the request, false asks for another

@@ -4,6 +4,13 @@
 // that record, see entry-order.ts. No write shard gets far ahead of the others, see pace.ts.
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
+//
+// A write shard is what Prometheus calls a shard; a log shard is one of the storage. A row of positions has two numbers
+// for each log shard: the offset at `shard * 2`, and the entry after it. Each write shard has a row `done`, up to which
+// it has sent, and a row `sending`, at which its request in flight ends.
+//
+// Records name series by numbers (refs), whose labels an earlier record has announced. A record's decisions say which
+// of its samples the storage has accepted. Only these are sent.
 import { messageOf } from '../../core/base/errors.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Numbers } from '../../core/base/metrics.ts'
@@ -43,6 +50,10 @@ export class Endpoint {
   /** The reader's position. */
   readonly #at: Positions
   #writeShards: WriteShard[] = []
+  /**
+   * After a start, the endpoint is first `repeating` the requests that were in flight, then `skipping` what the
+   * receiver has acknowledged, and finally `following` the log.
+   */
   #reading: Reading
   readonly #wake: Wake
   /** Only encodes labels, and builds no requests. */
@@ -50,7 +61,7 @@ export class Endpoint {
   readonly #rates = new WriteShardRates()
   readonly #router: SampleRouter
   readonly #pace: Pace
-  /** Null if series of unknown type are sent too. */
+  /** With `mode: stateless`, drops the samples whose metadata is incomplete. Otherwise null. */
   readonly #stateless: StatelessSeries | null
   #wantedWriteShards: number
   #stopping = false
@@ -182,6 +193,7 @@ export class Endpoint {
 
   /** Registers a series that the log announces with the labels in `bytes[from, to)`. Returns its number. */
   readonly #add = (bytes: Uint8Array, from: number, to: number): number => {
+    // The labels of a series from an HA pair follow a tag that names its server. `start > from` means that there is one
     const start = untagged(bytes, from, to)
     const labels = this.#deps.relabel(decodeLabels(bytes.subarray(start, to)))
     const form = labels === null || labels.length === 0 ? null : this.#former.form(labels)
@@ -235,6 +247,8 @@ export class Endpoint {
 
   /** Rebuilds and resends the requests that were in flight when the program stopped (see reading.ts). */
   async #sendAgain({ sending }: EndpointPositions): Promise<void> {
+    // Reads each shard up to the last record that a request has samples of. A request that ends at entry 0 has none of
+    // that record
     this.#merge.until = this.#deps.bases.map((_, shard) =>
       largest(sending.map((row) => row[shard * 2]! - (row[shard * 2 + 1] === 0 ? 1 : 0))),
     )
@@ -255,6 +269,7 @@ export class Endpoint {
     }
     // A partly rebuilt request would differ from the original, so it is not sent.
     if (this.#stopping) return
+    // `release` finishes the request that a write shard has collected, and lets it be sent
     for (const writeShard of this.#writeShards) writeShard.release()
     while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0))
       await this.#wake.wait(Infinity)
@@ -342,8 +357,10 @@ export class Endpoint {
     const announced = this.#announced[shard]!
     // The fixed cost of a record, counted in samples
     this.#samplesInSlice += 50
+    // Earlier records were sent before, and are read only for their series
     const isNew = offset >= this.#at[shard * 2]!
     announced.followSplit(bytes)
+    // False for a duplicate record. Otherwise this also selects the refs of the record's writer
     if (announced.accepts(publisher, sequence)) {
       let batch: WriteBatch
       try {

@@ -6,6 +6,11 @@ import { decision } from '../shards/shared/decisions.ts'
 /** By ref, the exemplars that are not sent yet, and the time of the newest stored sample. */
 export type RecordExemplars = Map<number, { left: SentExemplar[]; newestMs: number }>
 
+/**
+ * A ref is the number by which the record names a series.
+ * @param decisions what the storage did with each of the record's floats, histograms and exemplars, in this order; null
+ * if it has stored all.
+ */
 export function exemplarsByRef(batch: WriteBatch, decisions: Uint8Array | null): RecordExemplars {
   const byRef: RecordExemplars = new Map()
   let entry = batch.length + batch.histograms.length
@@ -16,6 +21,7 @@ export function exemplarsByRef(batch: WriteBatch, decisions: Uint8Array | null):
     if (own === undefined) byRef.set(ref, { left: [exemplar], newestMs: -Infinity })
     else own.left.push(exemplar)
   }
+  // Finds the newest stored sample of each of these series. `length` is the number of floats
   const { length, refs, times, histograms } = batch
   for (let i = 0; i < length + histograms.length; i++) {
     const own = byRef.get(i < length ? refs[i]! : histograms[i - length]!.ref)

@@ -1,6 +1,9 @@
 // Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog
 // of hours must not send one shard after the other, because receivers reject samples that are much older than their
 // newest one.
+//
+// Each record comes with the storage's decisions on which of its samples were stored. Records name series by numbers
+// (refs), so a reader usually starts at a base: a checkpoint with the labels of these numbers.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
@@ -29,7 +32,7 @@ export type SendableLog = Pick<Log, 'end'> &
     isShared?: boolean
     /** If one shard of a hive is presented as a single-shard log, this is its real number, for log messages. */
     shardShown?: number
-    /** The modulus of that shard at the start of its log, if a split has created it. */
+    /** If a split has created that shard: the number by which series hashes were divided at the start of its log. */
     modulus?: number
     /** The poll interval at the end of the log. */
     pollMs?: number
@@ -48,8 +51,10 @@ type Source = {
   readonly decisions: DecisionReader
   readonly shard: number
   readonly lacksRefs: boolean
+  /** The offset of the next record to read. */
   next: number
   records: AsyncIterator<SendableRecord> | null
+  /** The record that has been read but not returned yet. `headMs` is the time at which it was written. */
   head: SendableRecord | null
   headMs: number
 }
@@ -143,6 +148,7 @@ export class LogMerge {
       source.records = null
       const failure = readFailureOf(thrown)
       if (failure === null) throw thrown
+      // Continues at the log's first record, after the damaged one, or after the end of a log that has lost its tail
       const next =
         failure.kind === 'truncated'
           ? failure.first

@@ -5,6 +5,10 @@
 //
 //   bases of a shard   ──●────────────●────────────●──▶ log
 //                        └ kept from here    position ┘
+//
+// An endpoint's positions have a row for each of its parallel senders: in `done` up to where it has sent, and in
+// `sending` where its request in flight ends. A row has two numbers for each log shard: a record's offset at
+// `shard * 2`, and then the index of a sample in that record.
 import { smallest } from '../../core/base/extremes.ts'
 import { Serial } from '../../core/base/serial.ts'
 import { crc32c } from '../../core/base/crc32c.ts'
@@ -110,10 +114,13 @@ const recentDropMs = 24 * 3_600_000
 /** If the log is full, samples older than this are dropped, because new samples are more important. */
 const fullAgeMsMax = 60_000
 
+/** An endpoint's settings and the external labels. It keeps running over a reload only if both stay the same. */
 type Identity = readonly [RemoteWriteOptions, Labels]
 
 type Running = {
+  /** Under which its progress is stored: its name, or else its URL. */
   readonly key: string
+  /** Its URL and a checksum of its settings, by which the progress is recognized if the key changes. */
   readonly section: Section
   readonly identity: Identity
   endpoint: Endpoint
@@ -193,6 +200,7 @@ export class RemoteWrite implements Backlog {
     if (wanted.length === 0) return this.#forgetAll()
     if (this.#bases.length === 0) await this.#openBases()
     for (const { key, section, identity } of starting) {
+      // Where an endpoint without stored progress begins
       const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) =>
         i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0,
       )
@@ -465,6 +473,7 @@ export class RemoteWrite implements Backlog {
     const tooMuch = log.bytes > bytesMax
     // While head snapshots still need records that remote write has released, dropping more would free no file
     const isHeld = log.isShared !== true && this.#bases.some((bases, shard) => log.first(shard) <= bases[0]!.offset)
+    // By shard, the offset of the second base, if the records up to it must be given up
     const expired = new Map<number, number>()
     for (const [shard, [, second]] of this.#bases.entries())
       if (second !== undefined && ((tooMuch && !isHeld) || (log.bytes >= bytesMin && isOld(second.takenMs))))

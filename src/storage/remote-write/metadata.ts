@@ -60,6 +60,8 @@ export class MetadataSender {
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
       const outcome = await post(this.#deps, message, body, attempt, this.#cancel)
       metrics.of(all.metadataBytes).inc(body.length)
+      // `taken`: accepted. `refused`: rejected for good. Otherwise it is retried, after the wait that the receiver asks
+      // for, if any
       if (outcome.kind === 'taken') return metrics.of(all.metadata).inc(entries.length)
       if (outcome.kind === 'refused' || clock.monotonicMs() > untilMs) {
         metrics.of(all.metadataFailed).inc(entries.length)

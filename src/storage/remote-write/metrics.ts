@@ -14,8 +14,8 @@ export type DropReason =
   | 'missing_metadata_type'
   | 'missing_start_timestamp'
 /**
- * Why unsent samples were given up: their section is gone, the log is too large or too old, or the log or the progress
- * is damaged.
+ * Why unsent samples were given up: their entry of `remote_write` is gone, the log is too large or too old, or the log
+ * or the stored progress is damaged.
  */
 const backlogReasons = ['removed', 'limit', 'lost'] as const
 
@@ -30,7 +30,7 @@ export const byKind = <T>(make: (kind: SampleKind) => T): Readonly<Record<Sample
  * tsdb/wlog/watcher.go.
  */
 export class RemoteWriteMetrics {
-  /** The number of entries that were read from the log. */
+  /** The number of entries (samples, exemplars and histograms) that were read from the log. */
   readonly read: Readonly<Record<SampleKind, Numbers>>
   readonly highest: Numbers
   readonly total: Readonly<Record<SampleKind, Numbers>>

@@ -1,7 +1,7 @@
 // Keeps all senders to one receiver within minutes of each other. A receiver such as Prometheus refuses samples that
 // are an hour behind its newest one, so after an outage the fastest sender would make it refuse the backlog of all
-// others. The senders are the write shards of an endpoint, and in a hive also those of the other shards, whose oldest
-// unsent samples are part of their stored progress.
+// others. The senders are the write shards of an endpoint (Prometheus' parallel "shards"). In a hive, each storage
+// shard has its own endpoint, and these "other shards" count too: their stored progress has their oldest mark.
 //
 //   slowest sender   ──────────●━━━━━━━━━━━━━━━━━━━━━━━━━━━━━▶ unsent samples, by time
 //   another sender   ───────────────●━━━━━┳━━━━━━━━━━━━━━━━━━▶
@@ -92,8 +92,9 @@ export class Pace {
    * backlog.
    */
   #othersUntilMs = -Infinity
+  /** The value of `unsent` that was last stored for the other shards. */
   #published: Mark | undefined
-  /** See `EndpointPositions`. It includes what the other shards have sent. */
+  /** The `sampleMs` of the newest request that the receiver has responded to, from this or another shard. */
   sentMs: number
   /**
    * A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress.
@@ -169,6 +170,7 @@ export class Pace {
     return !this.#isAheadOfOthers(mark)
   }
 
+  /** Adopts the progress of the other shards. The wait for a shard begins again whenever its mark changes. */
   #see({ marks, sentMs }: HiveProgress): void {
     this.sentMs = Math.max(this.sentMs, sentMs)
     const known = (shard: number, mark: Mark): OtherShard => {
@@ -184,6 +186,7 @@ export class Pace {
     return { ms: this.#deps.clock.monotonicMs(), upMs: this.#upMs }
   }
 
+  /** Whether a request must wait for another shard. This also begins trials, and may leave a stuck shard behind. */
   #isAheadOfOthers({ sampleMs, writtenMs }: Mark): boolean {
     const now = this.#now()
     const awaited = [...this.#others].filter(
@@ -199,6 +202,7 @@ export class Pace {
       if (!slowest.includes(shard)) other.since = now
       // A shard that gets only old timestamps is always behind, so only the records that were written earlier count.
       if (other.mark.sampleMs >= fromMs - leadMs || other.mark.writtenMs > writtenMs) continue
+      // Whether the request may serve as a trial. Otherwise only probes (`claimProbe`) show that the receiver is up
       const isNear = fromMs <= Math.max(other.mark.sampleMs + trialLeadMs, this.sentMs + leadMs)
       if (isNear && now.ms - other.since.ms >= patienceMs) other.triedMs ??= now.ms
       // Some receivers respond to a probe while they can store nothing. Then several shards would be without progress.

@@ -1,6 +1,7 @@
 // Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a
 // record, and the index of the first entry (sample) in it that has not been handled. The index is the entry's number,
-// or in mixed order (entry-order.ts) its rank plus `firstMixedIndex`.
+// with floats before histograms. If a record's entries must be sent in another order (entry-order.ts), the index is the
+// entry's rank in that order plus twice the number of entries.
 export type Positions = Float64Array
 /**
  * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log.
@@ -8,7 +9,7 @@ export type Positions = Float64Array
  * Timestamps in the future count as the time of writing.
  */
 export type Mark = Readonly<{ sampleMs: number; writtenMs: number }>
-/** The progress of an endpoint: a row for each write shard, or a single row if nothing was pending. */
+/** The progress of an endpoint: a row for each of its parallel senders, or a single row if nothing was pending. */
 export type EndpointPositions = Readonly<{
   /** All entries before these positions are done: the receiver accepted or rejected them, or they were dropped. */
   done: readonly Positions[]

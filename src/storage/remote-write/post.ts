@@ -13,7 +13,7 @@ export type PostDependencies = Readonly<{
   userAgent: string
 }>
 
-/** `afterMs` is the wait that the receiver asks for; 0 for none. */
+/** `taken`: accepted. `refused`: rejected for good. `afterMs` is the wait that the receiver asks for; 0 for none. */
 export type Outcome =
   | Readonly<{ kind: 'taken' }>
   | Readonly<{ kind: 'refused'; status: number; why: string }>
@@ -59,6 +59,7 @@ export async function post(
       written += Number(response.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
     text = new TextDecoder().decode(response.body.subarray(0, shownBytes)).split('\n')[0]!
   } catch (thrown) {
+    // A response whose body is too large still has a status, which counts
     const answered =
       thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE' ? thrown.detail['status'] : undefined
     if (typeof answered !== 'number') return { kind: 'retry', why: messageOf(thrown), afterMs: 0 }

@@ -11,7 +11,7 @@ export class ProgressNote {
   #writes = 0
   /** The length of the longest note. Shorter ones are padded with spaces. */
   #length = 0
-  /** The note that waits for the running write. The notes of several write shards thus share one write. */
+  /** The note that waits for the running write. A newer one replaces it, so parallel senders share one write. */
   #waiting: string | null = null
   #last: Promise<void> = Promise.resolve()
 

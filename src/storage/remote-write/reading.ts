@@ -4,6 +4,10 @@
 // everything.
 //
 //   repeating ──all requests completed──▶ skipping ──read past all acknowledged entries──▶ following
+//
+// An entry is a sample. Each write shard (parallel sender) has a row of positions in `done`, up to which it has sent,
+// and in `sending`, where its request in flight ends. A row has two numbers for each log shard: a record's offset at
+// `shard * 2`, and then the index of an entry in that record. A single row applies to all write shards.
 import { isBefore, type EndpointPositions, type Positions } from './positions.ts'
 
 export type Reading =
@@ -13,6 +17,7 @@ export type Reading =
 
 const following: Reading = { state: 'following' }
 
+/** The state in which an endpoint starts from its stored positions. */
 export function begun(positions: EndpointPositions): Reading {
   const isUnderWay = positions.done.some((row, writeShard) => isBefore(row, positions.sending[writeShard]!))
   return isUnderWay ? { state: 'repeating', positions } : { state: 'skipping', done: positions.done }

@@ -7,6 +7,7 @@ import type { Progress } from './sections.ts'
 
 /**
  * Does nothing if all was sent.
+ * @param key the section's name, or else its URL.
  * @param ends the last offset of each log shard.
  * @param shard in a hive, the shard that was sent.
  */
@@ -18,6 +19,7 @@ export function reportRemoved(
   logger: Logger,
   shard?: number,
 ): void {
+  // `done` has a row for each parallel sender. `row[i * 2]` is the first offset of shard i that it has not finished
   if (ends.every((end, i) => smallest(done.map((row) => row[i * 2]!)) > end)) return
   metrics.droppedBacklog('removed')
   const fields = {

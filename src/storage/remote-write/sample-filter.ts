@@ -10,6 +10,7 @@ import type { StatelessSeries } from './stateless.ts'
 export class SampleFilter {
   readonly #options: RemoteWriteOptions
   readonly #series: SentSeries
+  /** With `mode: stateless`, refuses the samples whose metadata is incomplete. Otherwise null. */
   readonly #stateless: StatelessSeries | null
   /** Samples before this time exceed `sample_age_limit`. */
   readonly oldestMs: number
@@ -21,9 +22,10 @@ export class SampleFilter {
     this.oldestMs = options.queue.sampleAgeLimitMs > 0 ? nowMs - options.queue.sampleAgeLimitMs : -Infinity
   }
 
-  /** Why a sample is dropped; null if it is sent. */
+  /** Why a sample is dropped; null if it is sent. The kind `end` is a staleness marker. */
   #drops(series: number, kind: 'float' | 'histogram' | 'end', timeMs: number, startTimeMs: number): DropReason | null {
     if (timeMs < this.oldestMs) return 'too_old'
+    // `isSent` is false if relabeling has dropped the series
     return this.#series.isSent(series)
       ? (this.#stateless?.refuses(series, kind, startTimeMs) ?? null)
       : 'dropped_series'

@@ -1,6 +1,10 @@
 // Passes the stored samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their
 // labels. It drops those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to
 // classic series if the receiver needs that.
+//
+// A write shard is one of the endpoint's parallel senders. The entries of a record are its floats, followed by its
+// histograms. The record names series by refs, which `announced.refs` maps to the series' number plus 1, or to 0 if the
+// ref is unknown. Its `decisions` say which entries the storage has stored in order, stored as late ones, or dropped.
 import { isStaleAt } from '../../core/model/staleness.ts'
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { WriteRequestBuilder } from '../../../protocols/remote/write-request.ts'
@@ -23,13 +27,14 @@ import type { StatelessSeries } from './stateless.ts'
 type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | 'clock' | 'logger' | 'metrics'> &
   Readonly<{
     /**
-     * The reader's position. The router advances it with each sample, and write shards note it when a request is full.
+     * The reader's position: for each log shard, a record's offset at `shard * 2`, and then the index of its next
+     * entry. The router advances it with each sample, and write shards note it when a request is full.
      */
     at: Positions
     /** Encodes the labels of classic series. */
     former: WriteRequestBuilder
     rates: WriteShardRates
-    /** Null if series of unknown type are sent too. */
+    /** With `mode: stateless`, refuses the samples whose metadata is incomplete. Otherwise null. */
     stateless: StatelessSeries | null
   }>
 
@@ -96,6 +101,7 @@ export class SampleRouter {
     const record: OpenRecord = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
     const unknownBefore = this.#unknown
+    // Null for the usual order: all floats, and then the histograms. `first` is the position of the first entry.
     // The order does not depend on the options, because positions outlast a change of them.
     const order = mixedOrder(batch, reader.announced, reader.series)
     const count = length + histograms.length
@@ -147,6 +153,7 @@ export class SampleRouter {
     for (let i = from; i < to; i++, position++) {
       const one = (known[refs[i]!] ?? 0) - 1
       if (one < 0) {
+        // A record from before a split (`isWide`) also has series of the other shard, which are not lost
         if (!isWide) unknown++
         continue
       }
@@ -196,7 +203,10 @@ export class SampleRouter {
   }
 
   /**
-   * Which request of a batch gets the sample; null if it was not stored. A sample that is in order in the storage is
+   * A write shard has separate requests for samples that are `inOrder`, `late` (older than one of their series), or
+   * `old` (far behind other series). Also notes the series' newest time.
+   *
+   * Returns the request that gets the sample; null if it was not stored. A sample that is in order in the storage is
    * still late for the receiver if newer ones were sent before: from a clock that was far ahead, or from the rebuilt
    * records of a lost log.
    */

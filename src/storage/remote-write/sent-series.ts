@@ -7,6 +7,7 @@ import type { SeriesForm } from '../../../protocols/remote/write-request.ts'
 
 const pageBytes = 256 << 10
 
+/** `used`: the bytes that have been filled. `live`: the part of them that belongs to series which still exist. */
 type Page = { bytes: Uint8Array; view: DataView; used: number; live: number }
 
 function emptyPage(size: number): Page {
@@ -21,18 +22,20 @@ export class SentSeries {
   readonly #freePages: number[] = []
   /** The index of the page that gets new labels; −1 before the first. */
   #open = -1
+  /** By series: the page of its labels, and below their start and length in that page. */
   #pageOf = new Uint32Array(1024)
   #starts = new Uint32Array(1024)
   /** 0 if relabeling has dropped the series. */
   #lengths = new Uint32Array(1024)
   /**
-   * Determines the write shard of a series, modulo the number of write shards. Depends only on the labels in the log.
+   * By series: its hash, which selects one of the endpoint's parallel senders. Depends only on the labels in the log.
    */
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
   /** The state of series from HA pairs. Only for unknown-decisions.ts. */
   readonly replicas = new PairRows()
+  /** The numbers of removed series, for reuse. */
   readonly #free: number[] = []
   #count = 0
   readonly #shared = new SharedNumbers()
@@ -118,6 +121,7 @@ export class SentSeries {
     return form
   }
 
+  /** The index of a page with room for this many bytes, which becomes the open page. */
   #room(length: number): number {
     const open = this.#pages[this.#open]
     if (open !== undefined && open.used + length <= open.bytes.length) return this.#open
@@ -176,6 +180,7 @@ class SharedNumbers {
     return this.#holders.has(series)
   }
 
+  /** Finds a series that is known already, and counts one more publisher for it. */
   find(hash: number, isSame: (series: number) => boolean): number | undefined {
     const found = this.#byHash.get(hash)
     const series =
@@ -190,6 +195,7 @@ class SharedNumbers {
     this.#holders.set(series, 1)
   }
 
+  /** Counts one publisher less. Calls `gone` for every series that has had none for `keptMs`. */
   release(series: number, nowMs: number, gone: (series: number) => void): void {
     const holders = this.#holders.get(series)! - 1
     this.#holders.set(series, holders)

@@ -41,7 +41,9 @@ export class SeriesMetadata {
   readonly #known = new Map<string, SentMetadata>()
   /** The time of the last report for each family. */
   readonly #reportedMs = new Map<string, number>()
+  /** The monotonic time at which the last refresh ended. */
   #askedMs = -Infinity
+  /** The pause before an unknown name triggers the next refresh. */
   #waitMs = 500
   #asking: Promise<void> | null = null
   /** The start time of the last successful refresh. */

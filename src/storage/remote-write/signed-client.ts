@@ -104,6 +104,7 @@ function identityOf(given: NonNullable<RemoteWriteOptions['azureAd']>): AzureIde
   }
 }
 
+/** Adds the headers from `sign` to each request. `refused` is called for 401 and 403, to discard cached credentials. */
 function signed(
   client: HttpClient,
   http: Http,

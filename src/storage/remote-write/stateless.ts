@@ -37,7 +37,7 @@ export class StatelessSeries {
 
   /**
    * Whether a record has a sample to send whose metadata is missing, but may be reported yet.
-   * @param seriesOf ref → series + 1.
+   * @param seriesOf maps the number by which the record names a series (its ref) to `series` + 1; 0 if it is unknown.
    */
   lacksMetadata(
     { length, refs, histograms }: WriteBatch,

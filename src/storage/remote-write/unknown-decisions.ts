@@ -10,13 +10,19 @@ import { verdict, type PairRows } from '../../ingest/ha-pairs/series-state.ts'
 import { decision } from '../shards/shared/decisions.ts'
 import { judgeRecord, type PublisherRefs } from '../../ingest/ha-pairs/record-verdicts.ts'
 
-/** Must be called once for each such record, in the order of the log. */
+/**
+ * Returns a decision for each sample; null if all count as stored. Must be called once for each such record, in the
+ * order of the log.
+ * @param isSpooled the record has waited on its writer's disk while NATS was down.
+ */
 export function assumedDecisions(
   batch: WriteBatch,
   isSpooled: boolean,
   publisher: PublisherRefs,
   replicas: PairRows,
 ): Uint8Array | null {
+  // Of an HA pair, one server is elected for a range of time, its term, and the other is the standby. `judged` is the
+  // verdict of `judgeRecord` on a sample. `inGap` means that it is late, and lies in the last gap of its series
   const assume = (judged: number, entry: number): number => {
     if (judged === verdict.store) return decision.stored
     // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server.

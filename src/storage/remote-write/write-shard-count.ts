@@ -5,6 +5,7 @@ import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 
 export const ratesEveryMs = 10_000
+/** The weight of the newest measurement in a moving average. */
 const weight = 0.2
 /** The share of the backlog that the write shards should send per second. */
 const catchUp = 0.05
@@ -12,6 +13,7 @@ const catchUp = 0.05
 const tolerance = 0.3
 
 class MovingRate {
+  /** −1 before the first measurement. */
   #value = -1
   add(perSecond: number): number {
     this.#value = this.#value < 0 ? perSecond : this.#value + weight * (perSecond - this.#value)
@@ -30,7 +32,11 @@ export class WriteShardRates {
   readonly #busy = new MovingRate()
   readonly #dropped = new MovingRate()
 
-  /** The number of write shards that would keep up and reduce the backlog, not rounded. */
+  /**
+   * The number of write shards that would keep up and reduce the backlog, not rounded. Resets the counters.
+   * @param tookMs the time since the last call.
+   * @param behindMs how far the newest sent sample is behind.
+   */
   desired(sent: EndpointMetrics, tookMs: number, writeShards: number, behindMs: number): number {
     const perSecond = (count: number): number => (count * 1000) / tookMs
     const read = this.#in.add(perSecond(this.in))
@@ -39,6 +45,7 @@ export class WriteShardRates {
     const dropped = this.#dropped.add(perSecond(sent.droppedByRules))
     this.in = sent.out = sent.outMs = sent.droppedByRules = 0
     if (out <= 0) return writeShards
+    // `kept` is the rate of entries that relabeling lets pass, and `busy / out` the seconds that sending one takes
     const kept = read * (out / (dropped + out))
     return (busy / out) * (kept + catchUp * kept * (behindMs / 1000))
   }

@@ -37,6 +37,7 @@ export type Timing = (typeof timings)[number]
 type Request = Readonly<{
   body: Uint8Array
   bytes: number
+  /** For metrics: how many samples have each combination of type, unit and help. */
   described: Uint32Array
   counts: Readonly<Record<SampleKind, number>>
   /** The time of the newest sample. */
@@ -46,7 +47,10 @@ type Request = Readonly<{
   isDoubtful: boolean
 }>
 
-/** Up to three requests, the mark of their first record, and the write shard's positions in the log after them. */
+/**
+ * Up to three requests, and the write shard's positions in the log after them. `mark` places their first record in
+ * time, so that the progress of senders can be compared.
+ */
 type Batch = Readonly<{ requests: readonly Request[]; mark: Mark; after: Positions }>
 
 /** What the receiver has refused of all parts of a request, and its first reason. */
@@ -186,6 +190,8 @@ export class WriteShard {
    */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
+      // Positions have two numbers for each log shard: an offset, and the index of an entry (a sample) in that record.
+      // This steps back to the entry that was just added, which is the first unsent one
       const before = this.#deps.at.slice()
       before[shard * 2 + 1]!--
       this.positions = later(before, this.positions)
@@ -208,6 +214,7 @@ export class WriteShard {
     this.#wake.now()
   }
 
+  /** Queues the requests that are being built, without waiting until they are full. */
   release(): void {
     if (this.pending > 0) this.#seal()
     this.#wake.now()
@@ -252,6 +259,8 @@ export class WriteShard {
       this.sendingTo = after
       if (!(await this.#mayBegin())) return
       this.#allowSplits('inOrder', splitsPerBatch)
+      // After a hive has lost a log, the receiver may already have samples up to this offset. There, an endpoint reads
+      // only one shard, whose offset is the first number
       const mayRepeat = this.positions[0]! <= (this.#deps.log.repeatedUntil ?? 0)
       for (const request of requests) {
         const refused: Refused = { count: 0, exemplarCount: 0, err: '' }

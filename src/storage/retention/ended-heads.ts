@@ -1,7 +1,8 @@
 // Supports --storage.whole-blocks.path, which gets a copy of each window as one block with the samples of all shards.
 // A shard cuts a window only when newer samples arrive, so a shard whose series have all ended keeps its last samples
 // in the head. Such heads are written to blocks of their own, which are read only to make those copies:
-// ‹data›/promhive/ended/‹ULID›/.
+// ‹data›/promhive/ended/‹ULID›/. A window is the time range of one block, usually two hours, and to cut it is to write
+// it from the head to a block.
 import { largest, smallest } from '../../core/base/extremes.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -51,6 +52,7 @@ export class EndedHeads {
     const before = this.#before
     this.#before = new Map(heads.map((head) => [head.shard, head.newestMs]))
     const hasEnded = (head: HeadState): boolean => head.newestMs < settledMs && before.get(head.shard) === head.newestMs
+    // `fromMs` is the start of a head's oldest window, and Infinity for an empty head
     const { ended = [], live = [] } = Object.groupBy(
       heads.filter(({ fromMs }) => fromMs < Infinity),
       (head) => (hasEnded(head) ? 'ended' : 'live'),

@@ -20,6 +20,7 @@ export function expiredUntilMs(disk: Disk, dataDirectory: string): number {
 /** Does nothing unless the directory comes from a Prometheus. Never throws, because retention must free a full disk. */
 export function recordExpiry(disk: Disk, dataDirectory: string, untilMs: number, logger: Logger): void {
   try {
+    // takeover.json exists once the head of a Prometheus has been imported
     if (disk.exists(`${dataDirectory}/promhive/takeover.json`) && untilMs > expiredUntilMs(disk, dataDirectory))
       writeState(disk, pathIn(dataDirectory), format, { untilMs: Math.floor(untilMs) })
   } catch (thrown) {

@@ -7,11 +7,15 @@ import type { BlockMeta } from '../tsdb/block/meta.ts'
 /** The least time between announcement and removal. It is longer than queries cache which times the storage covers. */
 export const noticeMsMin = 60_000
 
+/** The names of the blocks that retention would remove for their age, and for the size limit. */
 type Plan = Readonly<{ beyondTime: string[]; beyondSize: string[] }>
 
 export class LeavingBlocks {
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  /** When the sources of announced blocks may be removed. Unlike names, they survive a compaction. */
+  /**
+   * The monotonic time from which an announced block may be removed. The keys are its sources, the original blocks from
+   * which it was merged: unlike its name, they survive a compaction.
+   */
   #announced = new Map<string, number>()
   #untilMs = -Infinity
 

@@ -24,6 +24,7 @@ import { snapshotOffsets } from '../shards/shared/shard-files.ts'
 
 export interface OwnLog {
   readonly bytes: number
+  /** The last offset of each shard when the server started. */
   readonly endsAtOpen: readonly number[]
   /** Null until remote write has started. */
   readonly backlog: Backlog | null
@@ -114,12 +115,14 @@ export class LogRetention {
     const grownBytes = appender.bytesAppended - this.#appendedAtCheckpointBytes
     if (log.backlog?.isBehind !== true || grownBytes >= stepBytes) {
       await log.beginSegment()
+      // A base is a point from which remote write can start to read, so that the log before it can be released
       await log.backlog?.addBases(now.clockMs)
       this.#checkpoints = [...this.#checkpoints.slice(-protectedIntervals), now]
       this.#appendedAtCheckpointBytes = appender.bytesAppended
     }
     this.#begun = now
 
+    // The shards that have had no record in the whole interval, and so would get no new snapshot by themselves
     const idle = this.#ends.flatMap((end, shard) => (end > 0 && end === log.end(shard) ? [shard] : []))
     await this.#renewSnapshots(idle)
     this.#ends = this.#ends.map((_, shard) => log.end(shard))
@@ -140,6 +143,7 @@ export class LogRetention {
     }
 
     await save()
+    // Appends the empty record, and waits until it is applied
     await appender.barrier((shard) => shards.includes(shard))
     const areSaved = await save()
     await log.whenTrimmed()

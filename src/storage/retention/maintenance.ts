@@ -1,5 +1,9 @@
 // Regular work of a storage, about once a minute: shortens the log, removes blocks according to the retention, writes
 // copies of whole windows, starts retention rules and conversions to dense blocks, and writes stale series to blocks.
+//
+// A window is the time range that a shard cuts from its head as one block, usually two hours. A copy of a whole window
+// has the series of all shards, for other programs. A dense block is in Promhive's own, smaller format. A foreign block
+// belongs to no shard (`shard` is null), like those of Prometheus. A loss is a time range that may lack samples.
 import type { Logger } from '../../core/base/logger.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { printDuration } from '../../core/model/duration.ts'
@@ -249,7 +253,8 @@ export class Maintenance {
     const { clock, logger, workers, logFiles, hive } = this.#deps
     const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
     const maxBytes = this.#bytesMax(settings)
-    // A replica that is being copied or dropped must not displace the history of the others
+    // A replica that is being copied or dropped must not displace the history of the others.
+    // So its blocks and its share of a worker's head count as 0 bytes, and so do foreign blocks that a hive imports
     const counts = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
     const stays = ({ shard }: BlockMeta): boolean => (shard === null ? hive?.importsBlocks !== true : counts(shard))
     const ofHeads = ({ heads, headBytes }: MaintainResponse): number =>
@@ -300,6 +305,7 @@ export class Maintenance {
     const ends = blocks.map(({ meta }) => meta.maxTime)
     const byTimeMs =
       retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
+    // The time before which samples count as expired
     const expiredMs = Math.max(
       byTimeMs,
       plan.roomFromMs,

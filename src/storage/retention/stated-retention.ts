@@ -15,7 +15,9 @@ export type StatedRetention = Readonly<{
   /** The general retention time; 0 if there is no limit. */
   timeMs: number
   hasSizeLimit: boolean
+  /** The retention rules. A rule whose `match` is '' applies to all series that no earlier rule matches. */
   rules: readonly RetentionRuleData[]
+  /** How long the rules leave newly added blocks alone. */
   delayMs: number
 }>
 

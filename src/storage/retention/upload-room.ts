@@ -5,13 +5,16 @@ import { largest } from '../../core/base/extremes.ts'
 import { isDense, type BlockMeta } from '../tsdb/block/meta.ts'
 
 /**
- * The room is the size of this many windows. An upload writes its window up to three times, and the heads still write
- * their blocks and snapshots.
+ * The room is the size of this many windows, the ranges of time (`rangeMs`) that are cut from the head as blocks. An
+ * upload writes its window up to three times, and the heads still write their blocks and snapshots.
  */
 const windows = 6
 /** The blocks say little about a storage that is new, or has just grown. */
 const roomBytesMin = 64 << 20
-/** Uploads are in Prometheus' format. That takes about three times the space, and two bits even for a constant. */
+/**
+ * Uploads are in Prometheus' format. That takes about three times the space of a block in Promhive's own, dense format,
+ * and two bits for each sample even of a constant series.
+ */
 const denseGrowth = 3
 const sampleBytesMin = 0.25
 
@@ -24,6 +27,7 @@ export function uploadRoomBytes(
   blocks: readonly Readonly<{ meta: BlockMeta; sizeBytes: number }>[],
   { shards, rangeMs, diskBytes }: Readonly<{ shards: number; rangeMs: number; diskBytes: number }>,
 ): number {
+  // Each block gives an estimate for one window of all shards. A block without a shard has the series of all
   const windowBytes = blocks.map(
     ({ meta, sizeBytes }) =>
       uploadedBytes(meta, sizeBytes) *

@@ -15,7 +15,7 @@ export type BackfillOptions = Readonly<{
   outputDirectory: string
   /** --max-block-duration; 0 = two hours. */
   maxBlockMs: number
-  /** Uses exactly this length for blocks, even if Prometheus never uses it. */
+  /** Makes blocks of exactly `maxBlockMs` (at least two hours), even if Prometheus never uses that length. */
   asGiven?: boolean
 }>
 
@@ -46,6 +46,7 @@ export class BackfillBlocks {
 
   /** Samples may be in any order. Among samples with the same time, the first one counts. */
   write(series: readonly BackfillSeries[]): void {
+    // `at` is the index of the series' first sample that is not written yet. Each round below writes one block
     const sorted = series.map(({ labels, columns }) => ({ labels, columns: inOrder(columns), at: 0 }))
     sorted.sort((a, b) => compareLabels(a.labels, b.labels))
     for (;;) {
@@ -74,6 +75,7 @@ export class BackfillBlocks {
         writer.add(labels, encodeChunks(columns, from, each.at))
         this.#deps.onSeries(minTime, i + 1, sorted.length)
       }
+      // The end of a block is exclusive. `shard: null` means that it may have series of all shards
       const meta = writer.finish({ minTime, maxTime: maxTime + 1, compaction: newCompaction(writer.ulid), shard: null })
       if (meta === null) return
       this.written.push(meta)

@@ -44,6 +44,8 @@ export function backfillOpenMetrics(
   const blocks = new BackfillBlocks(options, deps)
   const { blockMs } = blocks
 
+  // The first pass counts the samples by the start of their block. It keeps them in `all`, which becomes null if they
+  // are too many
   const counts = new Map<number, number>()
   let all: HeldSeries | null = new HeldSeries(options.labels)
   let samples = 0
@@ -112,6 +114,7 @@ class HeldSeries {
   readonly series: BackfillSeries[] = []
   readonly #extra: OpenMetricsOptions['labels']
   readonly #byLabels = new Map<string, BackfillSeries>()
+  /** By the series' key in the text. Different keys may give the same labels, as when `#extra` overrides a label. */
   readonly #byExposed = new Map<string, BackfillSeries>()
 
   constructor(extra: OpenMetricsOptions['labels']) {

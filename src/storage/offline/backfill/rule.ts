@@ -54,6 +54,7 @@ export async function backfillRule(
   deps: RuleBackfillDependencies,
 ): Promise<BlockMeta[]> {
   const intervalMs = group.intervalMs ?? options.evalIntervalMs
+  // The offset of the group's evaluations within the interval, so that samples get the times that a server would use
   const phaseMs = groupPhaseMs(group.file, group.name, intervalMs)
   const blocks = new BackfillBlocks(options, deps)
   const startMs = Math.floor(options.startMs / 1000) * 1000
@@ -65,6 +66,7 @@ export async function backfillRule(
     blockStart += blocks.blockMs
   ) {
     const from = Math.max(blockStart, startMs)
+    // The first scheduled evaluation at or after `from`
     let first = slotBefore(from, intervalMs, phaseMs)
     if (first < from) first += intervalMs
     const last = Math.min(blockStart + blocks.blockMs - 1, endMs)
@@ -103,6 +105,7 @@ function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readon
     times.forEach((time, i) => series.columns.push(time, values[i]!))
   }
   for (const { labels, columns } of out.values()) {
+    // `inOrder` drops samples with the same time, which only colliding series have
     if (inOrder(columns).length === columns.length) continue
     throw new PromhiveError(
       'PROMQL_EXECUTION',

@@ -1,4 +1,5 @@
 // The part of `tsdb export` that puts plain copies of dense blocks (plain-copies.ts) into the target.
+// A dense block is in Promhive's own, smaller format. A plain one is in that of Prometheus.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
@@ -24,6 +25,7 @@ export function exportDenseBlock(disk: Disk, block: BlockReader, job: Export): v
   const { source, target, nowMs } = job
   const isInPlace = source === target
   const path = copyWhatIsReadable(disk, block, job)
+  // There is no copy if all samples of the block are deleted
   if (path !== null) {
     const copy = readMeta(disk, path)
     const meta = { ...describeCopy(copy, block, isInPlace), maxTime: Math.min(copy.maxTime, nowMs) }
@@ -47,17 +49,23 @@ function copyWhatIsReadable(disk: Disk, block: BlockReader, { target, warn }: Ex
   } catch (thrown) {
     if (damagedFileOf(thrown)?.startsWith(`${block.path}/`) !== true) throw thrown
     warn(`${messageOf(thrown)}. The damaged part of this block is left out`)
+    // With this flag, the reader skips what is damaged instead of throwing
     block.isDamaged = true
     return preparePlainCopy(disk, block, target)
   }
 }
 
+/**
+ * The meta.json of the copy. `renamedMeta` makes a block its own only source, without parents and without a shard. A
+ * block whose `shard` is null may have series of all shards, like those of Prometheus.
+ */
 function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPlace: boolean): BlockMeta {
   // The readable rest of a damaged block must not claim to have all samples of its sources
   if (isDamaged) return { ...renamedMeta(copy, copy.ulid), shard: isInPlace ? meta.shard : null }
   if (!isInPlace) return meta.shard === null ? copy : renamedMeta(copy, copy.ulid)
 
-  // As after a compaction, so that Promhive can return to the directory, and uploads nothing again
+  // As after a compaction, so that Promhive can return to the directory, and uploads nothing again.
+  // `hintsWithKey` keeps the key by which imports and the list of restored blocks identify the block
   const { ulid, minTime, maxTime } = meta
   return {
     ...copy,

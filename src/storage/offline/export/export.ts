@@ -1,5 +1,5 @@
 // `tsdb export`: makes all samples of a stopped server readable for Prometheus. Prometheus reads Promhive's plain
-// blocks, but neither its heads nor its dense blocks.
+// blocks, but neither its heads nor its dense blocks, which are in Promhive's own, smaller format.
 //
 //   blocks ── linked or copied, unless the target has them ──▶ target
 //   dense  ── rewritten, unless the target has them ─────────▶ target
@@ -70,6 +70,7 @@ export function prepareDenseBlocks(
   return count
 }
 
+/** Throws if the target's disk lacks room for `bytes`. Only an export with dense blocks is checked. */
 function checkSpace(disk: Disk, plan: readonly PlannedBlock[], bytes: number, target: string): void {
   if (bytes > 0 && plan.some(({ block }) => isDense(block.meta)))
     checkSpaceForPlain(disk, target, { kind: 'addition', bytes })
@@ -96,6 +97,7 @@ export async function exportAll(job: ExportJob): Promise<void> {
   })
 
   disk.remove(preparedDirectory(target))
+  // Lowers the directory's version, so that releases without dense blocks can open it again
   if (isInPlace && !hasDenseBlocks(disk, source)) unmarkDense(disk, source)
 }
 

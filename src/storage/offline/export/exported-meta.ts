@@ -29,7 +29,10 @@ export function exportedName(disk: Disk, block: BlockReader, target: string): st
   return isDense(block.meta) ? plainName(disk, block) : exportedMeta(disk, block, target).ulid
 }
 
-/** The name of a dense block's plain copy. That copy lacks deleted and damaged samples, so these change the name. */
+/**
+ * The name of the copy in Prometheus' format ("plain") of a block in Promhive's own format ("dense"). That copy lacks
+ * deleted and damaged samples, so these change the name.
+ */
 export function plainName(disk: Disk, { meta, path, tombstones, isDamaged }: BlockReader): string {
   return derivedUlid(meta.ulid, JSON.stringify([fingerprintOf(disk, path), tombstones.entries(), isDamaged]))
 }
@@ -38,6 +41,7 @@ export function renamedMeta(meta: BlockMeta, ulid: string): BlockMeta {
   return { ...meta, ulid, compaction: { ...meta.compaction, sources: [ulid], parents: [] }, shard: null }
 }
 
+/** Identifies the contents of the block at this path; '' if there is no such block. */
 function fingerprintOf(disk: Disk, block: string): string {
   const paths = [`${block}/index`, `${block}/chunks/000001`].filter((path) => disk.exists(path))
   return paths.map((path) => sizeAndTail(disk, path)).join(' ')

@@ -1,4 +1,4 @@
-// Rewrites dense blocks in Prometheus' format, for `tsdb export`.
+// Rewrites dense blocks (those in Promhive's own, smaller format) in Prometheus' format ("plain"), for `tsdb export`.
 //
 //   dense block ── rewritten and compared ──▶ ‹target›/promhive-export/ ── export ──▶ ‹target›/
 //

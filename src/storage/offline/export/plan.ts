@@ -1,4 +1,7 @@
 // Which blocks `tsdb export` has to write, and the space that they take.
+//
+// A dense block is in Promhive's own, smaller format, and must be rewritten as a plain one, which Prometheus can read.
+// The sources of a block are the original blocks from which it was merged or converted.
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
@@ -19,6 +22,7 @@ const assumedGrowth = 5
 /** The blocks whose samples `target` lacks, or has only in dense form. */
 export function planExport(disk: Disk, blocks: readonly BlockReader[], target: string): PlannedBlock[] {
   const ambiguous = sharedSources(blocks.map(({ meta }) => meta))
+  // The target's plain blocks that can be recognized by their sources
   const present = readableMetas(disk, target).filter(
     (meta) => !isDense(meta) && !sourcesOf(meta).some((source) => ambiguous.has(source)),
   )
@@ -46,6 +50,7 @@ function originalsOf({ meta, tombstones }: BlockReader, present: readonly BlockM
   if (meta.shard !== null) return null
 
   const originals = present.filter((one) => hasSourcesOf(meta, one))
+  // Positive if this block has lost samples that the originals still have, as by a deletion
   const surplus = originals.reduce((sum, { stats }) => sum + stats.numSamples, 0) - meta.stats.numSamples
   if (surplus < 0 || new Set(originals.flatMap(sourcesOf)).size < sourcesOf(meta).length) return null
   // A plain block with deletions is exported anyway. Prometheus then removes its parents, and with them the deleted

@@ -47,6 +47,7 @@ export function dividingPattern(values: readonly string[]): string {
   )
   const { length } = prefix.join('')
 
+  // The range begins at `start`: the index nearest to the middle at which the character after the prefix changes
   const codes = sorted.map((value) => value.codePointAt(length))
   const middle = sorted.length / 2
   let start = codes.indexOf(codes.at(-1))

@@ -16,6 +16,7 @@ export type DownloadDependencies = Readonly<{
   disk: Disk
   /** For the files, which are removed after use. */
   directory: string
+  /** Its `check` throws STORAGE_FULL if the disk is too full. */
   room: Room
   /** Throws if the data is damaged, or lacks its end. */
   gunzip(pieces: Iterable<Uint8Array>): AsyncIterable<Uint8Array>
@@ -32,6 +33,7 @@ const pieceBytes = 1 << 20
 const roomCheckBytes = 4 << 20
 const errorTextBytes = 1024
 
+/** Numbers the files. */
 let downloads = 0
 
 /**
@@ -113,6 +115,7 @@ class FileBody extends BodyBuffer {
     const size = this.#size + to - from
     try {
       if (size > downloadBytesMax) throw new PromhiveError('TOO_LARGE', 'the response is larger than 1 GiB')
+      // True whenever the size passes a multiple of `roomCheckBytes`
       if (size % roomCheckBytes < to - from) this.#deps.room.check(roomCheckBytes)
       this.#file.write(source.subarray(from, to), this.#size)
     } catch (thrown) {

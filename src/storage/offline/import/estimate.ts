@@ -1,4 +1,6 @@
-// Estimates an import by making blocks of some windows, which are spread over its time.
+// Estimates the size and duration of an import from another server, by reading a few probes that are spread over its
+// time, and making blocks of them. A probe consists of windows: ranges of time that are read at once. Each window
+// leaves its series in sorted temporary files, the runs.
 import { appendAll } from '../../../core/base/append-all.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { listNumbered } from '../../../core/ports/foreign-files.ts'
@@ -25,6 +27,7 @@ export async function estimateImport(
 ): Promise<Estimate> {
   const { clock } = deps
   const estimate = { samples: 0, diskBytes: 0, durationMs: 0 }
+  // The ranges share the probes in proportion to their lengths, and each part gets one probe
   const parts = ranges.flatMap((range) => divideRange(range, Math.ceil((probes * lengthMs(range)) / totalMs(ranges))))
   const runs: string[] = []
   let readSamples = 0

@@ -66,6 +66,7 @@ export class RemoteReadSource implements Source {
     else if (queries.length > 1) await this.#readStream(response, visit)
     else if (responseBytes === 0) return { hasEndMarker: false, responseBytes }
     else {
+      // A stream without a marker may be cut off. So it only supplies a sample as the marker, and is requested again
       this.#marker = await this.#markerFrom(response, queries[0]!.matchers)
       return 'repeat with marker'
     }
@@ -122,6 +123,7 @@ async function readFrames(response: SavedResponse, visit: (frames: Uint8Array) =
 }
 
 async function readSamples(response: SavedResponse, queries: number, visit: SeriesVisitor): Promise<void> {
+  // A callback that uses no bytes makes `consume` return the whole body
   const results = decodeReadResponse(await response.consume(samplesBytesMax, () => 0), samplesBytesMax)
   if (results.length !== queries)
     throw new PromhiveError('DECODE', `the response has ${results.length} results for ${queries} queries`)

@@ -10,8 +10,12 @@ export type RunBlockDependencies = RunDependencies & Readonly<{ onWritten(series
 
 /** A block's writer keeps some numbers for each series in memory. Further series get another block of the same time. */
 const blockSeriesMax = 3_000_000
+/** After so many series, the free disk space is checked and the progress is reported. */
 const seriesPerCheck = 1024
-/** `joinChunks` joins four chunks of this length. So it joins the short chunks of short windows, but no full ones. */
+/**
+ * `joinChunks` joins four chunks of this length. So it joins the short chunks that result from reading the source in
+ * short ranges of time, but no full ones.
+ */
 const joinedChunkSamples = samplesPerChunk / 4
 
 /** If a series has several samples with the same time, only one is kept. */
@@ -26,6 +30,7 @@ export function writeBlocks(
     for (let meta; (meta = writeBlock(series, seriesMax, deps)) !== null;) blocks.push(meta)
     return blocks
   } finally {
+    // Ends the generator, which closes the files of the runs
     series.return(undefined)
   }
 }

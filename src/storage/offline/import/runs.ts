@@ -15,7 +15,7 @@ import type { ChunkData } from '../../tsdb/chunks/encode.ts'
 
 export type RunDependencies = Readonly<{ disk: Disk; directory: string; room: Room; newUlid(): string }>
 
-/** `parts` are encoded lists of chunks, which may overlap. */
+/** `key` has the labels, see `keyOf`. `parts` are encoded lists of chunks, which may overlap. */
 export type RunSeries = Readonly<{ key: string; parts: readonly Uint8Array[] }>
 
 const headerBytes = 8
@@ -62,6 +62,7 @@ export class RunBuffer {
   readonly #deps: RunDependencies
   readonly #bytesMax: number
   readonly #chunks: ByteWriter
+  /** The added series, each with the range of its bytes in `#chunks`. */
   #entries: { key: string; start: number; end: number }[] = []
   #entriesBytes = 0
   #runs: string[] = []

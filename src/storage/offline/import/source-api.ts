@@ -36,6 +36,7 @@ export async function optionalData(request: DownloadRequest, deps: DownloadDepen
   try {
     return await download(request, deps, async (response) => {
       await response.checkStatus()
+      // A callback that uses no bytes makes `consume` return the whole body
       const json = new TextDecoder().decode(await response.consume(jsonBytesMax, () => 0))
       return (JSON.parse(json) as { data?: unknown } | null)?.data ?? null
     })
@@ -50,6 +51,7 @@ export async function optionalData(request: DownloadRequest, deps: DownloadDepen
 export async function externalLabelsOf({ base, search }: SourceAddress, deps: DownloadDependencies): Promise<string[]> {
   const data = await optionalData({ method: 'GET', url: `${base}/api/v1/status/config${search}`, headers: {} }, deps)
   const yaml = String((data as { yaml?: string } | null)?.yaml)
+  // Captures the lines after the key that are indented further than it is
   const section = /^( +)external_labels:\n((?:\1 .*\n)+)/m.exec(yaml)?.[2]
   return section?.trim().split(/\n */) ?? []
 }

@@ -21,6 +21,7 @@ export type ReadOutcome = Readonly<{
 export interface Source {
   /** For messages. */
   readonly protocol: string
+  /** The selector that matches every series of this kind of server. */
   readonly allSeries: Selector
   /**
    * Visits the samples in the range, and may also visit others. Throws like `download` and `checkStatus`, and DECODE if

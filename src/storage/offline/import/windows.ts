@@ -3,6 +3,8 @@
 // Windows grow while they are quick and small, because each one repeats the labels of all series. After a failure they
 // are halved, since a limit of the source or of a proxy may be the cause. If even the shortest is refused or cut off,
 // the selector of that request is divided.
+//
+// A window is read in `concurrency` slices of time at once. Its series go to sorted temporary files, the runs.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { limits } from '../../../core/base/limits.ts'
 import { printSeries, type Labels } from '../../../core/model/labels.ts'
@@ -120,6 +122,7 @@ export class WindowReader {
 
   #grow(window: TimeRange, { samples, responseBytes }: Load, tookMs: number): void {
     const concurrency = this.#concurrency
+    // The factor by which the requests could grow before they reach one of the targets
     const headroom = Math.min(
       (targets.samples * concurrency) / samples,
       (targets.responseBytes * concurrency) / responseBytes,
@@ -171,7 +174,7 @@ export class WindowReader {
       )
   }
 
-  /** The result is valid until the next call. */
+  /** The samples within the range. The result is valid until the next call. */
   #within(columns: SampleColumns, { startMs, endMs }: TimeRange): SampleColumns {
     const { times, length } = columns
     let inside = 0

@@ -42,6 +42,7 @@ export class CostTable {
     entry.samples += samples
   }
 
+  /** After a drop, the list ends with an entry for `unlistedKey`, whose `missedMs` applies to all missing keys. */
   list(): readonly CostEntry[] {
     const entries = [...this.#entries.values()]
     return this.#unlistedMs === 0 ? entries : [...entries, emptyEntry(unlistedKey, this.#unlistedMs)]
@@ -63,6 +64,7 @@ export function mergeCosts(lists: readonly (readonly CostEntry[])[]): CostEntry[
   return Array.from(keys, (key) => {
     const sum = emptyEntry(key, 0)
     for (const table of tables) {
+      // A table without the key may have dropped it, so the most that it can have cost there counts as missed
       const entry = table.get(key) ?? table.get(unlistedKey)
       if (entry === undefined) continue
       if (entry.title !== '') sum.title = entry.title

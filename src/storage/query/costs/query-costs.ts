@@ -41,7 +41,11 @@ export class QueryCosts {
     this.#startedMs = clock.monotonicMs()
   }
 
-  /** @param parts one for a query, or one for each query of a batch, among which the work is divided. */
+  /**
+   * @param workMs the time that storage workers have spent on the request.
+   * @param parts one for a query, or one for each query of a batch of rules. They share `workMs` in proportion to
+   * `costOf`, an estimate from their numbers of series and samples.
+   */
   recordWork(
     { form, query, batch, scope }: QueryRequest,
     origin: QueryOrigin | null,
@@ -91,6 +95,7 @@ export class QueryCosts {
     return this.#clock.monotonicMs() - this.#startedMs
   }
 
+  /** Whom a query is charged to if no client has requested it. */
   #serverAsRequester(isRule: boolean, scope: FinishedQuery['scope']): Requester {
     const caller = { kind: 'server', name: isRule ? 'rules' : 'other' } as const
     return { caller, tenant: tenantText(scope, this.#scopeLabel()), dashboard: null }

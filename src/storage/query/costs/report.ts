@@ -1,4 +1,7 @@
 // Turns the cost tables of a node or a hive into the rows of the API.
+//
+// A table adds up the costs of queries by a key, such as a dashboard. A full table drops its cheapest keys, and then
+// has an entry for `unlistedKey`. An entry's `missedMs` is the most time that it may have lost by such drops.
 import { unlistedKey, type CostEntry, type CostTableName } from '../../../../protocols/bus/query-costs.ts'
 import type {
   CostGrouping,
@@ -53,6 +56,7 @@ function rowOf(by: CostGrouping, entry: CostEntry, panels: readonly CostEntry[])
     case 'rule_group':
       return { ...row, file: detail }
     case 'query':
+      // `isCut`: the key has only the start of a long query
       return isCutText(name) ? { ...row, isCut: true } : row
     case 'tenant':
       return row

@@ -1,7 +1,7 @@
-// Stores series of another server in a few long columns. A trial (src/analysis/trial/) sends the same series to the
-// storage workers at each evaluation of a rule, and copying objects for each series between threads would take several
-// times as long as the query. The samples stay in their chunks, which take about an eighth of the memory of decoded
-// samples.
+// Stores series of another server in a few long columns. A trial, which runs Promhive beside a Prometheus to compare
+// them (src/analysis/trial/), sends the same series to the storage workers at each evaluation of a rule. Copying
+// objects for each series between threads would take several times as long as the query. The samples stay in their
+// chunks, which take about an eighth of the memory of decoded samples.
 //
 // Series i has the labels labelIds[labelStarts[i] … labelStarts[i + 1]), which are indexes into `texts`, and the chunks
 // [chunkStarts[i], chunkStarts[i + 1]). Chunk k has the bytes [byteStarts[k], byteStarts[k + 1]).
@@ -37,6 +37,7 @@ export function flattenSeries(
   for (const { labels } of series) for (const text of labels) labelIds.push(ids.of(text))
 
   return {
+    // The ids of labels begin at 1
     texts: Array.from({ length: ids.count + 1 }, (_, id) => ids.text(id)),
     labelIds: labelIds.ids.slice(0, labelIds.length),
     nameIds: Uint32Array.from(series, ({ labels }) => nameId(labels, ids)),
@@ -107,6 +108,7 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
           hasChunk(i) &&
           ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
       )
+      // The label ids of a selected series. `index` counts within `found`
       const idsOf = (index: number): Uint32Array =>
         labelIds.subarray(labelStarts[found[index]!], labelStarts[found[index]! + 1])
       return {

@@ -8,6 +8,7 @@ import { largest, smallest } from '../../../core/base/extremes.ts'
  */
 export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[], headsFromMs: number): number {
   if (metas.length === 0) return headsFromMs
+  // Blocks of other programs name no shard, and form the group ''
   const byShard = Map.groupBy(metas, (meta) =>
     String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''),
   )

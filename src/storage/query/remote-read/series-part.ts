@@ -23,6 +23,7 @@ export function remotePart(
   shardsTotal: number,
   servesShard: (shard: number) => boolean,
 ): SeriesPart {
+  // The number of shards is a power of two, so the mask takes the hash modulo that number
   const own = all.filter(({ labels, times }) => times.length > 0 && servesShard(hashOf(labels) & (shardsTotal - 1)))
 
   // Two servers may have the same series
@@ -35,6 +36,7 @@ export function remotePart(
   }
 
   return {
+    // A query's lower bound for local samples does not apply
     isElsewhere: true,
     minTime: smallest(own.map(({ times }) => times[0]!)),
     maxTime: largest(own.map(({ times }) => times.at(-1)!)),

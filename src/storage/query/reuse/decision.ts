@@ -9,6 +9,10 @@
 // Only the sources know what has changed, and a further request to them would cost every refresh a round trip. So
 // `guess` says where the changes probably begin, and the query evaluates the steps from there on. The sources' reports
 // arrive with these steps, and `review` then decides whether the guess was right.
+//
+// A source is a storage worker with the shards that were read from it. In its report, `changedFromMs` is the oldest
+// time whose samples have changed since the previous request. From `untrackedFromMs` on, it cannot vouch for what was
+// read, as when a write was unfinished. A grid is the times of a query's steps. Annotations are warnings and infos.
 import type { Grid } from '../../../promql/leaf/leaf.ts'
 import { firstStepOf } from '../../../promql/plan/slicing.ts'
 import type { Cost, KeptSteps, ResultMetadata } from './kept-steps.ts'
@@ -94,6 +98,7 @@ export function forecast(refresh: Refresh, report: SourceReport): Decision {
   if (guessed.kind === 'evaluateAll') return guessed
 
   // The previous refresh had to discard its attempt for a reason that the next one will probably meet too
+  // (`sliced`: the query had to be evaluated in slices of time, whose results are not kept)
   const { discardReason } = refresh.kept.metadata
   if (discardReason === 'changedAnnotations' || discardReason === 'nearLimit' || discardReason === 'sliced')
     return evaluateAll(discardReason)
@@ -142,6 +147,7 @@ function earliest(cutoffs: readonly Cutoff[]): Cutoff {
 
 /** How many of the first requested steps are kept, and are before `timeMs`. */
 function keptStepsBefore({ grid, kept }: Refresh, timeMs: number): number {
+  // The index of the first requested step among the kept ones; negative if it comes before them
   const first = firstStepOf(grid, kept.grid)
   if (first < 0) return 0
   const stepsBefore = Math.ceil((timeMs - grid.startMs) / grid.stepMs)

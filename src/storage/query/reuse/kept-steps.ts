@@ -1,4 +1,7 @@
 // The result of a range query, kept for its next refresh, with what is needed to decide whether it still holds.
+//
+// A `Vector` has a row for each series and a cell for each step, row after row. `presence` says which cells have a
+// sample. A `Matrix` adds the times of the steps (`grid`), and the indexes of the rows sorted by labels (`order`).
 import { labelSetBytes } from '../../../core/base/query-memory/estimate.ts'
 import { compareLabels, type Labels } from '../../../core/model/labels.ts'
 import type { Budget, QueryValue } from '../../../promql/engine.ts'
@@ -24,7 +27,7 @@ export type Cost = Readonly<{ peakSamples: number; series: number; samplesRead: 
 
 /** What a result was read from, and what else its evaluation has shown. */
 export type ResultMetadata = Readonly<{
-  /** The sources that were read, in the order in which their results were merged. */
+  /** The sources (storage workers) that were read and their states then, in the order in which they were merged. */
   versions: readonly SourceVersion[]
   /** Steps from this time on may differ from those of `versions`. */
   untrackedFromMs: number
@@ -49,7 +52,7 @@ export class KeptSteps {
   readonly metadata: ResultMetadata
   /** Sorted by labels. It has only floats. */
   readonly #vector: Vector
-  /** The cache, and the running queries that use the steps. */
+  /** The number of those who use the steps: the cache, and running queries. */
   #holders = 1
 
   static sizeOf({ vector, grid }: Matrix, { annotations }: ResultMetadata): number {
@@ -94,6 +97,7 @@ export class KeptSteps {
 
     const vector = startVector(grid.steps, pairs.length, budget)
     for (const pair of pairs) {
+      // Counts work, so that the budget can end the query at its deadline
       budget.tick(grid.steps >> 3)
       const base = vector.length * grid.steps
       if (pair.kept !== null) copyCells(kept, pair.kept * kept.steps + first, reused, vector, base)

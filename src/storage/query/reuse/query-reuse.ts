@@ -1,4 +1,5 @@
-// Lets one range query reuse the steps of its previous refresh. It runs in the query's coordinator.
+// Lets one range query reuse the steps of its previous refresh. It runs in the query's coordinator: the storage
+// worker that combines what the sources, the workers with the shards, have read. Each source reports what has changed.
 //
 // decision.ts says how many steps to reuse. This class collects the facts for those decisions, joins the kept steps
 // with the new ones, and updates the cache. A query makes one attempt, or more if its guess proves wrong.
@@ -42,6 +43,7 @@ export class QueryReuse {
   readonly #isCheck: boolean
   #attempt = { number: 1, reusedSteps: 0, reads: new SourceReads() }
   #discardReason: ResultMetadata['discardReason'] = null
+  /** The most samples that any leaf (a part that reads one selector) has had in memory in a source. */
   #leafPeak = 0
 
   /** @param plan the plan of the whole range. */
@@ -56,6 +58,7 @@ export class QueryReuse {
     this.#refresh = kept && { grid: plan.grid, limits: request, kept }
 
     const decision = this.#refresh === null || this.#isExplanation ? null : guess(this.#refresh)
+    // `takeCheck` counts this query, and picks about one in a hundred
     this.#isCheck = decision?.kind === 'reuse' && cache.takeCheck()
     if (decision?.kind === 'reuse' && !this.#isCheck) this.#attempt.reusedSteps = decision.steps
   }
@@ -84,7 +87,11 @@ export class QueryReuse {
     this.#attempt.reads.note([report])
   }
 
-  /** @param results by source, then by leaf. @param isPlain as in `ProvideRequest`. */
+  /**
+   * Notes the reports of one stage, a round of leaves.
+   * @param results by source, then by leaf. The first result of each source has its report.
+   * @param isPlain true if no source has added a warning or an info so far, or has replaced or hidden steps.
+   */
   noteStage(results: readonly (readonly ReportedLeafResult[])[], { isPlain }: Readonly<{ isPlain: boolean }>): void {
     const { reads } = this.#attempt
     const reports = results.flatMap(([first]) => first?.report ?? [])

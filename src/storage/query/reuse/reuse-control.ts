@@ -1,5 +1,6 @@
 // The main thread's part in the reuse of steps (query-reuse.ts): it decides which queries count as the same, counts
-// their outcomes, and turns reuse off if a check fails.
+// their outcomes, and turns reuse off if a check fails. A repeated range query takes its older steps from its previous
+// result. In a check, it evaluates them anyway, and compares them with that result.
 import type { Logger } from '../../../core/base/logger.ts'
 import type { MetricsRegistry, Numbers } from '../../../core/base/metrics.ts'
 import type { FinalResponse, QueryRequest } from '../../shards/shared/query-protocol.ts'
@@ -73,6 +74,7 @@ export class ReuseControl {
 
 /** The worker that coordinates a query with this key, and so keeps its steps. */
 export function workerOfKey(key: string, workers: number): number {
+  // A hash in the manner of FNV-1a
   let hash = 0
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193)
   return (hash >>> 8) % workers

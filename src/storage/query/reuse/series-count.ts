@@ -4,6 +4,7 @@ import type { SeriesSource } from '../../../core/model/samples.ts'
 import type { Budget, Plan } from '../../../promql/engine.ts'
 import type { ChangesRequest, CountedSelector } from '../../shards/shared/reuse-protocol.ts'
 
+/** One selector for each leaf of the plan. Equal selectors share a leaf, so `uses` says how many the query has. */
 export function countedSelectors({ leaves }: Plan): CountedSelector[] {
   return leaves.map(({ leaf: { matchers, startMs, endMs, selectors } }) => ({
     matchers,
@@ -13,7 +14,7 @@ export function countedSelectors({ leaves }: Plan): CountedSelector[] {
   }))
 }
 
-/** The part of a source's `ReadReport` that answers `request.counted`. */
+/** Counts the series of the selectors in `counted`, for a storage worker's report. Empty if no count is requested. */
 export function seriesCount({ counted }: ChangesRequest, source: SeriesSource, budget: Budget): { series?: number } {
   if (counted === undefined) return {}
   return { series: counted.reduce((sum, selector) => sum + selector.uses * countSeries(selector, source, budget), 0) }

@@ -1,11 +1,15 @@
-// Combines what the sources have reported about the reads of one evaluation, over all its stages.
+// Combines what the sources have reported about the reads of one evaluation, over all its stages (the
+// rounds in which it reads). The reports decide whether a range query may reuse earlier steps. A source is a storage
+// worker with the shards that were read from it, and its version identifies the state of their samples.
 import type { ReadReport, SourceVersion } from '../../shards/shared/reuse-protocol.ts'
 
 /** The `ReadReport`s of all sources together. */
 export type SourceReport = Readonly<{
   /** The versions that the first stage has read, so that a change between two stages counts as a later change. */
   versions: readonly SourceVersion[]
+  /** The oldest time whose samples have changed since the previous request; Infinity if none have. */
   changedFromMs: number
+  /** From this time on, the reads may differ from `versions`, for example because they have hidden an append. */
   untrackedFromMs: number
   /** The series of the whole range; null unless every source has counted them. */
   series: number | null

@@ -1,4 +1,5 @@
-// The kept results of one storage worker, within a fixed size.
+// The results of range queries that one storage worker keeps, within a fixed size, so that the next refresh of a query
+// can reuse its older steps.
 //
 // The result of a query that is being refreshed is never evicted. Otherwise a dashboard that does not fit would get no
 // reuse at all, because each panel would evict the next one. All other entries make room, the least recently used
@@ -62,7 +63,7 @@ export class StepCache {
     return steps
   }
 
-  /** Counts a query that can reuse steps. Returns true if it is to check them instead. */
+  /** Counts a query that can reuse steps. Returns true if it is to evaluate them anyway, as a check. */
   takeCheck(): boolean {
     return ++this.#reuses % reusesPerCheck === 0
   }
@@ -77,7 +78,10 @@ export class StepCache {
     if (this.#makeRoom(entry.bytes)) this.#add(key, entry)
   }
 
-  /** Records a request for a query that was evaluated in slices. An explanation never is, so it could not tell. */
+  /**
+   * Records a request for a query that was evaluated in slices of time, for `whyMissing`. The run that explains a query
+   * is never sliced, so it could not find this reason by itself.
+   */
   noteSliced(key: string): void {
     const entry = this.#takeEntry(key)
     if (this.#makeRoom(entry.bytes)) this.#add(key, { ...entry, wasSliced: true })

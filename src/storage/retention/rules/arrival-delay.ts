@@ -1,6 +1,9 @@
 // Retention rules leave blocks that have arrived by a join, backfill, import or restore alone for the rules' delay. The
 // storage workers record these arrivals (../../shards/worker/block-arrivals.ts). This class sends the workers the time
 // that has passed, and keeps the status.
+//
+// An arrival is a group of blocks that wait together. Its delay counts only while a notice announces the present rules
+// to the operator, and begins again when the rules change, which their digest shows.
 import type { RetentionArrival } from '../../../../protocols/http/retention-rules.ts'
 import { sha256Hex } from '../../../core/base/digests.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
@@ -23,7 +26,7 @@ export class ArrivalDelay {
   #waiting: ArrivalsResponse['waiting'] = []
   /** The part of the delay that has passed since the last `run`. */
   #passedMs = 0
-  /** The foreign blocks that do not wait. */
+  /** The names of the foreign blocks (those with series of all shards) that do not wait. */
   settledForeignBlocks: readonly string[] = []
 
   constructor(deps: ArrivalDelayDependencies) {
@@ -53,6 +56,7 @@ export class ArrivalDelay {
     const { rules, delayMs } = loaded
     const nowMs = this.#deps.clock.nowMs()
     const digest = digestOf(loaded)
+    // `generalMs` is the retention time of all series, 0 for no limit. Only shorter rules remove anything
     const shortestMs = smallest(rules.map(({ timeMs }) => timeMs).filter((ms) => generalMs === 0 || ms < generalMs))
     const arrivals = this.#waiting
       .map(({ startMs, endMs, announced }) => {

@@ -1,5 +1,6 @@
 // Chooses the blocks from which retention rules remove samples, oldest first, and keeps the progress for metrics and
-// pages. ../rewrite-driver.ts has them rewritten.
+// pages. ../rewrite-driver.ts has them rewritten. It begins a `round`, and for each block calls `holdOf`, `permit` and
+// `ended`. A hold is a reason why a block cannot be rewritten now.
 import type { RetentionRulesStatus } from '../../../../protocols/http/retention-rules.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
@@ -17,6 +18,7 @@ export type BlockExpiryDependencies = Readonly<{
   options: Readonly<{
     dataDirectory: string
     blocks: Readonly<{ uploadsFile?: string }>
+    /** What suggests that a Thanos sidecar uses the directory; undefined if nothing does. */
     sidecarSign?: string | undefined
   }>
   disk: Disk
@@ -88,6 +90,7 @@ export class BlockExpiry implements RewritePlan {
   }
 
   async ended(meta: BlockMeta, outcome: RewriteOutcome): Promise<void> {
+    // `expired`: the rules keep none of the block's samples, so it is removed here. `idle`: nothing was changed
     if (outcome.kind === 'held' || (outcome.kind === 'expired' && !(await this.#drop(meta)))) return
     this.#pending.delete(meta.ulid)
     if (outcome.kind === 'idle') return
@@ -115,7 +118,7 @@ export class BlockExpiry implements RewritePlan {
     }
   }
 
-  /** A sidecar would never upload a rewritten block. */
+  /** Returns a test for whether a block must wait for its upload. A sidecar would never upload a rewritten block. */
   #uploadTest(): (meta: BlockMeta) => boolean {
     const { disk, options, logger } = this.#deps
     const named = options.blocks.uploadsFile ?? ''
@@ -127,7 +130,7 @@ export class BlockExpiry implements RewritePlan {
     try {
       return readUploadTest(disk, path)
     } catch (thrown) {
-      // Unlike merges, the rules wait until the file can be read
+      // Unlike merges, the rules wait until the file can be read. A sidecar uploads only unmerged blocks (level 1)
       logger.debug({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
       return ({ compaction }) => compaction.level === 1
     }

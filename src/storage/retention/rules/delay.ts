@@ -24,6 +24,7 @@ type DelayRecord = Readonly<{
   current: RuleSet
   /** The last rules whose delay has passed, and all since then. Empty if the delay of `current` has passed. */
   earlier: readonly RuleSet[]
+  /** How much of the delay of `current` has passed. */
   waitedMs: number
 }>
 

@@ -1,6 +1,7 @@
 // Applies retention rules (--storage.retention.file) on one node: decides whether they may act, counts the delays of
 // new rules and of blocks that have arrived, and gives the storage workers their cutoffs.
-// docs/internals/retention-rules.md has the whole mechanism.
+// A cutoff is the time before which a rule's series lose their samples. Blocks arrive by a join, backfill, import or
+// restore. A hold is a reason why rules cannot act now. docs/internals/retention-rules.md has the whole mechanism.
 //
 //   all members have the rules ─▶ their delay has passed ─▶ the clock is trusted ─▶ cutoffs ─▶ block-expiry.ts
 import type { StatedRules } from '../../../../protocols/bus/cluster-table.ts'
@@ -175,6 +176,7 @@ export class RuleRetention {
 
     if (obstacle !== null || fileProblem !== null) this.#delay.pause()
     else {
+      // `count` advances the delay of new rules, and returns the elapsed time, which also counts for arrived blocks
       this.#arrivals.pass(this.#delay.count())
       if (this.#endDelayIfDue()) publish()
     }
@@ -239,6 +241,7 @@ export class RuleRetention {
     const cutoffOf = ({ matchers, timeMs }: RetentionRule) => {
       // The general retention removes such samples without a rewrite
       if (retentionMs > 0 && timeMs >= retentionMs) return { matchers, fromMs: -Infinity }
+      // A cutoff advances in steps, so that blocks are not rewritten for every few samples
       const stepMs = cutoffStepMs(timeMs, this.#deps.options.chunkRangeMs)
       return { matchers, fromMs: Math.floor((newestMs - timeMs) / stepMs) * stepMs }
     }

@@ -25,6 +25,7 @@ const kindsByPath = new Map<string, SpaceKind>([
 /**
  * Takes a step for each file. A file with several names counts once, and for a block rather than for a snapshot,
  * because the names of blocks sort first.
+ * @param denseBlocks the names of the blocks in Promhive's own, smaller format.
  */
 export function* measureDirectory(
   disk: Disk,
@@ -33,6 +34,7 @@ export function* measureDirectory(
 ): Steps<DirectoryUsage> {
   const bytes = { blocks: 0, denseBlocks: 0, head: 0, log: 0, snapshots: 0, bucketCache: 0, other: 0 }
   const seen = new Set<string>()
+  /** The part of the blocks that has further hard links. */
   let linkedBytes = 0
   let entries = 0
   let isComplete = true
@@ -43,6 +45,7 @@ export function* measureDirectory(
   }
 
   function count({ bytes: size, sharedId }: Allocation, kind: SpaceKind): void {
+    // Only a file with several hard links has this id
     if (sharedId !== null) {
       if (seen.has(sharedId)) return
       seen.add(sharedId)

@@ -1,5 +1,7 @@
 // Predicts how the blocks grow, and which limit they reach first. Each group of series has its own growth (growth.ts)
-// and its own lifetime (lifetimes.ts).
+// and its own lifetime (lifetimes.ts). There is a group for each retention rule, whose index is its key, and a last one
+// for all other series, which have the general retention. A lifetime keeps samples for `timeMs`, and removes them in
+// steps of `stepMs`. A dense block is in Promhive's own, smaller format, and a plain one in that of Prometheus.
 //
 // Blocks are removed whole, so space and history oscillate. A disk must have room for the peaks of the space, and a
 // user can rely only on the troughs of the history:
@@ -174,6 +176,7 @@ class DiskModel {
 
     const isFullAfter = (elapsedMs: number): boolean => {
       const atMs = nowMs + elapsedMs
+      // While a rule waits for its delay, its series have the general retention
       const actual = (lifetime: Lifetime): Lifetime =>
         atMs < lifetime.fromMs ? { ...general, key: lifetime.key } : lifetime
       const oldBytes = pieces.reduce((sum, piece) => sum + this.#bytesLeft(piece, actual(piece.lifetime), atMs), 0)

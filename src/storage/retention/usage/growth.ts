@@ -6,6 +6,9 @@
 // The head shows new targets at once, and is all that a new server has. Blocks also show series that come and go, and
 // those of a target that is down just now. The history of the free space would be no better: it shows no growth once
 // retention removes blocks, and it includes other programs.
+//
+// A group is the series of one retention rule, or all others. A dense block is in Promhive's own, smaller format, and a
+// plain one in that of Prometheus. The repeated bytes are those that every block has again, such as labels.
 import { largest } from '../../../core/base/extremes.ts'
 import type { GroupKey } from '../../tsdb/sampling/groups.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'

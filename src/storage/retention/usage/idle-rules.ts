@@ -1,5 +1,8 @@
 // Warns of retention rules without series, or without new samples. A mistyped selector, or a renamed job or metric,
 // leaves the series to a later rule, often a shorter one.
+//
+// A series belongs to the first rule that matches it. `stored.totals` has an entry under the index of each rule that
+// has series on this disk. A rule whose `match` is '' takes all remaining series.
 import type { Matcher } from '../../../core/model/matcher.ts'
 import { longRules, selectsAllOf, type RetentionRule } from '../../../core/model/retention-rules.ts'
 import type { StoredGroups } from '../../tsdb/sampling/stored-groups.ts'
@@ -26,6 +29,7 @@ export async function idleRuleWarnings(
   const idle = rules.filter((rule, i) => rule.match !== '' && !stored.totals.has(i) && !isSurelyHidden(rule, i))
   if (idle.length === 0) return []
 
+  // If a rule finds series without the others, earlier rules have taken them
   const withoutOthers = await measure(idle)
   const warnings: string[] = []
   for (const [i, { match, matchers }] of idle.entries()) {
@@ -37,7 +41,7 @@ export async function idleRuleWarnings(
 
 /**
  * Warns of long rules whose series get no new samples. `idleRuleWarnings` misses them, because old blocks still have
- * their series for the rule's whole time.
+ * their series for the rule's whole time. A rule is long if a later rule has a shorter time.
  * @param stored grouped by these rules.
  */
 export async function silentRuleWarnings(

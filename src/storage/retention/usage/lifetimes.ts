@@ -6,21 +6,21 @@ import { selectsAllOf, type RetentionRule } from '../../../core/model/retention-
 import { cutoffStepMs } from '../../tsdb/compact/plan.ts'
 
 export type RetentionPolicy = Readonly<{
-  /** 0 means no limit. */
+  /** The retention time of all series; 0 means no limit. */
   generalMs: number
   rules: readonly RetentionRule[]
-  /** Until `delayEndMs`, a sample goes only if each of these sets of rules removes it too. */
+  /** Changed rules act after a delay. Until `delayEndMs`, a sample goes only if these earlier sets remove it too. */
   earlier: readonly (readonly RetentionRule[])[]
   /** Infinity if the rules are held for an unknown time. */
   delayEndMs: number
-  /** Samples that the rules leave alone for a delay of their own. Default: none. */
+  /** Imported or restored samples, which the rules leave alone for a delay of their own. Default: none. */
   arrivals?: readonly RetentionArrival[]
   /** The lengths to which blocks are merged under a general retention, the shortest first. */
   blockLengthsFor: (generalMs: number) => readonly number[]
 }>
 
 export type Lifetime = Readonly<{
-  /** The index of the group's rule, or the number of rules. */
+  /** The index of the group's rule. For the series without a rule, it is the number of rules. */
   key: number
   /** Infinity without a limit. */
   timeMs: number
@@ -60,6 +60,7 @@ export function blockCounter(lifetimes: readonly Lifetime[], shortestMs: number)
   // The ages at which blocks have each length. A merge makes them three times as long
   const stages: Readonly<{ lengthMs: number; fromMs: number; untilMs: number }>[] = []
   for (let fromMs = 0, lengthMs = shortestMs; fromMs < Infinity; lengthMs *= 3) {
+    // Blocks of this length cannot be merged further until the groups with a step no longer than it have expired
     const holding = lifetimes.filter(({ stepMs }) => stepMs <= lengthMs)
     const heldMs = largest(holding.map(({ isByRule, timeMs, stepMs }) => (isByRule ? timeMs + stepMs : Infinity)))
     const untilMs = Math.max(fromMs, heldMs) + unmergedBlocks * lengthMs

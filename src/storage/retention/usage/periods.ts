@@ -1,4 +1,4 @@
-// Arranges blocks on a time line.
+// Arranges blocks on a time line. `denseBytes` is the part of a period's bytes in Promhive's own, smaller format.
 import type { BlockPeriod } from '../../../../protocols/http/storage-responses.ts'
 import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
 

@@ -1,4 +1,8 @@
 // Shows for each retention rule what it matches on this disk, and what it will remove next.
+//
+// The series of one rule are a group, whose `key` is the rule's index. Its `Lifetime` keeps samples for `timeMs`,
+// removes them in steps of `stepMs`, and applies from `fromMs` on. `isByRule` is false if the general retention, which
+// removes only whole blocks, ends them instead.
 import type { RulePreview, RuleRemoval } from '../../../../protocols/http/retention-preview.ts'
 import { smallest } from '../../../core/base/extremes.ts'
 import { emptyHeadPart } from '../../tsdb/sampling/head-groups.ts'
@@ -44,11 +48,13 @@ function nextRemoval({ stored, policy, nowMs }: ForecastFacts, lifetime: Lifetim
   // Times count back from the end of the newest block, which is written half of its length after that end
   const windowMs = policy.blockLengthsFor(policy.generalMs)[0]!
   const dueMs = Math.ceil((firstEndMs + timeMs) / windowMs) * windowMs + windowMs / 2
+  // Imported or restored blocks (arrivals) are left alone until their own delay ends
   const delayed = (isByRule ? (policy.arrivals ?? []) : []).find(
     ({ startMs, endMs }) => startMs < firstEndMs && total.oldestMs <= endMs,
   )
   const atMs = Math.max(nowMs, fromMs, dueMs, delayed?.untilMs ?? -Infinity)
   if (!Number.isFinite(atMs)) return null
+  // The removal happens at `atMs`, and takes the samples before `untilMs`
   const expiredMs = Math.floor((atMs - windowMs / 2) / windowMs) * windowMs - timeMs
   const untilMs = isByRule ? stepAfter(expiredMs) - stepMs : expiredMs
 

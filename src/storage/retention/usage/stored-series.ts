@@ -1,5 +1,7 @@
 // Measures the series, bytes and oldest sample of groups of series, in the heads and blocks of all storage workers of
 // this server or node. One measurement runs at a time. Blocks never change, so each is read once for a grouping.
+// A grouping says how series are divided into groups, such as by retention rule. A part is one group's share of a block
+// or head.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import { largest } from '../../../core/base/extremes.ts'
 import { Serial } from '../../../core/base/serial.ts'
@@ -22,7 +24,7 @@ import {
 export type StoredSeriesDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll'>
   clock: Pick<Clock, 'nowMs'>
-  /** While a hive divides a foreign block into shards, its samples are there twice, and count once. */
+  /** While a hive divides a block that has no shard among its shards, the samples are there twice, and count once. */
   hive: Readonly<{ importsBlocks: boolean }> | undefined
 }>
 
@@ -30,11 +32,14 @@ export type GroupsQuery = Readonly<{
   grouping: Grouping
   /** A tenant's matchers. Default: all series. */
   scope?: readonly Matcher[]
-  /** Whether parts of the newest week's plain blocks get `denseBytes`. Default: no. */
+  /**
+   * Whether to estimate the size that the newest week's blocks in Prometheus' format (plain) would have in Promhive's
+   * own, smaller one (dense). Default: no.
+   */
   estimatesDense?: boolean
 }>
 
-/** The series that are read in the head of each worker. */
+/** About so many series are read in the head of each worker. */
 const headMeasuredMax = 2_000
 /** The parts of groups that stay in memory, about 150 bytes each. */
 const cachedPartsMax = 50_000

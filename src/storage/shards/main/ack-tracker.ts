@@ -6,6 +6,9 @@
 // append settles when all its parts have ended. If no ack comes, two timeouts apply:
 // - After `appliedWaitMs`, the appends resolve as `pending`: their samples are durable, but queries may not see them.
 // - After `forgetMs`, the record is dropped too, so that its size no longer counts against the limit for new appends.
+//
+// A ref is the number by which records name a series, once a record has announced its labels. A partial replica has
+// only what the log still contains, and stands in while the in-sync replicas, which have all samples, are down.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'

@@ -16,8 +16,9 @@ export type AppenderOptions = Readonly<{
   shards: number
   /** The number of shards before any split, a power of two. Default: `shards`. */
   firstShards?: number
+  /** Identifies this run of the node as the writer of its records. */
   publisher: number
-  /** The sequence before that of the first record. Default: 0. */
+  /** The appender numbers its records for each shard. This is the number (sequence) before the first. Default: 0. */
   sequenceFrom?: number
   /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
   lingerMs: number
@@ -36,9 +37,9 @@ export type AppenderOptions = Readonly<{
    * Set only in a hive, where a lost log may be replaced by one that lacks series announcements.
    */
   resendsFrom?: (shard: number) => number
-  /** Requests that all open series of a shard are announced again before its next record. */
+  /** Requests that the labels of all series in use are sent to a shard again (announced) before its next record. */
   announceAgain?: (shard: number) => void
-  /** Called for a record of an unresponsive shard, before its callers stop waiting for an ack. */
+  /** Called for a record of a shard whose acks are overdue, before its callers stop waiting for an ack. */
   beforeUnacked?: (shard: number) => Promise<void>
   /** Called for each append of remote write or OTLP. */
   onReceived?: () => void

@@ -86,6 +86,7 @@ export class LogAppender implements Appender {
     const { firstShards = options.shards } = options
     assert((firstShards & (firstShards - 1)) === 0, `${firstShards} shards are not a power of two`)
     this.#options = options
+    // The binary logarithm, rounded down
     this.#shardBits = 31 - Math.clz32(options.shards)
     this.limits = new WriterLimits(options.clock, this.#shardBits)
     this.#acks = new AckTracker(options, this.limits, () => this.outOfOrderWindowMs)
@@ -110,7 +111,8 @@ export class LogAppender implements Appender {
   }
 
   /**
-   * Follows a split of the hive's next shard. Handles stay valid, and pending appends also wait for the child.
+   * Follows a split of the hive's next shard, in which a new shard (the child) takes half the series of its parent.
+   * Handles stay valid, and pending appends also wait for the child.
    * @returns the sequence of the parent's first record that the child gets from this appender.
    */
   split(): number {
@@ -303,6 +305,7 @@ export class LogAppender implements Appender {
     const appending = new Promise<AppendResult>((resolve, reject) => {
       const pending = this.#beginAppend(resolve, reject, linger)
       if (group !== null) pending.isUrgent = false
+      // An out-of-order window for this append alone
       pending.lateMs = batch.lateMs ?? 0
       if (batch.origin !== undefined) pending.origin = batch.origin
       pending.transaction = batch.transaction?.join() ?? null

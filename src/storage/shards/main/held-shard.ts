@@ -20,7 +20,7 @@ export type HeldShard = {
    * not ask the worker about them. Infinity if no such record is known.
    */
   storedFrom: number
-  /** First offset of the log that the shard follows; null until the shard is open. */
+  /** Identifies the log that the shard follows by its first offset, as a hive may replace a log; null until open. */
   log: number | null
   /**
    * The shard has the series whose hash equals its number modulo this power of two, which a split doubles. A lower
@@ -36,6 +36,7 @@ export type HeldShard = {
   cancelFollow: (() => void) | null
 }
 
+/** @param shardsTotal the number of shards before any split. `firstModulusOf` applies to a shard that a split made. */
 export function newShard(shard: number, shardsTotal: number): HeldShard {
   const modulus = Math.max(shardsTotal, firstModulusOf(shard))
   return {

@@ -11,10 +11,13 @@ export class KnownLosses {
   readonly #watchers = new Set<Map<string, Loss>>()
   #onNew: (() => void) | null = null
   all: readonly Loss[] = []
-  /** The number of losses found since the start. Pending imports and gaps do not count, because they are not damage. */
+  /**
+   * The number of losses found since the start. Two kinds do not count, because they are not damage: blocks that a
+   * replica has yet to import, and records that it has missed (gaps).
+   */
   found = 0
 
-  /** The losses that affect reads. */
+  /** The losses that affect reads. A covered one is a pending import whose block can be read on this node. */
   get uncovered(): Loss[] {
     return this.all.filter(({ isCovered }) => isCovered !== true)
   }

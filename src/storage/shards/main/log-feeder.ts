@@ -297,7 +297,7 @@ export class LogFeeder {
         )
       return void this.#rejoinLog(owner, log, shard, last)
     }
-    // A partial replica is meant to have only what the log still contains
+    // A partial replica stands in while the in-sync ones are down, and is meant to have only what the log still has
     if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
       send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
       this.#follow(owner, log, shard, why.first)
@@ -336,7 +336,10 @@ export class LogFeeder {
     this.#follow(owner, log, shard, until + 1)
   }
 
-  /** A record with a larger modulus than its shard's marks the point in the log at which the shard splits. */
+  /**
+   * A shard has the series whose hash equals its number modulo a power of two, its modulus. A record with a larger
+   * modulus marks the point in the log at which the shard splits.
+   */
   #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {
     return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
   }
@@ -378,6 +381,7 @@ export class LogFeeder {
    * its queries (`mayWait`). During a replay, records share messages until the last one.
    */
   #forward(owner: FedWorker, shard: number, record: LogRecord): void {
+    // The remainder is the epoch in the id of the record's writer
     this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
     const replay = owner.shards.get(shard)?.replay ?? null
     if (replay === null && this.#options.others?.mayWait(shard) === true) owner.outbox.defer({ shard, ...record })

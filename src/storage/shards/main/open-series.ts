@@ -1,5 +1,8 @@
 // Tracks the series that this node has announced to one shard, so that they can be announced again if a new log
 // replaces a lost one. Announcements stay packed as they were sent, at about 40 bytes per series.
+//
+// To announce a series is to send its labels once with a number, its ref, which later records use instead. The series
+// is open until a record releases that ref. A sequence is this node's number of a record.
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
 import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
 import { WriteBatchBuilder, type LimitsOf } from '../../../../protocols/bus/write-batch.ts'
@@ -18,7 +21,10 @@ export class OpenSeries {
   /** Size after the last `tidy`. */
   #tidyBytes = 0
   #hasReleased = false
-  /** The shard and its modulus. Set after a split, because the entries then include series of other shards. */
+  /**
+   * Set after a split, because the entries then include series of other shards. This shard has those whose hash equals
+   * `shard` modulo `modulus`.
+   */
   #own: Readonly<{ shard: number; modulus: number }> | null = null
 
   /** Follows a split of the shard. Returns the child's series. */
@@ -53,6 +59,7 @@ export class OpenSeries {
    */
   tidy(before = Infinity): void {
     const later = this.#entries.filter(({ sequence }) => sequence >= before)
+    // The merged entry gets the sequence of the last one that it replaces
     const sequence = this.#entries.at(-1 - later.length)?.sequence
     if (sequence === undefined) return
     const builder = new WriteBatchBuilder()

@@ -16,9 +16,11 @@ export function isLogLost(
   { log, offset }: ReplicaPosition,
   why: LogReadFailure,
 ): boolean {
+  // `regressed`: the log ends before records that were already applied. `truncated`: the next record is gone
   if (why.kind !== 'truncated') return why.kind === 'regressed'
   // A new partial replica starts at the beginning of the log, however many records have followed
   if (offset < log && others.isPartial(shard) && others.isCurrentLog(shard, log)) return false
+  // `why.first` is the first offset that NATS has. A log that replaces a lost one begins at a far higher offset
   return isLaterLog(why.first, offset + 1)
 }
 

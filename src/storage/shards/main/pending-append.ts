@@ -31,7 +31,9 @@ export class PendingAppend {
   pending = false
   /** How far its samples may be behind the newest one of their shard, if that exceeds the out-of-order window. */
   lateMs = 0
+  /** The kind of sender, such as a tenant or a server of an HA pair, which decides how late samples are treated. */
   origin: Origin = origin.plain
+  /** Set if the append is one of several of a large request, which queries must see together. */
   transaction: Transaction | null = null
   /** Time of the oldest sample. */
   oldestMs = Infinity
@@ -44,7 +46,7 @@ export class PendingAppend {
   readonly reject: (thrown: unknown) => void
   /** Whether its samples may wait briefly to share a record with other appends. */
   readonly lingers: boolean
-  /** Whether its records are sent at once. Otherwise it lingers, or is part of a group commit. */
+  /** Whether its records are sent at once. Otherwise it lingers, or waits for concurrent write requests. */
   isUrgent: boolean
   readonly #settled: (append: PendingAppend) => void
 

@@ -11,6 +11,7 @@ const pollMs = 500
 /** Waits until all shards have applied this node's deletions. Throws UNAVAILABLE if that takes too long. */
 export async function awaitDeletions(appender: Pick<LogAppender, 'barrier'>, clock: Clock): Promise<void> {
   const untilMs = clock.monotonicMs() + waitMsMax
+  // `barrier` sends each shard an empty record. It is `pending` if it, too, is only on this node's disk or not acked
   while ((await appender.barrier()).pending) {
     if (clock.monotonicMs() >= untilMs)
       throw new PromhiveError(

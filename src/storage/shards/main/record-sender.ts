@@ -95,7 +95,10 @@ export class RecordSender {
     return outbox.queue[0]?.sequence ?? outbox.sequence + 1
   }
 
-  /** If the shard has split, marks a record with the shard's modulus, by which replicas learn of the split. */
+  /**
+   * If the shard has split, marks a record with the shard's modulus, by which replicas learn of the split. The modulus
+   * is the power of two by which a shard selects series hashes, and a split doubles it.
+   */
   #marked(bytes: Uint8Array, shard: number): Uint8Array {
     const modulus = modulusOf(shard, this.#outboxes.length)
     return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
@@ -251,6 +254,7 @@ export class RecordSender {
       if (result.kind === 'ok') {
         this.recordsAppended++
         this.bytesAppended += size
+        // The release of these refs is durable, so other series may get them
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
         this.bytes -= size
         this.#acks.durable(outbox.shard, result.offset, record, size)
@@ -262,6 +266,7 @@ export class RecordSender {
         leave(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {
+        // Fails the appends of this record and of all queued ones, whose size `failQueue` returns
         this.bytes -= size + failQueue(outbox, record, result)
         // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
         if (outbox.parts.length === 0) break

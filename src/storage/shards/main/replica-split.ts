@@ -2,6 +2,9 @@
 // at the same offset, so they create equal children. The replica takes no further records meanwhile, and waits if its
 // disk is full.
 //
+// A shard has the series whose hash equals its number modulo a power of two, its modulus. A split doubles the modulus:
+// a new shard, the child, takes half of the series, and the parent is narrowed to the other half.
+//
 //   link the child's files, narrow the parent ─▶ apply the record ─▶ snapshot of the parent ─▶ open the child
 //
 // Once the child is open, it may be added to the table. So it is opened last, when no crash can undo the parent's
@@ -65,6 +68,7 @@ export async function splitReplica(
       // parent may have newer records.
       if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
       if (isOver()) return
+      // If this node has the child already, or is copying or dropping it, the parent is only narrowed (`child: null`)
       const isWanted = !workers.holds(child) && !others.isMoving(child)
       if (await request(operations.split, { shard, modulus: 2 * parent.modulus, child: isWanted ? child : null }))
         children.push(child)

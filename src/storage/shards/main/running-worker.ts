@@ -12,12 +12,14 @@ export interface Running {
   /** For each shard that is being removed: called when the worker has removed it. */
   readonly leaving: Map<number, () => void>
   readonly outbox: WorkerOutbox
+  /** The thread; null before it has started, and after it has ended. */
   worker: RunningWorker | null
   /** After a crash, the worker is `waiting` for its restart, and then `recovering` until its shards have caught up. */
   restart: 'waiting' | 'recovering' | null
   startedMs: number
   /** The number of consecutive crashes, for the back-off. */
   failures: number
+  /** The estimated memory of the worker's head, as last reported. */
   headBytes: number
   series: number
   /**
@@ -61,5 +63,6 @@ export function newWorkers(
 /** Whether the worker runs, and all its shards follow their logs. */
 export function isSteady({ worker, restart, leaving, shards }: Running): boolean {
   if (worker === null || restart !== null || leaving.size > 0) return false
+  // `cancelFollow` is set only while a shard follows its log
   return shards.values().every(({ cancelFollow, replay }) => cancelFollow !== null && replay === null)
 }

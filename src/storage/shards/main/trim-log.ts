@@ -10,7 +10,7 @@ type TrimDependencies = Readonly<{
   onTrimmed: (durationMs: number, failed: boolean) => void
 }>
 
-/** Never rejects. */
+/** Removes the records before the offset `before`. Never rejects. */
 export async function trimLog(
   log: Promise<Pick<Log, 'trim'>>,
   shard: number,

@@ -58,6 +58,7 @@ export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[
   )
   return {
     publisher,
+    // By shard, the number of the last sealed record. All later ones are hidden
     sequences: outboxes.map(({ sequence }) => sequence),
     unfinished: ranges,
     ...(unacked.length > 0 && { unacked }),

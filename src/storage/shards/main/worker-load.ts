@@ -21,6 +21,7 @@ export type LoadWindow = Readonly<{
 }>
 
 type Task = Readonly<{ kind: TaskKind; sinceMs: number }>
+/** The window being measured. `cpuMs` is the CPU time at its start, and `busyMs` is summed up to `countedMs`. */
 type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & {
   countedMs: number
   busyMs: number

@@ -31,6 +31,7 @@ const pollMs = 10
 export async function resizeWorkers(count: number, deps: ResizeDependencies): Promise<string | null> {
   const { workers, appender, clock } = deps
   const busy = 'a long request or response is in progress'
+  // First waits only for the requests and responses that are running now, since queries are not paused yet
   const earlier = new Set(workers.unrepeatable())
   if (!(await until(clock, drainMs, () => !workers.unrepeatable().some((one) => earlier.has(one))))) return busy
   const obstacle = await workers.obstacle()
@@ -39,8 +40,8 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
   const resume = workers.queryMemory.pause()
   deps.onPause?.()
   try {
-    // Deletions must finish too. Until the first shard has applied one, the other workers hide its samples in foreign
-    // blocks only in memory, which new workers would not have
+    // Deletions must finish too. Until the first shard has applied one, the other workers hide its samples in blocks
+    // that all shards share (foreign ones) only in memory, which new workers would not have
     const isPending = (): boolean => workers.unrepeatable().length > 0 || appender.activeDeletions > 0
     // `replace` must begin in the same turn of the event loop in which `isPending` was false
     for (const endMs = clock.monotonicMs() + drainMs; isPending(); await clock.sleep(pollMs))
@@ -59,6 +60,7 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
  * from snapshots, so a query would otherwise see parts of such appends.
  */
 async function finishAppends({ clock, isolation }: ResizeDependencies): Promise<void> {
+  // By writer and shard, the number of the newest record now. The wait ends when only later records are unfinished
   const before = new Map((await isolation()).isolation.map(({ publisher, sequences }) => [publisher, sequences]))
   await until(clock, hiddenMsMax, async () =>
     (await isolation()).isolation.every(({ publisher, unfinished }) =>

@@ -32,6 +32,7 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
   const check = async (): Promise<void> => {
     if (state !== 'ready') return
     demand.noteSeries(workers.series, limits(), clock.monotonicMs())
+    // `wantedAtStart` is the number for the next start, and `wanted` the number for now
     if (demand.wantedAtStart !== remembered) deps.remember((remembered = demand.wantedAtStart))
     if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
 

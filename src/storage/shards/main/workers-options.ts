@@ -33,9 +33,12 @@ export type WorkersOptions = Readonly<{
   held?: readonly number[]
   /** Called after every attempt to trim the log. */
   onTrimmed: (durationMs: number, failed: boolean) => void
-  /** Called for every applied record, with the modulus that its shard has by now. */
+  /**
+   * Called for every applied record. `refusals` encodes its rejected samples, and is null if there are none.
+   * `publisher` is its writer. `modulus` is the power of two by which its shard now selects series; a split doubles it.
+   */
   onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number, modulus: number) => void
-  /** Called with `headBytes` when it may have changed. */
+  /** Called with the estimated memory of all heads when it may have changed. */
   onHeadBytes?: (bytes: number) => void
   /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
   others?: OtherReplicas

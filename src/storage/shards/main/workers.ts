@@ -55,11 +55,12 @@ export class StorageWorkers {
   readonly #labelStampsBuffer: SharedArrayBuffer
   readonly #labelStamps: Int32Array
   #stopping = false
-  /** The highest publisher epoch in the snapshots that shards were opened from. */
+  /** The highest publisher epoch in the snapshots that shards were opened from. An epoch numbers a node's starts. */
   #snapshotPublisher = 0
   readonly replay: ReplayProgress
   /** The memory that all queries share, in the workers and in the main thread. */
   readonly queryMemory: MemoryQueue
+  /** The time ranges in which this node's replicas may lack samples. */
   readonly losses = new KnownLosses()
   /** The number of times a crashed worker was restarted. */
   restarts = 0
@@ -200,6 +201,7 @@ export class StorageWorkers {
   /** Why the workers cannot be replaced now; null if they can. */
   async obstacle(): Promise<string | null> {
     if (!this.#isSteady()) return unsteadyReason
+    // A trial saves nothing, and only asks each worker for an obstacle
     const responses = await this.requestAll(handOver, { isTrial: true })
     return responses.find(({ problem }) => problem !== null)?.problem ?? null
   }
@@ -632,6 +634,7 @@ export class StorageWorkers {
    */
   readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
     const held = this.#workerOf(shard).shards.get(shard)
+    // `records` lists only those with late or dropped samples, so an empty list means that all were stored
     if (held !== undefined && held.storedFrom <= from && from <= held.applied)
       return { until: held.applied, records: [] }
     return this.requestOwner(shard, operations.decisions, { shard, from })

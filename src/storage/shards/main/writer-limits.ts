@@ -67,8 +67,9 @@ export class WriterLimits {
   }
 
   /**
-   * A shard and those that split off from it during this run share their refs, so a handle stays valid when its series
-   * moves.
+   * A ref is the number by which a shard's records name a series. A handle has the ref in its upper bits, and the shard
+   * in its lower ones. A shard and those that split off from it during this run share their refs, so a handle stays
+   * valid when its series moves.
    */
   handleOf(shard: number, ref: number): SeriesHandle {
     return ((ref << this.#shardBits) | (shard & ((1 << this.#shardBits) - 1))) >>> 0
@@ -91,6 +92,7 @@ export class WriterLimits {
   forRecord(shard: number, bytes: Uint8Array): BatchLimits | null {
     const limits = bytes.length === 0 ? null : this.current(shard)
     if (limits === null) return null
+    // A bit for each announced series, which is set if the series is exempt
     const bits: number[] = []
     const reader = new AnnouncementReader(bytes)
     for (let i = 0; reader.next(); i++) {
@@ -130,6 +132,7 @@ export class WriterLimits {
 
   /** Returns the batch without the samples of refused series, which are counted for the append. */
   withoutRefused(batch: SampleBatch, pending: PendingAppend): SampleBatch {
+    // No series has ever been refused
     if (this.#last === null) return batch
     const { handles, length, histograms = [], exemplars = [] } = batch
     const states = this.#states
@@ -138,6 +141,8 @@ export class WriterLimits {
     const isKept = ({ handle }: Readonly<{ handle: SeriesHandle }>): boolean => !this.isRefused(handle)
     if (first === length && histograms.every(isKept) && exemplars.every(isKept)) return batch
     const nowMs = this.#clock.nowMs()
+    // Samples that the server has added itself do not count as refused: the zeros at start times, and below the
+    // staleness markers of scrapes (only their appends have `lingers`)
     const count = (handle: SeriesHandle, timeMs: number, kind: 'histogram' | 'float'): void => {
       if (batch.zeros?.get(handle)?.has(timeMs)) return
       const refusals = this.#causes.get(-states[handle]!)

@@ -2,6 +2,8 @@
 // use only its ref, a number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a
 // storage worker, and updates it with every record. Each publisher (one run of a node that writes to the log) has its
 // own refs.
+//
+// A shard has the series whose hash equals its number modulo a power of two, its modulus. A split doubles the modulus.
 import { growTo } from '../../../core/base/grow-column.ts'
 import { taggedReplica, untagged } from '../../../core/model/senders/replica-tag.ts'
 import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
@@ -26,6 +28,7 @@ export class AnnouncedSeries {
   readonly #publishers = new Map<number, Publisher>()
   /** The publisher of the last accepted record. */
   #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0 }
+  /** Whether this is the log of a hive, whose shards can split. */
   readonly #isShared: boolean
   readonly #shard: number
   /**
@@ -47,6 +50,7 @@ export class AnnouncedSeries {
     return this.#current.refs
   }
 
+  /** For the same publisher, by ref: the server of an HA pair that sends the series; 0 for other series. */
   get replicas(): Uint32Array | undefined {
     return this.#current.replicas
   }
@@ -78,6 +82,7 @@ export class AnnouncedSeries {
    * Returns null if a later run of the same node is already known.
    */
   #begin(id: number): Publisher | null {
+    // An id is the node's number × `publisherEpochs`, plus a count of its starts
     const node = Math.floor(id / publisherEpochs)
     for (const [other, publisher] of this.#publishers) {
       const its = Math.floor(other / publisherEpochs)
@@ -99,6 +104,7 @@ export class AnnouncedSeries {
     readAnnouncements(announcements, (ref, bytes, from, to) => {
       if (ref >= current.refs.length) current.refs = growTo(current.refs, Math.max(ref + 1, current.refs.length * 2))
       this.#forget(current.refs, ref)
+      // The labels of a series from an HA pair follow a tag that names its server. 0 means that there is none
       setReplica(current, ref, untagged(bytes, from, to) === from ? 0 : taggedReplica(bytes, from))
       if (this.#isShared) {
         if (ref >= current.hashes.length) current.hashes = growTo(current.hashes, current.refs.length)

@@ -11,9 +11,10 @@ export const counted = {
   outOfOrder: outcome.outOfOrder,
   outOfBounds: outcome.outOfBounds,
   tooOld: outcome.tooOld,
+  /** Samples that only repeat a stored one, which is no error. */
   unchanged: outcome.unchanged,
   exemplarsOutOfOrder: 6,
-  /** Samples whose ref was not announced. */
+  /** Samples that name their series by a number (ref) for which no record has announced labels. */
   unknownRef: 7,
   /** Out-of-order samples that were appended. */
   appendedOutOfOrder: 8,

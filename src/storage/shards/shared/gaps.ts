@@ -30,6 +30,7 @@ export class Gaps {
   readonly #until = new Map<number, number>()
   /** By shard: samples that were written from this time on may be missing. */
   readonly #from = new Map<number, number>()
+  /** The shards with each kind of gap. The method that adds to a set says what it means. */
   readonly #logLost = new Set<number>()
   readonly #logMoving = new Set<number>()
   readonly #forgotten = new Set<number>()
@@ -81,7 +82,7 @@ export class Gaps {
     this.#forgotten.add(shard)
   }
 
-  /** The replica has not yet received records that their writers have spooled. */
+  /** The replica has not yet received records that their writers have spooled: kept on disk while NATS is down. */
   lacksSpooled(shard: number): void {
     this.#spooled.add(shard)
   }
@@ -124,6 +125,7 @@ export class Gaps {
 
   /** Whether no sample is known to be missing, and only the ends of logs could not be confirmed. */
   get isOnlyUnconfirmed(): boolean {
+    // Each of these two reasons gives one warning, so the numbers are equal if there is no other reason
     const reasons = [this.#from, this.#forgotten].filter(({ size }) => size > 0)
     return this.warnings().length === reasons.length
   }
@@ -196,6 +198,7 @@ function reasonOf(loss: Loss): string {
   return isGap(loss) ? 'the replicas that had them are gone' : 'files are damaged, and no intact copy is available'
 }
 
+/** 8.64e15 is the largest time that a `Date` can hold. */
 function time(ms: number): string {
   return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : 'now'
 }

@@ -5,14 +5,16 @@ import type { Matcher } from '../../../core/model/matcher.ts'
 export type InheritedState = Readonly<{ queried: QueriedState; scrub: ScrubState }>
 
 /**
- * `waitMs` is the time until the next pass of the scrub, or 0 during a pass. `verified` has the blocks that the current
- * pass, or else the last one, has read.
+ * The scrub reads all files once a day, to find damage. `waitMs` is the time until its next pass, or 0 during a pass.
+ * `verified` has the blocks that the current pass, or else the last one, has read.
  */
 export type ScrubState = Readonly<{ waitMs: number; verified: readonly string[] }>
 
 /** The metrics and selectors that have been read, with the time of the last read; see ../worker/queried-metrics.ts. */
 export type QueriedState = Readonly<{
+  /** When the recording of reads began. */
   startMs: number
+  /** The time of the newest read that was forgotten to make room; 0 if none was. */
   forgottenMs: number
   names: readonly (readonly [string, MetricRead])[]
   selectors: readonly (readonly [string, MetricRead])[]

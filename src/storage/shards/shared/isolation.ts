@@ -28,6 +28,8 @@ export const hiddenMsMax = 5_000
 export const hiveHiddenMsMax = 15_000
 
 /**
+ * A shard's leader is the replica that acks its records, and the others are followers.
+ *
  * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets`
  * has the newest record that the leader had applied or any node had written when the query began, and `leaders` the
  * node that vouches for it. It holds only for this revision of the hive's table.

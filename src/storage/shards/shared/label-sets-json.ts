@@ -6,6 +6,7 @@ import type { Labels } from '../../../core/model/labels.ts'
 /** Writes label sets as a JSON array, at most `limit` of them (0 = all). @returns whether there were more. */
 export function* writeLabelSets(sets: readonly Labels[], limit: number, into: JsonBytes): Steps<boolean> {
   const shown = limit > 0 ? Math.min(limit, sets.length) : sets.length
+  // The bytes 91, 44 and 93 are `[`, `,` and `]`
   into.byte(91)
   for (let i = 0; i < shown; i++) {
     if (i > 0) into.byte(44)

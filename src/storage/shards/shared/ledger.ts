@@ -4,6 +4,9 @@
 // A `BatchDeletion` is a deletion as a log record carries it. Its optional `request` identifies it outside the log: by
 // an id, a time range, and the external labels of the server that made it (`owner`). A request is inherited if it came
 // with a backup or a joining node.
+//
+// The manifest is the file that says what a replica should contain. A loss is a time range in which it may lack
+// samples. A foreign block has series of all shards, and in a hive each replica imports its own series from it.
 import type { BatchDeletion, DeletionRequest } from '../../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock } from '../../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
@@ -141,6 +144,7 @@ export function distinct(deletions: readonly LedgerEntry[]): LedgerEntry[] {
 
 /** The deletions in the ledger of any shard that can be read. */
 export async function readLedgers(holders: Pick<SeriesHolders, 'requestAll'>): Promise<LedgerEntry[]> {
+  // With a `Gaps`, a shard that cannot be read is left out instead of failing the request
   const statuses = await holders.requestAll(
     operations.status,
     { withLedger: true },

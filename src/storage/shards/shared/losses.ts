@@ -31,6 +31,7 @@ export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.startMs <= b.endMs && b.startMs <= a.endMs
 }
 
+/** The times of a block. A span includes its end, whereas a block's `maxTime` is exclusive. */
 export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime: number }>): TimeSpan {
   return { startMs: minTime, endMs: maxTime - 1 }
 }
@@ -57,7 +58,10 @@ const rangeOperations = new Set([
   'chunks',
 ])
 
-/** The losses that make a read of these times incomplete. */
+/**
+ * The losses that make a read of these times incomplete. A covered loss does not: it stands for a block that the
+ * replica has yet to import, but that can be read on this node.
+ */
 export function affecting(losses: readonly Loss[], spans: readonly TimeSpan[]): Loss[] {
   return losses.filter((loss) => loss.isCovered !== true && spans.some((span) => overlaps(loss, span)))
 }
@@ -87,6 +91,7 @@ export function printLoss(loss: Loss): string {
 }
 
 export function printSpan({ startMs, endMs }: TimeSpan): string {
+  // 8.64e15 is the largest time that a `Date` can hold
   const time = (ms: number): string => new Date(Math.max(-8.64e15, Math.min(ms, 8.64e15))).toISOString()
   return `${startMs === -Infinity ? 'up' : `from ${time(startMs)}`} to ${time(endMs)}`
 }

@@ -1,6 +1,9 @@
 // ‹data›/promhive/shards/‹shard›/manifest: what a replica should contain, and what it is known to lack.
 //
 //   ┌ CRC-32C of the rest <u32 LE> │ the manifest as MessagePack ┐
+//
+// A loss is a time range in which the replica may lack samples. The ledger lists the deletions that it has applied. A
+// foreign block has series of all shards, such as one that Prometheus wrote.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
@@ -18,7 +21,7 @@ export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
   Readonly<{
     /** The length of the ledger when the loss was found. */
     ledgerLength: number
-    /** See older-manifests.ts. */
+    /** Empty unless release 0.3, which had no ledger, has listed the deletions since the loss (older-manifests.ts). */
     deletions: readonly BatchDeletion[]
   }>
 /**
@@ -61,7 +64,7 @@ export type Manifest = Readonly<{
   deletedUntil: number
   /** The end of the newest block that retention has removed. */
   expiredMs: number
-  /** The last cutoffs by which retention rules have removed samples of a hive's replica. */
+  /** The last times before which retention rules have removed samples of a hive's replica. */
   cutoffs?: Cutoffs
   /** Oldest first. See ../worker/block-arrivals.ts. */
   arrivals?: readonly BlockArrival[]
@@ -103,6 +106,7 @@ export function loadManifest(
     if (damagedFileOf(thrown) === null) throw thrown
     onDamaged(`${directory}/manifest`, messageOf(thrown))
   }
+  // Releases up to 0.3 store this offset in a file of its own, which counts while it exists
   const deletedUntil = olderProgress(disk, directory, onDamaged)
   return deletedUntil === null ? manifest : { ...manifest, deletedUntil }
 }

@@ -1,4 +1,6 @@
-// Compatibility of manifests with release 0.3.
+// Compatibility of manifests with release 0.3. A manifest is the file that says what a replica should contain. It has
+// the losses (time ranges that may lack samples), the ledger (all applied deletions), and `deletedUntil` (the first
+// offset of the log whose deletions the blocks may lack).
 //
 // That release has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in
 // the manifests that it copies during an upgrade, so they stay in the file. They are empty unless 0.3 has filled them.
@@ -16,6 +18,7 @@ export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object
 
 export const olderFields = { importDeletions: [] }
 
+/** Converts a manifest of any release: moves the deletions for imports to the ledger, and fills in missing fields. */
 export function withLedger({ importDeletions, ...manifest }: AnyManifest): object {
   const ledger = [...(manifest.ledger ?? []), ...importDeletions.map((deletion) => ({ ...deletion, offset: 0 }))]
   return {
@@ -31,6 +34,7 @@ const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
   checked: ({ offset }) => `deletions until ${offset}`,
 }
 
+/** `deletedUntil` from the file `deletions`; null if that is missing or damaged. */
 export function olderProgress(
   disk: Disk,
   directory: string,

@@ -1,5 +1,9 @@
 // The operations that storage workers serve, with their request and response types. These are plain data, because they
 // cross threads and nodes. The handlers are in actors/storage-shard/requests.ts and src/storage/query/worker-query.ts.
+//
+// A publisher is one run of a node that writes records, and a sequence its number of a record. Records name series by
+// numbers, their refs. To cut is to write head samples as a block, usually a window of two hours. A foreign block has
+// series of all shards. A cutoff is the time before which a retention rule removes samples.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import type { Result } from '../../../core/base/result.ts'
 import type { Histogram } from '../../../core/model/histogram.ts'
@@ -273,8 +277,8 @@ export const operations = {
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
   /**
-   * Splits a shard: gives it the modulus, after creating the files of `child` unless that is null. Returns whether they
-   * were created. If it fails, the shard has not split.
+   * Splits a shard: it keeps the series whose hash equals its number modulo `modulus`. First creates the files of the
+   * new shard `child`, unless that is null, and returns whether it has. If it fails, the shard has not split.
    */
   split: operation<Readonly<{ shard: number; modulus: number; child: number | null }>, boolean>('split'),
   /** Like `save`, but first finishes the cuts that would prevent a snapshot. */

@@ -2,6 +2,8 @@
 // blocks do not say about their storage: its external labels, id and deletions. A restored storage needs the labels to
 // find its blocks in a bucket, and the deletions because the bucket may still have the deleted samples.
 //
+// Blocks are sealed when a node writes out all its samples to bring them into a hive.
+//
 // A new storage moves the folder origin/ into promhive/. An existing storage ignores the folder, because blocks that
 // are copied into its directory must not cause deletions in its own bucket.
 import { originFile } from '../../../../protocols/http/backup-responses.ts'
@@ -16,7 +18,9 @@ const format: StateFormat<StorageOrigin> = {
   shape: object({
     labels: list(text),
     id: withDefault<string | undefined>(text, undefined),
+    /** When the backup was made. */
     takenMs: withDefault<number | undefined>(integer, undefined),
+    /** The address of the bucket that the storage has used last. */
     bucket: withDefault<string | undefined>(text, undefined),
     deletions: list((one) => one as RequestedDeletion),
   }),

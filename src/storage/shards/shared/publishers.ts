@@ -7,6 +7,7 @@ export const publisherEpochs = 2 ** 32
 /** The known publisher of the same node that has superseded this one; 0 if there is none. */
 export function successorOf(id: number, known: ReadonlyMap<number, unknown>): number {
   if (known.has(id)) return 0
+  // The lowest id of the next node
   const nextNode = (Math.floor(id / publisherEpochs) + 1) * publisherEpochs
   return known.keys().find((other) => other > id && other < nextNode) ?? 0
 }

@@ -46,7 +46,7 @@ export type QueryRequest = Readonly<{
   /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
-  /** Plans leaves without further operations, because a node lacks the capability `leafOperations`. */
+  /** Plans leaves that apply no further functions and operators, because a node of an older release could not. */
   plainLeaves?: boolean
   /**
    * Joins and label functions may run on the shards only with leaves that read no samples before this time, because
@@ -93,14 +93,16 @@ export type BucketOptions = Readonly<{
   resolution?: number | 'auto'
   /** By default, a rule reads the series of other servers only with selectors that ask for them. */
   isRule?: boolean
-  /** In a trial: reads only the samples of Prometheus. */
+  /** In a trial beside a Prometheus (`promhive try`): reads only the samples of that Prometheus. */
   isComparison?: boolean
 }>
 
 /** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
 export type SampleCounts = Readonly<{
+  /** Counts a sample once for each step whose range has it, whereas `read` counts it only when it is new. */
   total: number
   read: number
+  /** The most samples in memory at once. */
   peak: number
   series: number
   perStep: Readonly<{ total: Float64Array; read: Float64Array }> | null

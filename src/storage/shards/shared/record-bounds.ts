@@ -25,8 +25,8 @@ export type Bounds = Readonly<{
  */
 const clocksApartMsMax = 10_000
 /**
- * If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds
- * (shard.ts).
+ * If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds:
+ * it turns all samples of its head into late ones, and accepts any time again (shard.ts).
  */
 export const setBackMsMax = 86_400_000
 
@@ -56,6 +56,7 @@ export function mayBeBacklog(
   timeMs: number,
   { minValidMs }: Bounds,
 ): boolean {
+  // `origins` has the kind of sender of each sample. `plain` is an ordinary one, and `synthetic` is Promhive itself
   if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.synthetic) return false
   return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
 }

@@ -1,5 +1,6 @@
 // Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender
-// reads it.
+// reads it. An entry begins with the sample's index in the record and a code. A ref is the number by which the record
+// names a series.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { utf8Bytes, utf8Text } from '../../../core/base/bytes.ts'
 import { forgottenCause, type LimitCause } from '../../../core/model/series-limits.ts'
@@ -14,8 +15,8 @@ export const refusedBesideHistogram = 17
 /** Outcome of samples whose ref was not announced to this replica. */
 export const unannounced = 18
 /**
- * The whole record is refused, because a newer incarnation has superseded its publisher. The entry has the newer epoch
- * as its index.
+ * The whole record is refused, because its writer (publisher) is superseded by a newer run of the same node. The entry
+ * has the number of that run, its epoch, as its index.
  */
 export const superseded = 19
 /**
@@ -28,10 +29,12 @@ const describesCause = 20
  * their cause within the ack, and is followed by the ref.
  */
 export const overLimit = 32
+/** A duplicate is followed by three doubles, which take this many words. */
 const detailWords = 6
 const detail = new Float64Array(1)
 const detailBits = new Uint32Array(detail.buffer)
 
+/** Adds a float whose timestamp already has another value. `high` and `low` are the two words of that value. */
 export function refuseDuplicate(
   refusals: number[],
   index: number,

@@ -18,10 +18,11 @@ import { operation, type RangeRequest } from './operations.ts'
 /** Asks for the samples of a shard within `span`, as a block in `directory`. */
 export type Extraction = Readonly<{
   shard: number
+  /** The shard has the series whose hash equals its number modulo this power of two. */
   modulus: number
   span: TimeSpan
   directory: string
-  /** Whether all members can read dense blocks. Default: false. */
+  /** Whether all members can read dense blocks, those in Promhive's own format. Default: false. */
   mayBeDense?: boolean
 }>
 /**
@@ -38,8 +39,9 @@ export const repairOperations = {
   /** Checks all files of a shard, or of all shards. Damage becomes losses. */
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
-  /** Counts a shard's samples in a time range, without those before `cutoffs`. */
+  /** Counts a shard's samples in a time range, without those that retention rules remove (`cutoffs`). */
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan; cutoffs?: Cutoffs }>, number | null>('countSamples'),
+  /** For each foreign block, by its key: the space that its import will take in each shard. */
   importSizes: operation<Measurement, readonly (readonly [key: string, sizes: ImportSizes])[]>('importSizes'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
   /** Writes samples of a replica as a block, and returns the times in which that block may be incomplete. */

@@ -1,5 +1,5 @@
 // The types that the main thread and the storage workers exchange about rewrites. A rewrite replaces a block by a dense
-// one, or by one without the samples that retention rules no longer keep.
+// one (in Promhive's own, smaller format), or by one without the samples that retention rules no longer keep.
 import type { BlockSize } from './worker-protocol.ts'
 
 export type RewriteKind = 'dense' | 'expiry'

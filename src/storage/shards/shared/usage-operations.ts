@@ -11,7 +11,7 @@ export type WorkerUsage = Readonly<{
   /** The worker's blocks, with their sizes as retention counts them. */
   blocks: readonly BlockFacts[]
   headBytes: number
-  /** Infinity if the head is empty. */
+  /** The time of the head's oldest sample; Infinity if the head is empty. */
   headFromMs: number
 }>
 
@@ -33,9 +33,9 @@ export const usageOperations = {
   /** Returns the reads that happened at or after the wall time `fromMs`. */
   recentUse: operation<Readonly<{ fromMs: number }>, RecentUse>('recentUse'),
   usage: operation<null, WorkerUsage>('usage'),
-  /** Null if the worker does not manage the block, or if it is damaged or gone. */
+  /** Measures some series of a block. Null if the worker does not manage the block, or if it is damaged or gone. */
   sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),
-  /** Null in the same cases as for `sampleBlock`. */
+  /** Measures a block by groups of series, such as metrics or retention rules. Null as for `sampleBlock`. */
   blockGroups: operation<GroupOptions & Readonly<{ ulid: string }>, BlockParts | null>('blockGroups'),
   headGroups: operation<GroupOptions & Readonly<{ nowMs: number }>, HeadParts>('headGroups'),
 } as const

@@ -2,6 +2,7 @@
 // resends the samples that only it may have. Some of them may have arrived days late, so it needs this to know how far
 // back to read.
 
+/** Times are rounded down to this, so that records with similar times share an entry. */
 const roundMs = 10_000
 const entriesMax = 2_000
 

@@ -4,7 +4,8 @@
 // blocks by their compaction sources, which merges and rewrites preserve.
 //
 // In a hive, every such block is imported, which reports it. A single server simply finds them in its directory, so its
-// manifests also list the blocks that it knows (`knownBlocks`). Foreign blocks count as those of shard 0.
+// manifests also list the blocks that it knows (`knownBlocks`). Foreign blocks, which have series of all shards, count
+// as those of shard 0. A manifest is the file that says what a shard should contain.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -52,6 +53,7 @@ export class BlockArrivals {
    */
   groupOf(meta: BlockMeta): string {
     if (this.#isUnlisted(meta)) return meta.ulid
+    // A 1 or a 0 for each arrival of the shard, by whether it includes the block
     return this.#of(shardOf(meta))
       .map((arrival) => Number(this.#includes(arrival, meta)))
       .join('')
@@ -136,7 +138,10 @@ export class BlockArrivals {
     }
   }
 
-  /** Counts the time for which the arrivals have been announced, and ends those whose delay has passed. */
+  /**
+   * Counts the time for which a notice has announced the arrivals to the operator, and ends those whose delay has
+   * passed. `rules` is a digest of the rules in that notice.
+   */
   count({ rules, delayMs, passedMs }: Announcement): void {
     const { shards, manifests } = this.#deps
     for (const shard of shards.keys().filter((id) => this.#of(id).length > 0)) {

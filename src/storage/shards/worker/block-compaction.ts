@@ -1,6 +1,10 @@
 // Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other
 // shards, in steps between records and requests. Retention, which removes old blocks, is decided for all workers
 // together (src/storage/retention/maintenance.ts).
+//
+// A shard selects series hashes by its modulus, which a split doubles. A block's generation is the modulus with which
+// it was written. A wide block is from before a split, and still has the series of both halves. A foreign block has
+// series of all shards. An arrival is a group of imported blocks that retention rules leave alone for a delay.
 import type { Logger } from '../../../core/base/logger.ts'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { ThreadMemory } from '../../../core/base/query-memory/account.ts'
@@ -112,6 +116,7 @@ export class BlockCompaction {
       .filter(({ meta }) => !postponed.has(meta.ulid))
       .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
     const { blocks, damage } = this.#deps
+    // Wide blocks come first, and each is rewritten alone
     const wide = metas.find(
       ({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined,
     )
@@ -166,7 +171,7 @@ export class BlockCompaction {
       undefined,
       this.#filterFor(plan[0]!),
     )
-    // A dense result is read back and compared, which leaves many more buffers for the garbage collector
+    // A result in Promhive's own format (dense) is read back and compared, which leaves many more buffers as garbage
     const merging = mergedFormat(plan) === 'dense' ? memory.limitingBuffers(writing) : writing
     // An operator's order is tried whatever the block's size, because deletions may leave very little of it
     const steps =

@@ -160,6 +160,7 @@ export class BlockCut {
     let newest = -Infinity
     for (const series of members) {
       oldest = Math.min(oldest, shard.head.oldestTime(series))
+      // `xor.times` has the time of each series' newest sample
       newest = Math.max(newest, shard.head.xor.times[series]!)
     }
 

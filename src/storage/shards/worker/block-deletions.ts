@@ -13,7 +13,9 @@
 // stores the offset of its last record in a hint of its meta.json, so that it still gets those deletions after another
 // crash.
 //
-// The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
+// In a hive, the foreign blocks (those with series of all shards) get their deletions from the ledger instead: the
+// manifest's list of all applied deletions (../shared/ledger.ts). The manifest is a file of each shard. To cut is to
+// write head samples as a block, and a window is the time range of such a block.
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
@@ -87,7 +89,8 @@ export class BlockDeletions {
   /** Adds deletions to the ledger, and hides their samples in foreign blocks. */
   #record(shard: number, offset: number, given: readonly BatchDeletion[]): void {
     const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
-    // `arrivedBeforeMs` is limited to the present, because it may be missing, and a writer's clock may be ahead
+    // A deletion affects the foreign blocks that arrived before its `arrivedBeforeMs`. That time is limited to the
+    // present, because it may be missing, and a writer's clock may be ahead
     const latestMs = Math.floor(clock.nowMs()) + 1
     const deletions = given.map((one) => ({
       ...one,
@@ -128,6 +131,7 @@ export class BlockDeletions {
       let failure: unknown = null
       for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
       if (failure !== null) throw failure
+      // The number of entries that no pending cut holds up
       const finished = waiting.findLastIndex(({ closedMs }) => !this.#deps.hasCutsAhead(shard, closedMs)) + 1
       const newest = waiting[finished - 1]
       if (newest?.isNew === true) this.#deps.manifests.change(shard, { deletedUntil: newest.offset + 1 })

@@ -15,6 +15,7 @@ function exponential({ start, factor, count }: Readonly<{ start: number; factor:
 }
 
 export class BlockMetrics {
+  /** How often the oldest window of a head was written as a block, and how often that failed. */
   cuts = 0
   truncationFailures = 0
   compactions = 0

@@ -24,7 +24,7 @@ export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
 
-/** The key by which imports identify a foreign block; see `ForeignBlock.key`. */
+/** The key by which a hive identifies a foreign block while each shard imports its own series from it. */
 export function importKey(meta: BlockMeta): string {
   let key = importKeys.get(meta)
   if (key === undefined) importKeys.set(meta, (key = blockKey(meta)))
@@ -35,6 +35,7 @@ const importKeys = new WeakMap<BlockMeta, string>()
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */
 export function isWide({ shard }: BlockMeta, owner: Pick<Shard, 'modulus'>): boolean {
+  // A split doubles a shard's `modulus`, and `generation` is the modulus with which the block was written
   return shard !== null && shard.generation < owner.modulus
 }
 

@@ -1,6 +1,9 @@
 // Replaces a block of a storage worker by a dense one, or by one without the samples that retention rules no longer
 // keep. The job waits in the same queue as merges, so the two never run at once. The main thread chooses the block
 // (src/storage/retention/rewrite-driver.ts).
+//
+// A dense block is in Promhive's own, smaller format. A cutoff is the time before which a rule's series lose their
+// samples, which are then expired. A hold is a reason why a block cannot be rewritten now.
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
@@ -111,6 +114,7 @@ export class BlockRewrites {
   /** The blocks that this worker manages and that have expired samples, or could not be checked. */
   expiring(): BlockMeta[] {
     const { blocks } = this.#deps
+    // `partOf` is null for an unchecked block, and otherwise counts the series with expired samples
     return blocks.inOrder().flatMap((block) => (blocks.expired.partOf(block)?.series === 0 ? [] : [block.meta]))
   }
 
@@ -251,8 +255,8 @@ export class BlockRewrites {
   /**
    * Changes the parent's name in the meta.json of a rewritten block to a name that no block has. A block that another
    * one names as its parent is deleted when it is found, but an operator who regrets a rule must be able to copy the
-   * original back from a snapshot. An empty list of parents would not do, because only a block with a parent keeps its
-   * key.
+   * original back from a snapshot. An empty list of parents would not do, because only a block with a parent keeps the
+   * key by which imports identify it.
    */
   #disown(rest: BlockReader, original: BlockReader): void {
     const { disk, setup, log } = this.#deps

@@ -92,7 +92,9 @@ export class WorkerBlocks {
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
+  /** Knows the imported or restored blocks, which retention rules leave alone for a delay. */
   readonly arrivals: BlockArrivals
+  /** Hides the samples that retention rules no longer keep, until their blocks are rewritten. */
   readonly expired = new ExpiredSamples({
     onChange: () => this.#changed(),
     isWaiting: ({ meta }) => (this.#blocks.has(meta.ulid) ? this.arrivals.isWaiting(meta) : null),
@@ -227,7 +229,8 @@ export class WorkerBlocks {
       }))
       .flatMap((part) => this.expired.visibleParts(part))
 
-    // The only worker of a single server reads all series of all blocks, so it needs no filters
+    // The only worker of a single server reads all series of all blocks, so it needs no filters. A shard's modulus,
+    // the power of two by which it selects series hashes, is 1 until the shard splits
     const { shardsTotal } = this.#setup
     const hasAll =
       shards === null &&
@@ -275,7 +278,7 @@ export class WorkerBlocks {
       const others = [...this.of(shardOf(block.meta))].filter(
         (one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)),
       )
-      // The samples of a dense block take more space in a plain one
+      // The samples of a dense block (Promhive's own format) take more space in a plain one (that of Prometheus)
       const duplicateBytes = ({ meta, sizeBytes }: BlockReader): number =>
         isDense(meta) && !isDense(block.meta)
           ? Math.ceil((block.sizeBytes * meta.stats.numSamples) / block.meta.stats.numSamples)

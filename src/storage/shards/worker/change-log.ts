@@ -22,12 +22,15 @@ export type ChangeLogDependencies = Readonly<{
   random: Random
 }>
 
-/** What one read sees. `shards`: 1 for each shard that it reads; null: all. `hidden`: its isolation. */
+/**
+ * What one read sees. `shards`: 1 for each shard that it reads; null: all. `hidden`: the samples of unfinished appends,
+ * which it must not see. `hints`: records that writers have sent directly to this replica while NATS is down.
+ */
 export type ReadScope = Readonly<{ shards: Uint8Array | null; hidden: SeriesCaps | null; hints: readonly SeriesPart[] }>
 
 export class ChangeLog {
   readonly #deps: ChangeLogDependencies
-  /** The oldest time of each change, by version. */
+  /** The oldest time of each change, by version. `Arrivals` was made for log offsets, for which versions stand here. */
   readonly #changes = new Arrivals()
   #version = 0
   /** The result of `#currentContents` at the last update. */
@@ -54,6 +57,7 @@ export class ChangeLog {
 
     return () => {
       this.update()
+      // -Infinity means that all times may have changed, and Infinity that none has
       const changedFromMs = earlier === undefined ? -Infinity : this.#changes.oldestSince(earlier.version)
       return { source, version, changedFromMs, untrackedFromMs }
     }

@@ -38,6 +38,7 @@ export function* chunksOf(
       // twice, because the main thread gets a copy
       context.memory.reserve(2 * copiedBytes(series))
       out.push(series)
+      // Every 32 series, the worker may apply new records. Freezing the view hides their samples from this read
       if ((i & 31) === 0 && context.pause(() => view.freeze())) yield
     }
     return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }

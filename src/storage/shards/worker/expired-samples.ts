@@ -1,6 +1,8 @@
 // Tracks which blocks of a storage worker have samples that retention rules no longer keep, and hides these samples
 // from queries. Blocks are rewritten one at a time, and some may wait for long. If the samples were not hidden
 // meanwhile, sums over old times would include the series of only some shards.
+//
+// A cutoff is the time before which the series of one rule lose their samples.
 import { cutoffFinder, cutoffsKey, latestCutoffMs, type Cutoffs } from '../../../core/model/retention/cutoffs.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { nothingExpired, type ExpiredPart } from '../../tsdb/compact/expire.ts'
@@ -28,6 +30,7 @@ export class ExpiredSamples {
   readonly #findings = new WeakMap<BlockReader, Finding>()
   #cutoffs: Cutoffs | null = null
   #cutoffOf = cutoffFinder([])
+  /** Among the blocks that another worker manages (foreign ones), those that no longer wait for the rules' delay. */
   #settledForeign: ReadonlySet<string> = new Set()
 
   constructor({ onChange, isWaiting }: ExpiredSamplesDependencies) {
@@ -86,6 +89,7 @@ export class ExpiredSamples {
         minTime: fromMs,
         select(matchers, startMs, endMs, hints) {
           const isOfPart = (ref: number): boolean => Math.max(minTime, cutoffOf(block.labelsOf(ref))) === fromMs
+          // The range ends before this part begins, so no series is selected
           if (endMs < fromMs) return part.select(matchers, startMs, endMs, hints).filtered(() => false)
           return part.select(matchers, Math.max(startMs, fromMs), endMs, hints).filtered(isOfPart)
         },

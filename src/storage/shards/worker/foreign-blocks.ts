@@ -27,6 +27,7 @@ export type ForeignBlocksDependencies = Readonly<{
 /** The foreign blocks that this worker reads and another one manages. */
 export class ForeignBlocks {
   readonly #deps: ForeignBlocksDependencies
+  /** By ULID. `deleted` is a checksum of the tombstones that the block had when it was opened. */
   readonly #open = new Map<string, Readonly<{ block: BlockReader; deleted: number }>>()
 
   constructor(deps: ForeignBlocksDependencies) {
@@ -96,7 +97,10 @@ export type BlockPart = Omit<SeriesPart, 'select'> &
 /** The series of some shards: those whose placement hash, modulo `total`, is a number for which `isMeant` is true. */
 export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) => boolean }>
 
-/** @param shardsTotal the modulus of shards that have never split. */
+/**
+ * A shard has the series whose hash equals its id modulo a power of two, its modulus, which a split doubles.
+ * @param shardsTotal the modulus of shards that have never split.
+ */
 export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], shardsTotal: number): HashFilter {
   const mask = new Uint8Array(Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus))))
   for (const { id, modulus } of shards)

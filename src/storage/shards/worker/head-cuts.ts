@@ -359,7 +359,8 @@ export class HeadCuts {
 
   /**
    * Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut
-   * meanwhile. While the log of a hive is down, the newest samples are only in `hints`.
+   * meanwhile. While the log of a hive is down, the newest samples are only in `hints`: the records that writers
+   * have sent directly to this replica.
    */
   snapshotTo(directory: string, heads: readonly Shard[], hints: HeldHints): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
@@ -385,7 +386,7 @@ export class HeadCuts {
     }
 
     for (const { path, meta } of hints.blocks) {
-      // A displaced node may have written the same block from its spool
+      // A node whose hive is displaced by an older one may have written the same block from its unsent records
       if (!this.#deps.disk.exists(`${directory}/${meta.ulid}`))
         linkBlock(this.#deps.disk, path, `${directory}/${meta.ulid}`)
       yield

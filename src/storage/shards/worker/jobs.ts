@@ -66,6 +66,7 @@ export class WorkerJobs {
     const job = this.#jobs.find((one) => one.name === name)
     if (job === undefined) return
     while (this.#jobs.includes(job)) {
+      // Shows that the thread is working, and does not hang
       noteProgress()
       if (job.steps.next().done === true) this.#end(job)
     }
@@ -126,6 +127,10 @@ export class WorkerJobs {
     }
   }
 
+  /**
+   * Handles the result of a step. A step may yield a function that starts something to wait for, such as a sync. The
+   * job then resumes with `true`, by which it knows that the wait has happened.
+   */
   #took(job: Job, { done, value: pause }: IteratorResult<Pause, void>): void {
     if (done === true) return this.#end(job)
     if (pause === undefined) return

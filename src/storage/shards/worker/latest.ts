@@ -33,6 +33,7 @@ export function* federationOf(
 ): Steps<WorkerResponse<FederationPart>> {
   const samples = yield* readLatest(state, request, context)
   const writing = federationPartSteps(samples, request.format, (bytes) => context.memory.reserve(bytes))
+  // The samples have been copied, so a pause has no view of the head to freeze
   let step = writing.next()
   for (; step.done !== true; step = writing.next()) if (context.pause(() => {})) yield
 
@@ -45,6 +46,7 @@ function* readLatest(state: WorkerState, request: SelectRequest, context: Reques
   const view = state.head.views.open()
   try {
     const source = storedSeries(state, { view, shards })
+    // The worker applies records during a pause. Freezing the view hides their samples from this read
     return yield* latest(source, request, memory, () => context.pause(() => view.freeze()))
   } finally {
     view.close()

@@ -60,6 +60,7 @@ export class MergeRoom {
     // Removing a block frees nothing while a snapshot, another shard or a Prometheus has links to its files
     if (plan.some(({ path }) => hasOtherLinks(disk, path))) return { kind: 'addition', bytes: keptShare * allBytes }
 
+    // The result is estimated to need only the largest of the indexes
     const indexSizes = plan.map(({ path }) => disk.stat(`${path}/index`).sizeBytes)
     const sharedBytes = indexSizes.reduce((sum, bytes) => sum + bytes) - largest(indexSizes)
     return { kind: 'rewrite', bytes: keptShare * (allBytes - sharedBytes) }

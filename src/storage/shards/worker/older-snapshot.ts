@@ -66,6 +66,7 @@ export class SetAsideSnapshot {
   async isContinuedBy(log: ShardLog): Promise<boolean> {
     const { shard, offset } = this
     if (log.first(shard.id) > offset || log.end(shard.id) < offset) return false
+    // Reads only the record at `offset`. `hasPassed` says whether the snapshot has applied a record with its id
     let isSame = false
     await eachRecord(log, shard.id, offset, ({ publisher, sequence, bytes }) => {
       const { times, length, histograms } = decodeWriteBatch(bytes)
@@ -80,8 +81,8 @@ export class SetAsideSnapshot {
   }
 
   /**
-   * Applies the remaining records of the publishers in the snapshot, whose refs only the snapshot can resolve, and all
-   * later deletions.
+   * Applies all later deletions, and the remaining records of the writers (publishers) in the snapshot. Those records
+   * name series by numbers that only the snapshot can resolve.
    * @param log must continue the snapshot.
    * @returns false if a record cannot be read, so that a deletion may be missing.
    */

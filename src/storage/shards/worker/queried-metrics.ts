@@ -85,7 +85,10 @@ export class QueriedMetrics {
     if (namesMetrics(matchers)) this.exported(matchers)
   }
 
-  /** Notes a request for labels or exemplars. It counts as use, because a dashboard's variable needs the metric too. */
+  /**
+   * Notes a request for labels or exemplars. It counts as use, because a dashboard's variable needs the metric too. The
+   * server's own checks of the selectors in rules (`isCheck`) do not count.
+   */
   listed({ matchers, isCheck }: Pick<SelectRequest, 'matchers' | 'isCheck'>): void {
     if (isCheck !== true) for (const selector of matchers) this.queried(selector)
   }
@@ -100,6 +103,7 @@ export class QueriedMetrics {
     this.#remember(this.#selectors, JSON.stringify(kept), kept)
   }
 
+  /** The reads at or after a wall time, and the names of all metrics in the head. */
   since(fromMs: number, head: Head): RecentUse {
     const namesIn = (selectors: readonly (readonly Matcher[])[]): string[] =>
       labelValues(head, metricNameLabel, selectors.map(compileMatchers), -Infinity, Infinity)

@@ -6,7 +6,8 @@
 // two, it is the index in the ring. Samples are hidden by a cap: the newest time that a query may see of a series.
 //
 // An append is unfinished until all shards have applied it. A query's `Isolation` has a report from each publisher: its
-// newest sequence for each shard, and its `unfinished` entries as ranges [shard, sequence, from, to].
+// newest sequence for each shard, and its `unfinished` entries as ranges [shard, sequence, from, to]. A publisher is a
+// node that writes records, and a sequence is its number of a record.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import { verdict } from '../../../ingest/ha-pairs/series-state.ts'
@@ -72,6 +73,7 @@ export class RecentSamples {
 
     const ringSeries = this.#series
     const ringTimes = this.#times
+    // By series: the time of its newest sample in the head
     const newestTimes = this.#head.xor.times
     const mask = ringSeries.length - 1
     for (let i = 0, at = this.#end & mask; i < length; i++, at = (at + 1) & mask) {

@@ -8,8 +8,8 @@ import type { Shard } from './shard.ts'
 const seriesPerStep = 4096
 
 /**
- * The series of some shards, sorted by labels. Series created meanwhile may be missing; they have no samples in a
- * passed window.
+ * The series of some shards, sorted by labels. Series created meanwhile may be missing; they have no samples old
+ * enough for the block that is being written. With `among`, only those series are included.
  */
 export function* seriesByLabels(shards: readonly Shard[], among?: Pick<ReadonlySet<number>, 'has'>): Steps<number[]> {
   const [first] = shards

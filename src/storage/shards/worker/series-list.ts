@@ -20,6 +20,7 @@ export class SeriesList {
   /** @param limit the number of series that the response shows; 0 for all. */
   constructor(memory: MemoryAccount, limit: number, inAnyOrder = false) {
     this.#memory = memory
+    // One series beyond the limit shows that the list is truncated
     this.#seriesMax = limit > 0 ? Math.max(limit + 1, inAnyOrder ? 0 : sortedMax) : Infinity
   }
 
@@ -27,6 +28,7 @@ export class SeriesList {
     const found = this.#found
     for (let i = 0; i < set.length && found.length < this.#seriesMax; i++) {
       const labels = set.labels(i)
+      // Label sets are numbered in the order of their first appearance, so a lower number means a duplicate
       if (this.#numbers.of(labels) < found.length) continue
       const bytes = labelSetBytes(labels) + labels.reduce((sum, text) => sum + text.length + 1, 0)
       // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it

@@ -1,4 +1,7 @@
 // Loads the shards of a storage worker from their files into its head.
+//
+// A shard has the series whose hash equals its id modulo a power of two, its modulus. A split doubles the modulus, and
+// creates a new shard from its parent. `least` is a lower bound for the modulus, and 1 sets none.
 import { narrowShard } from './shard-split.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { firstModulusOf } from '../../../../protocols/bus/shard-numbers.ts'
@@ -64,8 +67,10 @@ export class ShardLoader {
     const found = loadSnapshot(disk, setup.dataDirectory, { shard: id, head, log, buffer: this.#buffer, onDamaged })
     if (found !== null) shard.restore(found.state)
     schedule.opened(id, found?.series ?? 0)
+    // Cleans up the chunk files that the snapshot does not use
     head.chunks.sweep(id)
     shards.set(id, shard)
+    // The highest epoch among the writers in the snapshot. An epoch counts a node's starts, and is part of their ids
     const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce(
       (a, b) => Math.max(a, b),
       0,
@@ -77,7 +82,10 @@ export class ShardLoader {
     return { shard, exemplars: found?.state.exemplars ?? [] }
   }
 
-  /** A new shard starts from its parent's snapshot, which has the series of both. The head must be indexed. */
+  /**
+   * Removes the series of other shards from the head, because a new shard starts from its parent's snapshot, which has
+   * the series of both. The head must be indexed.
+   */
   #narrow(shard: Shard, least: number): void {
     const modulus = this.#modulusOf(shard, least)
     if (modulus > Math.max(this.#deps.setup.shardsTotal, shard.modulus)) narrowShard(shard, modulus)

@@ -2,6 +2,9 @@
 // parent's head snapshot and blocks, so a split copies no samples. Each of the two then removes the other's series from
 // its head. Their blocks are *wide* until compaction has rewritten them: they still have series of both, and are read
 // through a hash filter.
+//
+// The parent is the shard that splits, and the child the new one. A shard has the series whose hash equals its id
+// modulo a power of two, its modulus, which the split doubles. Its manifest lists its blocks and its losses of samples.
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { makeDurableDirectory, type Disk } from '../../../core/ports/disk.ts'
 import type { ShardId } from '../../../core/model/ids.ts'
@@ -90,6 +93,8 @@ export function narrowShard(shard: Shard, modulus: number): void {
   }
   const others = new Set(shard.members().filter(isOther))
   head.views.beforeRemoval()
+  // Forgets the numbers (refs) by which writers name these series. An entry is the series + 1, or 0 for none, and
+  // `holders` counts the refs to a series
   for (const { refs } of shard.publishers.values())
     for (let ref = 0; ref < refs.length; ref++) if (others.has(refs[ref]! - 1)) refs[ref] = 0
   for (const series of others) {
@@ -98,5 +103,6 @@ export function narrowShard(shard: Shard, modulus: number): void {
   }
   head.removeSeries(others)
   shard.forget(others)
+  // Makes the limiter count the series again
   shard.limiter.samplesRemoved(0)
 }

@@ -2,6 +2,9 @@
 // The result depends on the log alone, so every replica gets the same series, rejects the same samples and cuts the
 // same blocks. A publisher (one run of a node's appender) announces each series once, and then identifies it by a
 // number, its ref. The shard keeps the refs of each publisher, and ignores duplicate records by their sequence numbers.
+//
+// `publisher.refs` maps a ref to the series' number in the head + 1, or to 0 if it is unknown. A window is the time
+// range that is cut (written) from the head as one block. A spooled record has waited on its writer's disk for NATS.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Steps } from '../../../core/base/steps.ts'
@@ -40,8 +43,8 @@ import type { LedgerEntry } from '../shared/manifest-file.ts'
 import type { SkipCause } from '../shared/worker-protocol.ts'
 
 /**
- * A gap counts as over if it ended this long before the shard's newest sample: by then, all writers have announced
- * their series again.
+ * A gap in the records counts as over if it ended this long before the shard's newest sample: by then, all writers have
+ * announced their series again.
  */
 const recentGapMsMax = 3_600_000
 
@@ -64,10 +67,11 @@ export class Shard {
   /** First offset of the shard's log: in a hive, a new log replaces a lost one. */
   log = 1
   /**
-   * The shard's modulus (protocols/bus/shard-numbers.ts) once it has split. Until then it is 1, and the shard takes all
-   * series of its log.
+   * Once the shard has split, it takes only the series whose hash equals its id modulo this power of two. Until then it
+   * is 1, and the shard takes all series of its log.
    */
   modulus = 1
+  /** For any offset, the oldest sample that has arrived since. */
   #arrivals = new Arrivals()
   /** The timestamp of the newest sample, in ms. */
   maxTime = -Infinity
@@ -75,8 +79,8 @@ export class Shard {
   /** End of the newest window that has been cut into a block: older samples are out of bounds. */
   cutUntil = -Infinity
   /**
-   * The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut
-   * again afterwards.
+   * The offset at which the shard last rewound, that is, recovered from a clock far in the future (`#checkClock`); 0 if
+   * never. It is part of block names, because a window may be cut again afterwards.
    */
   rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
@@ -90,6 +94,7 @@ export class Shard {
   onCutStaleSeries: ((offset: number) => void) | null = null
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
+  /** Returns the deletions that the shard has applied before. */
   ledger: () => readonly LedgerEntry[] = () => []
   blocks: () => readonly SeriesPart[] = () => []
   /** Null for a temporary shard, which remote write does not read. */
@@ -175,9 +180,11 @@ export class Shard {
     if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
     const bounds = boundsOf(batch, this)
+    // For series from HA pairs: which samples are duplicates of the other server's, or late
     const verdicts = judgeRecord(batch, publisher, this.head.replicas)
     this.recent?.note(this.id, { publisher: publisherId, sequence }, batch, publisher.refs, verdicts)
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
+    // A record from before the last split also has series of the other half
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
     const oldestMs = this.ingester.ingest({
       publisherId,
@@ -221,6 +228,7 @@ export class Shard {
     const ring = this.#exemplars
     batch.exemplars.forEach((exemplar, i) => {
       const series = (publisher.refs[exemplar.ref] ?? 0) - 1
+      // The server of an HA pair, or 0 for other series. Only the one that sent the newest sample may add exemplars
       const replica = publisher.replicas?.[exemplar.ref] ?? 0
       const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
       const { appended } = ring
@@ -474,6 +482,7 @@ export class Shard {
     const reader = new AnnouncementReader(announcements)
     this.limiter.begin(limits)
     for (let i = 0; reader.next(); i++) {
+      // `exempt` has a bit for each announcement, which is set if the series limits do not apply
       const isExempt = limits === null || (((limits.exempt[i >> 3] ?? 0) >> (i & 7)) & 1) === 1
       this.#announceSeries(id, publisher, reader, appendedMs, isExempt)
     }
@@ -490,6 +499,7 @@ export class Shard {
     if (ref >= publisher.refs.length)
       publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
+    // The labels of a series from an HA pair follow a tag that names its server
     const start = untagged(labels, 0, to)
     setReplica(publisher, ref, start === 0 ? 0 : taggedReplica(labels, 0))
     const isOther = this.modulus > 1 && (hashOfLabelBytes(labels, start, to) & (this.modulus - 1)) !== this.id

@@ -26,7 +26,9 @@ type Tail = {
   /** The same for the records that are in the snapshot being written. */
   coveredUs: number
   coveredCreatedUs: number
+  /** The cost of writing a snapshot. */
   snapshotUs: number
+  /** The monotonic times of the last record (noted only once `us` reaches `tailUs`), and of the last new series. */
   appliedMs: number
   createdMs: number
   /** When the newest snapshot was begun. */
@@ -149,6 +151,7 @@ export class SnapshotSchedule {
       if (tail.us < this.#tailUs || tail.failed) continue
       waiting ||= tail.us >= Math.max(this.#tailUs, tail.snapshotUs / 2)
       if (!this.#isDue(tail, now)) continue
+      // Moves the shard to the end of the map
       this.#tails.delete(shard)
       this.#tails.set(shard, tail)
       this.#pollAfter(pollEveryMs)

@@ -158,8 +158,8 @@ export class WorkerSnapshots {
 
   /**
    * Tries to finish deletions and to save the manifest. Returns false if either fails, or while stale series are being
-   * cut. A restart replays only the log after the snapshot, so it would never finish such work, nor find a loss of
-   * samples that is missing from the manifest.
+   * written to blocks (`retiring`). A restart replays only the log after the snapshot, so it would never finish such
+   * work, nor find a loss of samples that is missing from the manifest, the shard's file that lists such losses.
    */
   #mayBegin(shard: Shard): boolean {
     return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)

@@ -32,6 +32,7 @@ export type WorkerPorts = Readonly<{
   random: Random
   nextTurn?: (task: () => void) => void
   collectGarbage?: CollectGarbage
+  /** Measures this thread's array buffers, including those that await garbage collection. */
   bufferBytes?: () => number
 }>
 
@@ -42,20 +43,27 @@ export type WorkerState = Readonly<{
   exemplars: ExemplarRing
   shards: ReadonlyMap<number, Shard>
   blocks: WorkerBlocks
+  /** Writes head samples to blocks. */
   cuts: HeadCuts
   compaction: BlockCompaction
   deletions: BlockDeletions
+  /** The records that writers have sent directly to this replica while NATS is down. */
   hinted: HintedRecords
+  /** Knows the samples of the last seconds, so that queries can hide unfinished appends. */
   recent: RecentSamples
+  /** Tracks what has changed since an earlier read, so that range queries can reuse steps. */
   changes: ChangeLog
   ports: WorkerPorts
   log: Logger
   /** Where JSON responses are written. */
   pages: SharedPages
   queryMemory: ThreadMemory
+  /** Records which metrics are read. */
   queried: QueriedMetrics
+  /** For each shard, the list of its blocks, its applied deletions, and the times in which it may lack samples. */
   manifests: Manifests
   damage: BlockDamage
+  /** Reads all files to find damage. */
   scrub: Scrub
   counters: Pick<WorkerStatus, 'totals' | 'histogramsAppended' | 'replicaDuplicates'>
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
@@ -72,7 +80,7 @@ export type RequestContext = Readonly<{
    * replicas.
    */
   shards: Uint8Array | null
-  /** The slot of the query's reservation, or 0. */
+  /** The slot of the memory pool in which the query has reserved memory; 0 if the request has no reservation. */
   reservation: number
   /** Where the request reserves memory, also for the copy of its response in the main thread. */
   memory: MemoryAccount

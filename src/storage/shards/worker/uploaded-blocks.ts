@@ -9,7 +9,7 @@ import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
 /**
  * Returns a predicate for the blocks that must wait. If the file cannot be read, none waits, as in Prometheus, so that
- * compaction never stops for good.
+ * compaction never stops for good. A `path` of '' means that no such file is configured.
  */
 export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
   if (path === '') return () => false

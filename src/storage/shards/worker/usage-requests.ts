@@ -21,6 +21,7 @@ export type UsageHandlers = {
 const bytesPerSeries = 16
 
 export function usageRequests(state: WorkerState): UsageHandlers {
+  // `limitingBuffers` keeps the buffers that wait for garbage collection from piling up during the steps
   const ofBlock = <T>(ulid: string, context: RequestContext, measure: (block: BlockReader) => Steps<T>) =>
     inSlices(state.queryMemory.limitingBuffers(readBlock(state, ulid, context, measure)), context)
 
@@ -74,6 +75,7 @@ function* readBlock<T>(
   let block: BlockReader | undefined
   try {
     block = blocks.openTemporary(served.path)
+    // Opens the block's files now
     block.hold()
     return yield* measure(block)
   } catch (thrown) {
@@ -93,6 +95,7 @@ function* inSlices<T>(steps: Steps<T>, { pause }: RequestContext): Steps<WorkerR
       if (pause(() => {})) yield
     }
   } finally {
+    // Runs the `finally` blocks of the steps if the request is cancelled
     steps.return(undefined as T)
   }
 }

@@ -36,6 +36,7 @@ function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
   return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
 }
 
+/** Caches the result of `uncutSamples` until the shard applies another record. */
 const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
 
 /**
@@ -46,6 +47,8 @@ export function uncutSamples(shard: Shard): readonly UncutSamples[] {
   const { id, applied, head, minTime, maxTime, totals } = shard
   if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
   const { chunkRangeMs } = head.options
+  // For the series with late samples: the number of samples by the start of their window. Each `key` below changes
+  // when samples are added
   const counts = new Map<number, number>()
   const columns = new SampleColumns()
   for (const series of shard.members()) {
@@ -82,6 +85,7 @@ export function* windowSteps(
       parts,
     )
     const names = blockNames(disk, parts)
+    // A foreign block has series of all shards
     const isMeant = ({ meta }: BlockReader): boolean =>
       meta.minTime < endMs &&
       meta.maxTime > startMs &&

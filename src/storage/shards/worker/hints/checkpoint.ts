@@ -10,12 +10,15 @@ import { corrupt } from '../../../tsdb/block/corrupt.ts'
 import type { HintedRecord } from '../../shared/operations.ts'
 
 export type Checkpoint = Readonly<{
-  /** The checkpoint is valid only in the same hive, and until a split changes the shard's modulus. */
+  /** The checkpoint is valid only in the same hive, and until the shard splits, which doubles its `modulus`. */
   hive: string
   modulus: number
   /** Oldest first. Each block is in a folder of its own, beside the checkpoint. */
   blocks: readonly Readonly<{ folder: string; ulid: string }>[]
-  /** For each writer, a record with its open series and its last sequence in these blocks (temporary-head.ts). */
+  /**
+   * For each writer, a record with the labels of the series that its later records name only by number. It also has the
+   * sequence number of the writer's last record in these blocks (temporary-head.ts).
+   */
   announcements: readonly HintedRecord[]
   /** For each writer, the wall time at which its last hint arrived. Releases up to 0.7 write none. */
   arrivals?: readonly (readonly [publisher: number, atMs: number])[]

@@ -79,6 +79,7 @@ export class HintedRecords {
   applied(main: Shard, expiredMs = -Infinity): void {
     const hints = this.#shards.get(main.id)
     if (hints === undefined) return
+    // `lastSequence` numbers a writer's last hint, and `hasPassed` says whether the log has delivered that record
     for (const [publisher, { lastSequence }] of hints.open.shard.publishers)
       if (!main.hasPassed(publisher, lastSequence) && hints.lastArrivalMs(publisher) >= expiredMs) return
     this.forget(main.id)

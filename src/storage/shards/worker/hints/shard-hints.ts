@@ -82,7 +82,8 @@ export class ShardHints {
   }
 
   /**
-   * The head that takes records. It knows the last sequence of each publisher whose hints the log has yet to deliver.
+   * The head that takes records. For each writer (publisher) whose hints the log has yet to deliver, it knows the
+   * sequence number of the last one.
    */
   get open(): TemporaryHead {
     return this.#heads.at(-1)!.head
@@ -106,6 +107,7 @@ export class ShardHints {
     return this.#heads.length === 1 && this.#appliedMs === null
   }
 
+  /** A checkpoint of an older release has no such times. The end of the newest block then stands in. */
   lastArrivalMs(publisher: number): number {
     return this.#arrivals.get(publisher) ?? largest(this.blocks.map(({ meta }) => meta.maxTime))
   }

@@ -139,6 +139,7 @@ export class DecisionJournal {
     }
   }
 
+  /** Decisions that cannot be written are dropped, and count as unknown from then on. */
   #saveOrDiscard(): void {
     this.#try('write', () => this.save())
     this.#unsaved = null

@@ -1,4 +1,8 @@
 // Looks for the stored samples of a series around a time, in a shard's head and in its blocks.
+//
+// This tells whether a late sample of an HA pair is a duplicate. One server of the pair is elected, and the other is
+// the standby. `head.replicas` has the state of each such series. A step is its estimated scrape interval, and
+// `spacingSteps` and `reachSteps` are distances of about half a step. A marker is a staleness marker.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { growTo } from '../../../../core/base/grow-column.ts'
 import { equals } from '../../../../core/model/matcher.ts'
@@ -21,6 +25,7 @@ const readAheadMs = 3_600_000
  * sample of a backlog would search the blocks.
  */
 class CoveredRanges {
+  /** Three numbers for each series: hash, start and end. The hash shows if another series has got the same number. */
   readonly #byHead = new WeakMap<Head, Float64Array>()
 
   has(head: Head, series: number, timeMs: number): boolean {
@@ -108,13 +113,14 @@ function* readBlocks({ head, blocks }: StoredShard, series: number, startMs: num
   try {
     for (const set of parts.values().map((part) => part.select(matchers, startMs, endMs + readAheadMs)))
       for (let index = 0; index < set.length; index++) {
+        // The matchers also select series that have further labels
         if (set.labels(index).length !== labels.length) continue
         set.read(index, nearby)
         const last = nearby.times.subarray(0, nearby.length).findLastIndex((one) => one <= endMs)
         if (last >= 0) yield last
       }
   } catch (thrown) {
-    // A block that cannot be read covers nothing. Queries and the scrub report it
+    // A block that cannot be read covers nothing. Queries and the daily check of all files report it
     if (!(thrown instanceof PromhiveError)) throw thrown
   }
 }

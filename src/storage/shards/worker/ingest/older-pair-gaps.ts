@@ -1,5 +1,9 @@
 // Decides whether a late sample of an HA pair is stored, for records that older releases wrote. A replay of such
 // records must store the same samples as those releases did.
+//
+// A step is the series' estimated scrape interval, and `spacingSteps` and `reachSteps` are distances of about half a
+// step. `judged` is a first verdict on the sample: `late` if it is from the server that sent the newest stored sample,
+// and `inGap` if it lies in the series' last gap. `isMarker` says that it is a staleness marker.
 import { reachSteps, shortStepMs, spacingSteps } from '../../../../ingest/ha-pairs/series-rule.ts'
 import { verdict } from '../../../../ingest/ha-pairs/series-state.ts'
 import { unknownStepMs } from '../../../../ingest/ha-pairs/timing.ts'
@@ -18,6 +22,7 @@ export function fillsGapWithoutElection(
   const { stepMs, newestMs } = head.replicas.load(series)
   if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false
   if (timeMs + stepMs / 2 >= newestMs) return false
+  // Nearby samples may have left the head, so the search below would prove nothing
   if (timeMs - stepMs / 2 < Math.max(bounds.minValidMs, minTime)) return judged === verdict.late
   return !isInHead(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2)
 }

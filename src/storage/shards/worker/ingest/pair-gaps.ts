@@ -2,6 +2,11 @@
 // of either server may fill a gap, but must not be interleaved with the partner's samples. They arrive when a server
 // sends its backlog or has parallel queues, and in a hive when a node sends the records that it spooled while NATS was
 // down.
+//
+// One server of a pair is elected, and the other is the standby; that is a sample's `role`. The roles `older…`, and
+// `plain` for a pair, are from records of older releases. The active server is the one that sent the series' newest
+// stored sample. A verdict is a first judgement from the series' state alone (`head.replicas`): `store`, `duplicate`,
+// or a kind of late sample. A step is the estimated scrape interval, and a marker is a staleness marker.
 import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../../core/model/senders/sample-origin.ts'
 import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../../ingest/ha-pairs/series-rule.ts'
@@ -47,6 +52,7 @@ export function isCovered(
   const isDropped = isStandby
     ? isStandbyCovered(shard, bounds, judged, series, timeMs, isMarker)
     : isElectedCovered(shard, isActive, series, timeMs, isMarker)
+  // Up to `mixedUntilMs`, the series may have stored samples of both servers
   if (!isDropped && !isActive) {
     const state = replicas.load(series)
     state.mixedUntilMs = Math.max(state.mixedUntilMs, timeMs)
@@ -66,6 +72,7 @@ function isElectedCovered(
   const { head } = shard
   const { coverStepMs, mixedUntilMs, gaplessFromMs } = head.replicas.load(series)
   const stepMs = coverStepMs || (isMarker ? unknownStepMs : shortStepMs)
+  // Samples of different servers must be `spacingMs` apart. Two samples within `reachMs` cover the time between them
   const spacingMs = stepMs * spacingSteps
   const reachMs = stepMs * reachSteps
 

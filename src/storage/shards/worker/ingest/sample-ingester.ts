@@ -1,6 +1,10 @@
 // Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in
 // order, late, a duplicate or rejected. Samples in order take the head's fast paths, many in one call. Remote write
 // follows these decisions.
+//
+// A record names series by refs. For its writer, `publisher.refs` maps a ref to the series' number in the head + 1, or
+// to 0 if the ref is unknown. An entry is the index of a sample in the record, floats first. `head.xor.times` has the
+// time of each series' newest sample. `forgetsChunks` is set in agent mode.
 import type { WriteBatch } from '../../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../../core/model/histogram.ts'
 import { origin } from '../../../../core/model/senders/sample-origin.ts'
@@ -46,7 +50,9 @@ type Applying = Readonly<{
   publisher: PublisherRefs
   batch: WriteBatch
   bounds: Bounds
+  /** For each entry, what the deduplication of HA pairs has judged; null if it lets all be stored. */
   verdicts: Uint8Array | null
+  /** The number of samples by outcome. */
   counts: Float64Array
   refusals: number[]
 }>
@@ -59,6 +65,7 @@ interface IngestingShard {
   readonly blocks: () => readonly SeriesPart[]
   minTime: number
   maxTime: number
+  /** Samples before this time may be missing from this replica. */
   lacksUntilMs: number
 }
 
@@ -133,6 +140,8 @@ export class SampleIngester {
       if (i >= end)
         for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);)
           end++
+      // The fast paths append as many samples as they can, and return the index after them. `appendAcross` takes one
+      // sample each of many series, and `appendRun` many of one. If they take none, the slow path gets the sample
       let next = i
       if (order !== null) order.before(keyOf(publisher, ref), time, (index) => this.#histogram(applying, index))
       else if (!hasStarts && time >= minValidMs) {
@@ -279,17 +288,21 @@ export class SampleIngester {
     { entry, series, time, given }: LateSample,
     { batch, bounds, verdicts, counts }: Applying,
   ): number {
+    // Other replicas may have removed this series after it had ended, and would take the sample as the first of a new
+    // one. This replica must then accept it too
     const isReturning = this.#shard.limiter.usage.isInOrderElsewhere(series, time)
     const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
     if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax))
       return refused
     const { head } = this.#shard
+    // Promhive adds synthetic samples itself: zeros at start times, and staleness markers of removed targets
     if (batch.origins?.[entry] === origin.synthetic && !isResumed) {
       // A marker may have waited in a spool, or the clock may have been set back
       const isMarker = given.histogram === null ? isStaleAt(batch.bits, entry) : isStale(given.histogram.sum)
       if (!isMarker || !(time > head.xor.times[series]! || this.#isInTime(series, time, bounds))) return refused
     }
+    // Whether the series lacks a sample of this time: it is newer than all others, or fills a gap of an HA pair
     const isMissing =
       isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
     const newestMs = head.xor.times[series]!

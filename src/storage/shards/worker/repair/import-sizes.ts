@@ -1,6 +1,9 @@
 // Measures the space that foreign blocks will take in each shard, by writing the blocks that the import and its
 // compaction would leave. The sizes of the foreign blocks do not show this: shards differ in size, each repeats a part
 // of the index, and a backup has many samples once for each replica.
+//
+// A foreign block has series of all shards, such as one that Prometheus wrote. In a hive, each shard imports its own
+// series from it: those whose hash equals the shard's number modulo its `modulus`.
 import type { ImportSizes } from '../../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../../core/base/steps.ts'
@@ -28,12 +31,14 @@ export function* importSizes(state: WorkerState, request: Measurement): Steps<[k
     .foreign()
     .toSorted(byStart)
     .map(({ meta }) => meta)
+  // By the key of a block: its number of series in each shard
   const series = new Map<string, Float64Array>()
   for (const key of metas.map(importKey))
     series.set(key, yield* withBlocks(state, find([key]), (blocks) => countSeries(blocks, shards)))
   const sizes = new Map(metas.map((meta) => [importKey(meta), [] as [ShardId, number][]]))
   for (let shard = 0; shard < shards; shard++) {
     const ofShard = metas.filter((meta) => series.get(importKey(meta))![shard]! > 0)
+    // A run is a group of blocks that compaction will merge into one
     for (const run of state.compaction.options.mergeOverlapping
       ? overlappingRuns(ofShard)
       : ofShard.map((meta) => [meta])) {

@@ -1,6 +1,9 @@
 // The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a
 // full disk. `save` makes it durable, and must succeed before anything that would hide a loss from the next start, such
 // as a head snapshot.
+//
+// A manifest lists a replica's blocks, its losses (time ranges that may lack samples), its ledger (the deletions that
+// it has applied), and the foreign blocks (those with series of all shards) from which it has imported its series.
 import type { Loss } from '../../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
@@ -34,6 +37,7 @@ export class Manifests {
   readonly #deps: ManifestsDependencies
   readonly #manifests = new Map<number, Manifest>()
   readonly #unsaved = new Set<number>()
+  /** The keys of intact foreign blocks. A pending import of one is a loss that does not affect reads. */
   #covered: ReadonlySet<string> = new Set()
   losses: readonly Loss[] = []
   filesDamaged = 0
@@ -90,6 +94,7 @@ export class Manifests {
     this.save(shard)
   }
 
+  /** Adds a block to its shard's manifest. Only a hive lists blocks, in order to notice missing ones. */
   list(meta: BlockMeta): void {
     if (meta.shard === null || this.#deps.setup.hive === undefined) return
     const { ulid, compaction } = meta
@@ -100,12 +105,13 @@ export class Manifests {
     })
   }
 
+  /** In a hive: records that retention has removed a shard's samples up to this time. */
   expire(shard: number, untilMs: number): void {
     if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs)
       this.change(shard, { expiredMs: untilMs })
   }
 
-  /** Returns whether the cutoffs are durable, or need no record. */
+  /** Records the times before which retention rules remove samples. Returns whether they are durable or not needed. */
   saveCutoffs(shard: number, cutoffs: Cutoffs): boolean {
     if (this.#deps.setup.hive === undefined) return true
     if (JSON.stringify(this.of(shard).cutoffs) !== JSON.stringify(cutoffs)) this.change(shard, { cutoffs })

@@ -1,6 +1,10 @@
 // The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds
 // that block to its replica. Nothing is replaced, so two replicas with different damage can complete each other.
 // Compaction removes the duplicates.
+//
+// A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and is imported
+// by extracting each shard's series: those whose hash equals its number modulo its `modulus`. A shard's manifest lists
+// its losses and its ledger, the applied deletions. `scrub.run` queues work in the background.
 import type { TimeSpan } from '../../../../../protocols/bus/repair-messages.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { smallest } from '../../../../core/base/extremes.ts'
@@ -122,6 +126,7 @@ export function* install(state: WorkerState, shard: Shard, { id, path, rest }: I
   compaction.start()
 }
 
+/** Writes the samples of a replica's head to its blocks. `directory` is for temporary files. */
 export async function saveHead(state: WorkerState, shard: Shard, directory: string): Promise<void> {
   const { disk } = state.ports
   const span = { startMs: headFromMs(shard), endMs: shard.maxTime }
@@ -131,6 +136,7 @@ export async function saveHead(state: WorkerState, shard: Shard, directory: stri
   const modulus = Math.max(shard.modulus, state.setup.shardsTotal)
   try {
     await extractFromReplica(state, shard, { shard: shard.id, modulus, span, directory })
+    // `addBlock` takes a loss. This made-up one gives the block the deletions that were applied since the extraction
     for (const name of blockNames(disk, directory))
       addBlock(state, shard, `${directory}/${name}`, { ...span, id: 'head', cause: '', ledgerLength, deletions: [] })
   } finally {
@@ -289,6 +295,7 @@ function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request
   const minTime = Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime)))
   const maxTime = span.endMs + 1
   const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
+  // A block records the modulus with which it was written, or 1 if its shard has never split
   const generation = modulus > setup.shardsTotal ? modulus : 1
   yield* writeReplacement(ports.disk, directory, {
     ulid,

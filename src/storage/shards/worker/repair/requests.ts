@@ -1,6 +1,6 @@
 // A storage worker's handlers for verification, repair and imports. ../../shared/repair-operations.ts describes each
 // operation. A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and
-// each replica imports its own series from it.
+// each replica imports its own series from it. `scrub` checks files, and its `run` also queues other long work.
 import type { ReplicaSummary } from '../../../../../protocols/bus/repair-messages.ts'
 import { spanOf } from '../../shared/losses.ts'
 import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
@@ -62,10 +62,12 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       return done
     },
     imports({ blocks: expected, deletions, gone }) {
+      // Blocks that were copied over an imported one get new names, so that they are imported again
       damage.linkOverwrittenAsNew()
       damage.deleteInForeign(deletions)
       for (const shard of shards.keys()) {
         manifests.forgetImports(shard, gone)
+        // Records a loss for each of these blocks that the shard has yet to import
         damage.expect(shard, expected)
       }
 
@@ -112,6 +114,7 @@ function summaryOf({ blocks, manifests }: WorkerState, shard: Shard): ReplicaSum
       tombstones: meta.stats.numTombstones,
     })),
     losses: manifests.losses.filter((loss) => loss.shard === shard.id),
+    // The times whose samples are all in blocks: after what retention has removed, and before the head
     settled: { startMs: manifests.of(shard.id).expiredMs, endMs: headFromMs(shard) - 1 },
     deletions: shard.deletions,
     cutoffs: blocks.expired.cutoffs ?? manifests.of(shard.id).cutoffs,

@@ -41,13 +41,16 @@ export class Scrub {
    * snapshot.
    */
   readonly #jobs: WorkerJobs
+  /** Counts the jobs, to give each its own name. */
   #started = 0
   #timer: Timer
+  /** The running daily pass; null between passes. */
   #pass: Steps | null = null
   /** When the timer is due, on the monotonic clock. */
   #dueMs: number
-  /** The blocks that the current or last pass has read, and those that the next one may leave out. */
+  /** The blocks that the current or last pass has read. */
   #verified = new Set<string>()
+  /** The blocks that replaced workers had read in an unfinished pass. The next pass leaves them out. */
   #inherited: readonly string[]
   /** For each damaged block, the sizes and times of its files when it was last checked. */
   readonly #checked = new WeakMap<BlockReader, string>()
@@ -96,6 +99,7 @@ export class Scrub {
     this.#jobs.stop()
   }
 
+  /** Takes one step of the daily pass, and then waits so long that the work stays within `timeShare`. */
   readonly #step = (): void => {
     const { clock, setup, log } = this.#deps
     const startMs = clock.monotonicMs()
