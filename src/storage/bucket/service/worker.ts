@@ -86,7 +86,7 @@ export function startHistory(
       if (history.hasWaitingBlocks) await claimant.require('samples')
       return (await history.upload(), null)
     },
-ship: (window) => claimant.require('samples').then(() => history.ship(window)),
+    ship: (window) => claimant.require('samples').then(() => history.ship(window)),
     discard: async (ulid) => (await history.discard(ulid), null),
     check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),
