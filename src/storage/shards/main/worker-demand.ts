@@ -21,11 +21,11 @@ const saturatedShare = 0.8
  */
 const slowMs = { query: 1_000, records: 200 }
 /**
- * How long slow queries must have kept all workers busy before workers are added. A change costs about two seconds,
- * because queries start again and the new workers' code is cold, and in this time more workers would have saved as
- * much. A second core saves less than several do.
+ * How long slow queries must have kept all workers busy before workers are added. A change costs some seconds, because
+ * queries start again and the new workers' code is cold. A second core saves only about a quarter of the wait, so on
+ * two cores only a lasting load makes up for that.
  */
-const slowQueriesMs = { twoCores: 9_000, moreCores: 4_500 }
+const slowQueriesMs = { twoCores: 30_000, moreCores: 4_500 }
 /** Workers that apply records for this share of a window are overloaded by these, even if queries take longer. */
 const ingestingShare = 1 / 3
 /** Workers stay while they have at least this share of the work or the series that would add them. */

@@ -94,7 +94,7 @@ it.each([
   ['slow queries on 3 cores', usualQueries, { cores: 3 }, 4.5],
   ['slow queries on 2 cores', usualQueries, { cores: 2 }, Infinity],
   ['slow queries that leave one of 2 cores idle', { ...heavyQuery, cores: 1 }, { cores: 2 }, Infinity],
-  ['two slow queries at once on 2 cores', { ...usualQueries, queries: 2 }, { cores: 2 }, 9],
+  ['two slow queries at once on 2 cores', { ...usualQueries, queries: 2 }, { cores: 2 }, 30],
   ['two slow queries that already use both cores', { ...usualQueries, queries: 2, cores: 1.5 }, { cores: 2 }, Infinity],
   ['slow queries that keep 4 workers busy on 8 cores', { ...heavyQuery, busy: 4, cores: 4.5 }, { cores: 8, workers: 4 }, 4.5],
   ['a query of two seconds every minute', usualQueries, { cores: 8, everyMs: 60_000 }, 180],
