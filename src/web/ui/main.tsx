@@ -39,6 +39,7 @@ type Dialog = Readonly<{ Body: ComponentType<{ close: () => void }> }>
 
 function App() {
   const { page, parameters } = useAddress()
+  // An unknown address shows the status page
   const name = page in pages ? page : 'status'
   /** The page whose code was loaded last. It lags behind `name` while the next one loads. */
   const [shown, setShown] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
@@ -171,5 +172,6 @@ followOldLink()
 addEventListener('hashchange', followOldLink)
 addEventListener('click', followLink)
 addEventListener('popstate', restoreScrolling)
+// A user without the right to read sees only the account page
 if (may('read')) render(<App />, document.body)
 else void import('./shell/no-access.tsx').then(({ NoAccess }) => render(<NoAccess />, document.body))

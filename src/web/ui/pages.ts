@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact'
 import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../../protocols/http/pages.ts'
 import { isTrial, serves } from './navigation/address.ts'
 
+/** A trial, which is a temporary run beside a Prometheus, adds its own pages. */
 export const pages =
   serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
 

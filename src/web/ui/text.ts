@@ -139,7 +139,10 @@ let ofDashboard = { uid: '', calendar: usualCalendar }
 /** Cached, because every formatted time needs it. */
 let cachedCalendar: PageCalendar | null = null
 
-/** The calendar applies while the URL names this dashboard, so that other pages never inherit it. */
+/**
+ * The calendar applies while the URL names this dashboard, so that other pages never inherit it. A calendar has a time
+ * zone ('' for the user's), the first day of the week (0 is Sunday), and the first fiscal month (0 is January).
+ */
 export function setDashboardCalendar(uid: string, calendar: CalendarData): void {
   ofDashboard = { uid, calendar }
   cachedCalendar = null

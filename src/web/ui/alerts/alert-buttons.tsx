@@ -15,6 +15,7 @@ type Props = Readonly<{
 export function SilenceButton({ labels, isSmall, changed }: Props) {
   // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
   const [chosen, setChosen] = useState<LabelSet | null>(null)
+  // Loads the dialog's code when it is first opened. `Dialog` is null until that has arrived
   const Dialog = useLaterIf(
     chosen !== null,
     async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog,
@@ -30,6 +31,7 @@ export function SilenceButton({ labels, isSmall, changed }: Props) {
 }
 
 export function RunbookButton({ annotations, isSmall }: Readonly<{ annotations: LabelSet; isSmall?: boolean }>) {
+  // Null if there is no runbook, or if its address is not that of a web page
   const href = webLink(annotations['runbook_url'])
   return (
     href !== null && (

@@ -25,6 +25,10 @@ export const AlertList = ({
   </div>
 )
 
+/**
+ * `state` is `firing` or `pending`. `fate` is why the alert's notifications are suppressed, such as `silenced`, or
+ * `active` if they are not.
+ */
 type Status = Readonly<{ state: string; fate: Fate | 'acknowledged'; labels: LabelSet }>
 
 /** The colour depends on the severity; alerts without notifications are grey. */
@@ -57,9 +61,11 @@ type Props = Readonly<{
   summary: ComponentChildren
   /** Labels, below the title. */
   children: ComponentChildren
+  /** Who is notified, or why nobody is. */
   delivery: ComponentChildren
   /** When the alert entered its state. */
   sinceMs: number
+  /** The value of the rule's expression for this alert. */
   value?: string | undefined
   /** Buttons. Put optional ones first, so that the buttons that every row has line up at the right edge. */
   actions: ComponentChildren
@@ -112,7 +118,10 @@ export const Receivers = ({ names, note }: Readonly<{ names: string; note?: stri
   </span>
 )
 
-/** Why an alert is not notified, with a link to its silence. Shows nothing if it is notified. */
+/**
+ * Why an alert is not notified, with a link to its silence. Shows nothing if it is notified.
+ * @param known the Alertmanager's silences and alerts, by which the reason names its cause.
+ */
 export function Suppression({ alert, known }: Readonly<{ alert: SentAlert; known: Known }>) {
   const text = quietText(alert, known)
   const [id] = alert.status.silencedBy

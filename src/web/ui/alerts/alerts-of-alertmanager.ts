@@ -41,7 +41,10 @@ export type SentGroup = Readonly<{
   receiver: Readonly<{ name: string }>
 }>
 
-/** All alerts without duplicates. Time intervals mute groups, so an alert counts as muted if all of its groups are. */
+/**
+ * All alerts without duplicates. Time intervals mute groups, so an alert counts as muted if all of its groups are. So a
+ * copy that is not muted replaces any other.
+ */
 export function alertsOf(groups: readonly SentGroup[]): readonly SentAlert[] {
   const all = new Map<string, SentAlert>()
   for (const alert of groups.flatMap((group) => group.alerts))
@@ -116,6 +119,7 @@ export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<
 /** By the fingerprint of an alert: the time of the last notification that was delivered. */
 export function notificationTimes(history: HistoryResponse | undefined): ReadonlyMap<string, number> {
   const times = new Map<string, number>()
+  // `lastAt` is the last time of a decision that was repeated
   for (const { decision, at, lastAt = at, alerts } of history?.decisions ?? []) {
     if (decision !== 'sent') continue
     for (const { fingerprint } of alerts)

@@ -1,4 +1,8 @@
 // The decisions of an Alertmanager, one in each row: who was notified, who was not, and why.
+//
+// A decision says what happened to a group's notification, and `why` gives the reason. Equal decisions are merged: `at`
+// and `lastAt` are the first and last time, and `times` counts them. `known` has the current silences and alerts, by
+// which the ids in reasons are shown as names.
 import { BellOff, CheckCheck, Inbox, MailX, Send, type IconNode } from 'lucide'
 import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
@@ -10,6 +14,7 @@ import { capitalized, clockText, seriesText, timeText } from '../text.ts'
 import styles from './decision-list.module.css'
 import { levelOf, rankOf } from './severity.ts'
 
+/** The badge for each kind of decision. `joined` means that an alert was added to its group. */
 const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, icon?: IconNode]>> = {
   sent: ['Notified', 'good', Send],
   failed: ['Failed', 'bad', MailX],
@@ -23,6 +28,7 @@ const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, i
 }
 const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)
 
+/** The reasons for a notification in which some alerts are still firing. */
 const firingReasons = ['first notification', 'new alerts added', 'some alerts resolved', 'repeat interval elapsed']
 
 /** The badge of a decision. For a sent notification, it also says whether the alerts were firing or resolved. */
@@ -92,6 +98,10 @@ export function DecisionList({
   )
 }
 
+/**
+ * By the kind of decision, `why` has the ids of silences, the fingerprint of the inhibiting alert, the name of a time
+ * interval, or a text.
+ */
 function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionResponse; known: Known }) {
   if (decision === 'silenced') {
     return why.split(', ').map((id, i) => {
@@ -111,6 +121,7 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
 }
 
 function silenceText({ createdBy, comment }: NamedSilence): string {
+  // An acknowledgement is a silence whose comment has a special form. `note` is undefined for other silences
   const note = parseAcknowledgementComment(comment)?.note
   return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
 }

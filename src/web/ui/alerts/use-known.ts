@@ -6,7 +6,11 @@ import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
 
-/** @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself. */
+/**
+ * `hasAlerts` says whether the alerts have been loaded, even if there are none. `sources` are the states of both
+ * requests.
+ * @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself.
+ */
 export function useKnown(useLoaded = useApi, isWanted = true) {
   const isShown = showsAlertmanager(useFlags()) && isWanted
   const groups = useLoaded<readonly SentGroup[]>('alertmanager/api/v2/alerts/groups', {

@@ -28,6 +28,7 @@ export function useForm<T extends object>(
   key: string,
   initial: T,
 ): readonly [fields: T, change: (some: Partial<T>) => void, discard: () => void] {
+  // A mutable object, so that several changes between two renderings build on each other
   const kept = useMemo(() => ({ changes: JSON.parse(draft(key) ?? 'null') as Partial<T> | null }), [key])
   const [, redraw] = useState({})
   const keep = (changes: Partial<T> | null): void => {

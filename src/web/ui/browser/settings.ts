@@ -2,6 +2,11 @@
 // reload.
 import { remember, remembered } from './remembered.ts'
 
+/**
+ * The switches: `letters` for keyboard shortcuts of single keys, `history` for remembering queries, `completion` and
+ * `linter` for the query editor, `warnings` for those about query results, and `annotations` for showing all
+ * annotations in the list of alerts.
+ */
 export type Setting = 'letters' | 'history' | 'completion' | 'linter' | 'warnings' | 'annotations'
 
 const initial = (name: Setting): 'on' | 'off' => (name === 'annotations' ? 'off' : 'on')
@@ -10,10 +15,12 @@ export const isOn = (name: Setting): boolean => (remembered(name) ?? initial(nam
 
 export function switchTo(name: Setting, wanted: boolean): void {
   const next = wanted ? 'on' : 'off'
+  // A default value is not stored
   remember(name, next === initial(name) ? null : next)
 }
 
 export const pageSizes = [20, 50, 200, 1000] as const
+/** The default. */
 const pageSize = 200
 
 /** How many alerts or rule groups a page lists before it asks to filter. */

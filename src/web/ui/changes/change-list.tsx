@@ -1,4 +1,6 @@
 // Loads what changed in a range, and lists it with similar series in one row.
+//
+// A change is a series that behaved differently in the range than in the time before it, which is the baseline.
 import { useState } from 'preact/hooks'
 import { changesApi, nothingChangedText, type Changes } from '../../../../protocols/http/changes.ts'
 import { Button } from '../design/button.tsx'
@@ -25,6 +27,7 @@ type Props = Readonly<{
 export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Props) {
   const [isWhole, setWhole] = useState(false)
   const { start, end } = inSeconds(range)
+  // An empty list omits its parameter. `group` makes the server combine similar series
   const parameters = {
     'match[]': selector === '' ? [] : selector,
     start,
@@ -32,6 +35,7 @@ export function ChangeList({ selector, range, aboutJob, shownMax, choose }: Prop
     group: 'true',
     limit: String(rowsMax),
   }
+  // A new `end` only refreshes the list, and the previous answer stays meanwhile
   const loaded = useApi<Changes>(changesApi, { parameters, liveParameters: { end } })
   if (loaded.answer === null) return null
 

@@ -1,4 +1,10 @@
 // One change: its series, a sentence, and a small graph in which the range is shaded.
+//
+// A change is a series that behaved differently in the range than in the time before it, the baseline. `changes` is the
+// whole response, whose `timesMs` cover both. `group` is set if the row stands for several similar series.
+//
+// `quantity` is what was compared: a gauge's `value`, a counter's `rate`, or a histogram's `mean`, its `observations`
+// per second or its `tail`, the share of observations above a bucket's bound.
 import { changeSentence, type Changes, type SeriesChange } from '../../../../protocols/http/changes.ts'
 import { equalMatchers, selectorText } from '../alerts/matchers.ts'
 import { withUnit } from '../dashboard/units.ts'
@@ -10,11 +16,13 @@ import { unitOfMetric } from '../graphs/unit-of.ts'
 import { capitalized, clockText, countText, queryLink, shortNumber } from '../text.ts'
 import styles from './changes.module.css'
 
+/** `choose` is called when the user drags over the graph. */
 type Props = Readonly<{ change: SeriesChange; changes: Changes; choose: (startMs: number, endMs: number) => void }>
 
 export function ChangeRow({ change, changes, choose }: Props) {
   const { metric, group } = change
   const text = formatOf(change)
+  // A bucket's bound has the unit of the observations, as their mean does
   const bound = formatOf({ ...change, quantity: 'mean' })
   const sentence = capitalized(changeSentence(change, changes, { value: text, bound, time: clockText }))
 
@@ -56,6 +64,7 @@ function formatOf({ metric, quantity }: SeriesChange): (value: number) => string
  * repeat the previous value, so that the line is continuous. Gaps that are longer than usual stay gaps.
  */
 function pointsOf({ values }: SeriesChange, timesMs: readonly number[]): Point[] {
+  // The indexes of the steps that have a value
   const filled = values.flatMap((value, step) => (value === null ? [] : step))
   const usualDistance = smallest(filled.slice(1).map((step, i) => step - filled[i]!))
   return filled.flatMap((step, i) => {

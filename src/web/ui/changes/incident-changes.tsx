@@ -1,4 +1,6 @@
 // What changed around the start of an incident, or in a range that the user has dragged over on its page.
+//
+// An incident is one occurrence of an alert. Its `endMs` is null while it lasts.
 import { useEffect, useState } from 'preact/hooks'
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { Button } from '../design/button.tsx'
@@ -15,9 +17,11 @@ const beforeMs = 5 * 60_000
 const afterMs = 10 * 60_000
 
 export function IncidentChanges({ incident, now }: { incident: ListedIncident; now: number }) {
+  // The sets of series that can be searched, the narrowest first: from the alert's pod or machine up to all series
   const scopes = scopesOf(incident.labels)
   const [selector, setSelector] = useState(scopes[0]!.selector)
 
+  /** The range that the user has dragged over. Null for the default range. */
   const [chosen, setChosen] = useState<Range | null>(null)
   const dragged = useDraggedRange()
   useEffect(() => setChosen(dragged), [dragged])

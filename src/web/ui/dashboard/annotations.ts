@@ -1,4 +1,7 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
+//
+// `shown` is the page's time range, and `scope` has the values of the dashboard's variables. `inExpression` inserts
+// them into PromQL, and `readable` into visible text. `filtered` adds the user's ad hoc filters to each selector.
 import { useMemo } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../../protocols/http/dashboards/dashboards.ts'
@@ -16,12 +19,16 @@ const marksMax = 300
 /** Number of steps in the query. */
 const points = 250
 
-/** Consecutive samples above zero become one mark. */
+/**
+ * Consecutive samples above zero become one mark. With `hasTimeAsValue`, each distinct value is instead the time of a
+ * mark, in ms. The marks have the kind `file`, because the dashboard's file defines them.
+ */
 export function marksOf(
   { color, title, text, name, hasTimeAsValue }: AnnotationData,
   series: readonly WireSeries[],
   stepMs: number,
 ): readonly Mark[] {
+  // Fills the labels into a template such as `{{job}}`
   const written = (format: string, metric: WireSeries['metric']): string =>
     format === '' ? '' : legendOf({ expr: '', legend: format }, metric, '')
   return series.flatMap(({ metric, values = [] }) => {
@@ -39,6 +46,7 @@ export function marksOf(
   })
 }
 
+/** `problem` is the query's error, or the server's warnings that data is missing; '' if there is neither. */
 export type AnnotationMarks = Readonly<{ annotation: AnnotationData; marks: readonly Mark[]; problem: string }>
 
 /** @param isOn whether an annotation is switched on. */
@@ -89,6 +97,7 @@ export function useAnnotations(
         }
       }),
     )
+  // Other expressions discard the previous marks. A new time range only changes `tick`, so they stay during the load
   const key = requests.length === 0 ? null : JSON.stringify(requests.map(({ parameters }) => parameters.query))
   return (
     useLoad(key, load, { tick: JSON.stringify(requests.map(({ parameters }) => parameters)) }).answer ?? noAnnotations
@@ -108,6 +117,7 @@ export const useMarksOfPanel = (
   happened: readonly Mark[],
 ): readonly Mark[] =>
   useMemo(() => {
+    // An annotation applies to all panels (null), to the listed ones, or with `isExcluded` to all others
     const own = all.flatMap(({ annotation: { panels }, marks }) =>
       panels === null || panels.ids.includes(id) !== panels.isExcluded ? marks : none,
     )

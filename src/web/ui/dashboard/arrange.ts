@@ -17,7 +17,10 @@ export type Placed = Readonly<{
   scope: Scope
   place: Place
 }>
-/** The panels below the title of a row, or before the first row. Their positions are relative to the section. */
+/**
+ * The panels below the title of a row, or before the first row. Their positions are relative to the section. Before the
+ * first row, `row` is null and `index` is 0. `height` is in lines of the grid.
+ */
 export type Section = Readonly<{
   key: string
   /** Rows count from 1. */
@@ -127,6 +130,7 @@ function placesOf(panel: PanelData, copies: readonly Copy[]): readonly Placed[] 
   const [x, y, width, height] = panel.place
   const perRow = Math.min(copies.length, Math.max(1, panel.maxPerRow))
   const copyWidth = Math.floor(gridColumns / perRow)
+  // A panel without an id has the id 0, and is identified by its path in the dashboard's JSON
   return copies.map((copy, i) => ({
     key: `${panel.id || panel.path}${copy.key}`,
     panel,

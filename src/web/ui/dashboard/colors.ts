@@ -57,6 +57,7 @@ export function readColor(text: string, theme: Theme = 'light'): Rgb | null {
     : (parts.slice(1, 4).map((part) => Math.min(255, Math.round(Number(part)))) as unknown as Rgb)
 }
 
+/** The relative luminance as WCAG defines it, from 0 for black to 1 for white. */
 function luminance(rgb: Rgb): number {
   const [red, green, blue] = rgb.map((part) => {
     const value = part / 255
@@ -104,6 +105,7 @@ const parts: Readonly<Record<string, string>> = { Gr: 'green', Yl: 'yellow', Rd:
 /** A colour of a scale such as `continuous-GrYlRd` or `continuous-blues`. @param share 0 to 1. */
 export function continuous(mode: string, share: number, theme: Theme): string {
   const name = mode.replace('continuous-', '')
+  // A scale runs through the colours that its name abbreviates, or else from a faint to a full shade of one hue
   const stops = (name.match(/Gr|Yl|Rd|Bl|Pu/g) ?? []).map((part) => hues[theme][parts[part]!]!)
   const one = hues[theme][name.replace(/s$/, '')] ?? hues[theme]['blue']!
   const all: readonly Rgb[] = stops.length > 1 ? stops : [mixed(grounds[theme], one, 0.25), one]

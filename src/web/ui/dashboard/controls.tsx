@@ -7,9 +7,11 @@ import styles from './dashboard-view.module.css'
 import { later } from './later.tsx'
 import type { ActionsProps } from './menus.tsx'
 
+// `later` loads the code of a component when it is first rendered
 const Intervals = later(async () => (await import('./menus.tsx')).Intervals)
 const Actions = later(async () => (await import('./menus.tsx')).Actions)
 
+/** `refresh` is the interval, such as `30s`; '' for none. `choose` sets it, and `again` refreshes at once. */
 type RefreshProps = Readonly<{ refresh: string; choose: (every: string) => void; again: () => void }>
 
 export const RefreshControl = ({ refresh, choose, again }: RefreshProps) => (
@@ -32,7 +34,10 @@ export const DashboardMenu = (props: Omit<ActionsProps, 'close'>) => (
   </Dropdown>
 )
 
-/** A checkbox that shows or hides the marks of one annotation in all graphs. */
+/**
+ * A checkbox that shows or hides the marks of one annotation in all graphs. An annotation is a query whose results are
+ * drawn as marks.
+ */
 export const MarksControl = ({
   name,
   isOn,

@@ -1,4 +1,7 @@
 // The data of a panel as CSV, after its transformations. Numbers are not formatted, and times are in UTC.
+//
+// A frame is a table of results, and a field is one of its columns. An item is a field with its name and display
+// settings.
 import { csvText } from '../browser/download.ts'
 import type { Item } from './fields.ts'
 import { isTimeSeries, joined, type Field } from './frames.ts'
@@ -14,6 +17,7 @@ export function csvOf(items: readonly Item[]): string {
   const frames = [...tables.keys()]
   if (frames.every(isTimeSeries) && frames.length > 1) {
     const names = new Map(shown.map(({ field, name }) => [field, name]))
+    // Aligns the series on common times. `columns[i]` has the values of `fields[i]`
     const { times, columns, fields } = joined(frames)
     const series = fields.flatMap(({ field }, i) =>
       names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : [],

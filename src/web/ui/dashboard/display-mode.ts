@@ -30,6 +30,7 @@ export function useDisplayMode(parameters: URLSearchParams, leave: () => void): 
   }, [mode])
   const theme = parameters.get('theme')
   useEffect(() => {
+    // `applyTheme` reads the parameter from the URL, and without it restores the user's preference
     if (theme === null) return
     applyTheme()
     return () => applyTheme()

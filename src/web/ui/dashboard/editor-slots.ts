@@ -13,6 +13,7 @@ type Slots = Readonly<{
   rowToolsOf: (row: number) => ComponentChildren
   /** The panel whose settings are open; '' if there is none. */
   selectedPath: string
+  /** Gives the editor the data of that panel; null while it has none. */
   report: (result: PanelResult | null) => void
 }>
 
@@ -21,6 +22,7 @@ export const EditorSlots = createContext<Slots | null>(null)
 export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChildren =>
   useContext(EditorSlots)?.rowToolsOf(row)
 
+/** Reports a panel's data to the editor while it is the selected one. `path` is its place in the dashboard's JSON. */
 export function useReportedAnswer(path: string, result: PanelResult | null): void {
   const slots = useContext(EditorSlots)
   const isSelected = slots !== null && slots.selectedPath === path

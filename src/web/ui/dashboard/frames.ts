@@ -42,6 +42,8 @@ const numberOf = (text: number | string | null): number | null =>
 const histogramsOf = ({ histogram, histograms = [] }: WireSeries) => (histogram ? [histogram] : histograms)
 
 /**
+ * The frames of one query's result. Native histograms give a frame for each bucket. With the query format `heatmap`,
+ * classic buckets are converted from cumulative counts to their own.
  * @param hasSeveralTables true if several queries of the panel are shown as tables, so that their value columns need
  * different names.
  */

@@ -90,6 +90,7 @@ export function Panels(props: PanelsProps) {
   )
   const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
+  // These HTTP headers let the server attribute the cost of queries to the dashboard
   const headers = headersOfDashboard(dashboard)
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs, headers)
 

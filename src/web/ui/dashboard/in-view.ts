@@ -14,6 +14,7 @@ function observe(): IntersectionObserver {
   return observer
 }
 
+/** The caller must put `place` as the `ref` on the panel's element. */
 export function useInView() {
   const place = useRef<HTMLElement>(null)
   const [isInView, setInView] = useState(false)

@@ -1,5 +1,8 @@
 // Links in a dashboard's file. Links to other dashboards lead to pages of this application. Of other links, only web
 // addresses are allowed.
+//
+// `scope` has the values of the dashboard's variables by name. A data link is one that belongs to a single value, such
+// as a cell of a table.
 import type { LinkData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { webLink } from '../text.ts'
 import { inAddress, type Held, type Scope } from './variables/variables.ts'
@@ -45,7 +48,10 @@ export function ofRow(
     .replace(references.value, () => text(value))
 }
 
-/** The chosen values as URL parameters: `var-job=a&var-job=b`. */
+/**
+ * The chosen values as URL parameters: `var-job=a&var-job=b`. Leaves out built-in variables, which are plain strings,
+ * and those that choose a data source.
+ */
 const variablesOf = (scope: Scope): string =>
   Object.values(scope)
     .filter((held): held is Held => typeof held !== 'string')
@@ -56,8 +62,12 @@ const variablesOf = (scope: Scope): string =>
     )
     .join('&')
 
-/** Null if the link must not be opened. @param time `from=…&to=…` of the page. */
+/**
+ * Null if the link must not be opened. @param time `from=…&to=…` of the page. Fills the variables and the clicked value
+ * (`row`) into a link.
+ */
 export function followed(link: LinkData, scope: Scope, time: string, row?: Row): Followed | null {
+  // Adds Grafana's two built-in variables for links
   const all = { ...scope, __url_time_range: time, __all_variables: variablesOf(scope) }
   const own = row === undefined ? link.url : ofRow(link.url, row, encodeURIComponent)
   let url = inAddress(own, all).trim()

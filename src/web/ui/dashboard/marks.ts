@@ -15,6 +15,7 @@ export type Mark = Readonly<{
   level?: 'bad' | 'warning' | 'off'
 }>
 
+/** The height of the strip of a firing alert, and its least width. */
 const stripPx = 4
 const iconPx = 12
 

@@ -19,7 +19,9 @@ export const Intervals = ({ refresh, choose }: Readonly<{ refresh: string; choos
 
 export type ActionsProps = Readonly<{
   dashboard: DashboardData
+  /** Returns the URL to share. */
   link: () => string
+  /** Whether graphs show alerts, restarts and new versions. */
   hasMarks: boolean
   setMarks: (isOn: boolean) => void
   enterKiosk: () => void

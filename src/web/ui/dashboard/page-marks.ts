@@ -8,9 +8,13 @@ import type { Mark } from './marks.ts'
 import { compile, isQuick } from './patterns/patterns.ts'
 import type { PanelRequest, Shown } from './queries.ts'
 
+/** With more marks than this, a panel shows only their number. */
 const marksMax = 20
 
-/** Waits a second, so that the queries of the panels go first. */
+/**
+ * Waits a second, so that the queries of the panels go first. `shown` is the page's time range. The result's `gaps` are
+ * the server's warnings that data is missing.
+ */
 export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const [isDue, setDue] = useState(false)
   useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
@@ -48,6 +52,7 @@ export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], ki
   return own
 }
 
+/** A panel whose expressions restrict none of the target labels gets no marks. */
 function matchingMarks(marks: PageMarks, expressions: string): PanelMarks {
   const wanted = targetLabels
     .map((label) => ({ label, values: selectedValues(label, expressions, marks) }))

@@ -29,7 +29,10 @@ const requests = new Map<string, Request>()
 const waiting: Request[] = []
 let running = 0
 
-/** Limit of series in an answer, because a panel cannot show more in a readable way. */
+/**
+ * Limit of series in an answer, because a panel cannot show more in a readable way. `linesMax` applies to range
+ * queries, and `rowsMax` to instant queries.
+ */
 const linesMax = '1000'
 const rowsMax = '5000'
 

@@ -85,10 +85,12 @@ export function sanitize(html: string, linkOf: (url: string) => Followed | null)
   const removed = purify.removed.map((entry) => ('element' in entry ? entry.element.nodeName.toLowerCase() : ''))
   const missing = new Set(removed.filter((name) => dropped.includes(name)).map((name) => `the content of <${name}>`))
   for (const element of [...nodes.querySelectorAll('*')].slice(elementsMax)) element.remove()
+  // Images are never loaded: their alternative text takes their place
   for (const image of nodes.querySelectorAll('img')) {
     if (image.alt === '') missing.add('images')
     image.replaceWith(image.alt)
   }
+  // A link that must not be followed becomes plain content. `isElsewhere`: it leads out of this application
   for (const anchor of nodes.querySelectorAll('a')) {
     const link = linkOf(anchor.getAttribute('href') ?? '')
     if (link === null || anchor.textContent === '') anchor.replaceWith(childrenOf(anchor))

@@ -5,7 +5,9 @@ import type { Field } from './frames.ts'
 
 /** Has no entry for a field that has a legend of its own, or none of the distinguishing labels. */
 export function shortNamesOf(fields: readonly Field[]): ReadonlyMap<Field, string> {
+  // A field is a column of a result. Without a legend of its own, its `legend` is the text of all its labels
   const unnamed = fields.filter(({ kind, legend, labels }) => kind === 'number' && legend === seriesText(labels))
+  /** The number of different names that these labels would give. */
   const countBy = (names: readonly string[]): number =>
     new Set(unnamed.map(({ labels }) => JSON.stringify(names.map((name) => labels[name])))).size
   // Adds each label that distinguishes more series, until all have different names

@@ -11,6 +11,7 @@ const rounds: readonly (readonly [most: number, rounded: number])[] = [
   [3628800000, 2592000000],
 ] // prettier-ignore
 
+/** Beyond the table, the step is a year. */
 export const roundStep = (ms: number): number => rounds.find(([most]) => ms <= most)?.[1] ?? 31_536_000_000
 
 /** The server refuses queries with more points. */
@@ -27,6 +28,7 @@ export type StepInput = Readonly<{
   factor: number
   scrapeMs: number
 }>
+/** `interval` is the step as a text, for `$__interval`. `rateMs` is the value of `$__rate_interval`. */
 export type Intervals = Readonly<{ stepMs: number; interval: string; rateMs: number }>
 
 export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor, scrapeMs }: StepInput): Intervals {
@@ -36,6 +38,7 @@ export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor,
   const wantedMs = Math.max(Math.max(fitting, queryMs ?? intervalMs) * factor, roundStep(rangeMs / pointsMax))
   // Rounding may have made the step too short for the limit
   const stepMs = wantedMs * Math.max(1, Math.ceil(rangeMs / pointsMax / wantedMs))
+  // As in Grafana, the query's minimum interval stands for the scrape interval
   const sampleMs = queryMs ?? scrapeMs
   return { stepMs, interval: oneUnit(stepMs), rateMs: Math.max(intervalMs + sampleMs, 4 * sampleMs) }
 }

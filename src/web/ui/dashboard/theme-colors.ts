@@ -4,6 +4,10 @@ import { useEffect, useState } from 'preact/hooks'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import { readColor, type Theme } from './colors.ts'
 
+/**
+ * The values of the CSS variables with these names: `ink` for text, `quiet` for secondary text, `rule` for lines,
+ * `main` for the accent, and `bad` and `waiting` for states.
+ */
 export type PageColors = Readonly<{
   theme: Theme
   ink: string
@@ -20,6 +24,7 @@ function read(): PageColors {
     (typeof names)[number],
     string
   >
+  // The theme is recognized by the brightness of `raised`, the background of cards
   const [red = 255] = readColor(colorNamed('raised')) ?? []
   return { ...colors, theme: red < 128 ? 'dark' : 'light' }
 }
@@ -27,6 +32,7 @@ function read(): PageColors {
 let known: PageColors | null = null
 const changed = new EventTarget()
 
+/** The current colours. The first call reads them, and subscribes to changes of the theme. */
 function first(): PageColors {
   if (known === null)
     onThemeChange(() => {

@@ -30,6 +30,7 @@ const binary = (symbol: string, prefix = ''): Format =>
     largePrefixes.map((one) => ` ${one && `${one.toUpperCase()}i`}${symbol}`),
     largePrefixes.indexOf(prefix),
   )
+/** Shortens a count: thousands, millions, billions and trillions. */
 const counted = scaled(1000, ['', 'K', 'M', 'B', 'T'])
 
 const suffixed =
@@ -112,6 +113,7 @@ const rules: readonly (readonly [RegExp, (first: string, second: string, third: 
 
 /** As in Grafana, an unknown unit is text after the number. */
 function formatOf(unit: string): Format {
+  // An entry is a symbol, or a prefix and a symbol such as `k W`
   const [symbol, prefix] = siSymbols.get(unit)?.split(' ').reverse() ?? []
   if (symbol !== undefined) return si(symbol, prefix)
   if (rateSymbols.has(unit)) return suffixed(` ${rateSymbols.get(unit)!}`, counted)

@@ -57,6 +57,8 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
 
+  // The default range. That of a built-in dashboard (`isOwn`) is shortened while the server has only a few minutes of
+  // samples
   const firstRange = useFirstRange(dashboard, dashboard.isOwn)
   // Only the normal page takes over the time range from the previous page. Other modes follow their URL
   const [range, setRange] = useTimeRange(firstRange, mode === '')

@@ -85,6 +85,7 @@ export const Chips = ({ chips, chosen, choose, waits = false }: ChipsProps) => (
 type FilterProps = Readonly<{
   value: string
   set: (value: string) => void
+  /** What the list contains, in the plural, such as "targets". */
   what: string
   placeholder?: string
   isWide?: boolean

@@ -15,6 +15,7 @@ export const fewRows = 50
 
 export type Column<T> = Readonly<{
   name: string
+  /** A size of a CSS grid column, such as `1fr`. */
   width: string
   isNumber?: boolean
   /** Whether the column is hidden on small screens. */
@@ -29,6 +30,7 @@ type TableProps<T> = Readonly<{ rows: readonly T[]; columns: readonly Column<T>[
 
 export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
   const box = useRef<HTMLDivElement>(null)
+  /** The index of the first visible row. */
   const [first, setFirst] = useState(0)
   useEffect(() => {
     setFirst(0)

@@ -32,10 +32,12 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
       .then(({ keepBeside }) => keepBeside(element, beside, align, open.signal))
       .catch(() => {})
       .finally(() => (element.style.opacity = '1'))
+    /** Closes the popover after a click or focus outside of it and its anchor. */
     const leave = (event: Event): void => {
       if (!event.composedPath().some((one) => one === element || one === beside)) latestClose.current()
     }
     const escape = (event: KeyboardEvent): void => {
+      // An open popover inside this one is closed first
       if (event.key !== 'Escape' || element.querySelector(':popover-open') !== null) return
       // The key must not also close a dialog or an editor below
       event.preventDefault()

@@ -6,8 +6,10 @@ import { seriesText } from '../text.ts'
 import styles from './graph-buckets.module.css'
 import { SeriesName } from './series-name.tsx'
 
+/** The most series whose buckets are drawn. */
 const shownMax = 10
 
+/** @param series from an instant query. Each has a `histogram`, which is a pair of time and value. */
 export function Buckets({ series }: { series: readonly WireSeries[] }) {
   return (
     <>

@@ -36,6 +36,7 @@ export const timeTicks = (_plot: uPlot, times: number[], _axis: number, _space: 
 function timeTick(time: number, stepSeconds: number, isFirst: boolean): string {
   const [day, clock] = timeText(time * 1000).split(' ') as [string, string]
   if (stepSeconds >= 86_400) return day
+  // For steps below a second, the decimals without trailing zeros, such as `.25`
   const fraction =
     stepSeconds < 1
       ? time
@@ -55,6 +56,7 @@ export const zoomBy = (zoom: (startMs: number, endMs: number) => void) => [
     const startMs = plot.posToVal(left, 'x') * 1000
     const endMs = plot.posToVal(left + width, 'x') * 1000
     zoom(startMs, endMs)
+    // Lets the page offer to show what changed in this range
     announceDrag(startMs, endMs)
   },
 ]

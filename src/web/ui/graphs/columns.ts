@@ -4,6 +4,7 @@ import type { AlignedData } from 'uplot'
 export type Columns = AlignedData
 export type Point = readonly [seconds: number, value: string]
 
+/** The time of each step, in seconds. */
 export const timesOf = (startMs: number, endMs: number, stepMs: number): number[] =>
   Array.from({ length: Math.floor((endMs - startMs) / stepMs) + 1 }, (_, i) => (startMs + i * stepMs) / 1000)
 

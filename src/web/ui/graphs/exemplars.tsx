@@ -9,6 +9,7 @@ import { LongTable } from '../design/long-table.tsx'
 import { SeriesName } from './series-name.tsx'
 import { columnFormat } from './values.ts'
 
+/** A table of the exemplars for the expression and time range of a query's result. */
 export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answered }) {
   const { answer } = useApi<ExemplarsData>('api/v1/query_exemplars', {
     parameters: {
@@ -25,6 +26,7 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
   // Labels that all series share are shown once, above the table
   const { __name__: _, ...common } = commonLabels(rows.map(({ seriesLabels }) => seriesLabels))
   const hidden = new Set(Object.keys(common))
+  // Gives all values the same number of decimals. '' means that they have no unit
   const format = columnFormat(
     rows.map(({ value }) => Number(value)),
     '',

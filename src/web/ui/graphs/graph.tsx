@@ -12,6 +12,7 @@ import styles from './graph-legend.module.css'
 
 export type Line = Readonly<{
   metric: LabelSet
+  /** A value for each step: null without a sample, and a text for NaN and infinities. */
   column: readonly (number | string | null)[]
   /** Letter of the query that this line belongs to, if there are several. */
   letter: string
@@ -33,6 +34,7 @@ type GraphProps = Readonly<{
   unit: string
 }>
 
+/** The statistics of each line in the legend, with their headings. */
 const figures = [
   ['min', 'Min'],
   ['mean', 'Mean'],
@@ -53,10 +55,12 @@ export function Graph({
 }: GraphProps) {
   // The selection is a name, because the next result may have another series at the same index
   const [selected, setSelected] = useState<string | null>(null)
+  /** The index of the line that a click in the legend shows alone; null if all are shown. */
   const only = useMemo(() => {
     const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
     return index < 0 ? null : index
   }, [lines, selected])
+  /** The statistic by which the legend is sorted; '' for the order of the result. */
   const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('mean')
   /** The line whose name is under the pointer. */
   const [hovered, setHovered] = useState<number | null>(null)
@@ -67,10 +71,12 @@ export function Graph({
     [lines, startMs, endMs, stepMs],
   )
   const { __name__: commonName, ...common } = useMemo(() => commonLabels(lines.map(({ metric }) => metric)), [lines])
+  /** The labels that all lines share. They are shown once, and left out of the names. */
   const hidden = new Set(Object.keys(common))
   /** A metric name that all lines share is left out, unless nothing else would remain. */
   const briefly = (metric: LabelSet): LabelSet =>
     commonName !== undefined && Object.keys(metric).length > hidden.size + 1 ? { ...metric, __name__: '' } : metric
+  /** In a long legend, whose names may be cut off, the labels that distinguish most lines come first. */
   const first = useMemo(() => (lines.length > fewRows ? tellingLabels(lines.map(({ metric }) => metric)) : []), [lines])
   const named = useMemo(
     () =>

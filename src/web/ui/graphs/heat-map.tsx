@@ -12,9 +12,11 @@ import styles from './graph-plot.module.css'
 
 export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: number, endMs: number) => void }) {
   const place = useRef<HTMLDivElement>(null)
+  /** Gives the plot's handler the current `zoom`, without a new plot at each rendering. */
   const latest = useRef(zoom)
   latest.current = zoom
   const [pointed, setPointed] = useState<Column | null>(null)
+  // A column has the buckets (`fields`) at one time, summed over all series
   const columns = useMemo(() => columnsOf(answer.series), [answer])
   const [themeChanges, setThemeChanges] = useState(0)
   useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
@@ -34,6 +36,8 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
         share: field.count / most,
       })),
     )
+    // uPlot draws only the axes; `distr: 3` makes one logarithmic. Its series is invisible, and `drawCells` paints the
+    // cells
     const plot = new uPlot(
       {
         width: box.clientWidth,
@@ -70,6 +74,7 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
       [columns.map(({ ms }) => ms / 1000), columns.map(() => low)],
       box,
     )
+    // Keeps the plot as wide as its box, and returns the function that destroys it
     return fitted(plot, box)
   }, [columns, themeChanges])
   const shown = pointed ?? columns.at(-1)

@@ -72,6 +72,7 @@ export function quantileOf({ fields, total }: Column, share: number): number {
 
 export type Bucket = Readonly<{ range: string; count: string; share: number }>
 
+/** By the API's boundary rule, 0 to 3: which ends of a bucket are inclusive. */
 const brackets = ['(]', '[)', '()', '[]'] as const
 
 /** Buckets with their bounds, and with their counts relative to the largest one. */

@@ -13,6 +13,7 @@ import styles from './graph-plot.module.css'
 import type { Pointer } from './tooltip.tsx'
 import { useLater } from '../navigation/later.ts'
 
+/** A period in which an alert was firing (`bad`) or pending (`waiting`). */
 export type Shade = Readonly<{ fromMs: number; toMs: number; kind: 'bad' | 'waiting' }>
 
 export type PlotProps = Readonly<{
@@ -65,13 +66,17 @@ export function Plot({
   names,
   label,
 }: PlotProps) {
+  /** The position of the tooltip, with its time and the nearest line; null while it is hidden. */
   const [near, setNear] = useState<Pointer | null>(null)
   const Tooltip = useLater(async () => (await import('./tooltip.tsx')).Tooltip)
+  /** The current plot. */
   const shown = useRef<uPlot | null>(null)
+  /** The index of the time at the cursor, for screen readers. */
   const [at, setAt] = useState<number | null>(null)
   const place = useRef<HTMLDivElement>(null)
   const [themeChanges, setThemeChanges] = useState(0)
   useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
+  /** Gives the plot's hooks the current props, without a new plot at each rendering. */
   const latest = useRef({ zoom, pointed, unit })
   latest.current = { zoom, pointed, unit }
   /** The pointer's position, which is restored when new data replaces the plot. */
@@ -135,8 +140,10 @@ export function Plot({
     shown.current = plot
     if (pointer.current !== null) plot.setCursor(pointer.current)
     else if (reached.current !== null) pointAt(plot, reached.current)
+    // Keeps the plot as wide as its box, and returns the function that destroys it
     return fitted(plot, box)
   }, [data, only, isStacked, lowest, threshold, shades, heightPx, themeChanges])
+  // uPlot's series 0 is the time axis, so line `i` is its series `i + 1`
   useEffect(() => shown.current?.setSeries(named === null ? null : named + 1, { focus: true }), [named])
   // The unit becomes known later, so only the axis is redrawn
   useEffect(() => shown.current?.redraw(false, true), [unit])
@@ -215,6 +222,7 @@ const pointAt = (plot: uPlot, index: number): void =>
   plot.setCursor({ left: plot.valToPos(plot.data[0][index]!, 'x'), top: plot.over.clientHeight / 2 })
 
 function pointerOf({ cursor: { idx, left = -1, top = -1 }, series, over }: uPlot): Pointer | null {
+  // uPlot marks the nearest series with its private field `_focus`
   const line = series.findIndex((one, i) => i > 0 && (one as { _focus?: boolean })._focus === true) - 1
   return typeof idx !== 'number' || left < 0
     ? null
@@ -243,6 +251,7 @@ function rangeOf(
   return lowest === null || lowest >= high ? [low, high] : [lowest, high]
 }
 
+/** The range of the value axis: the values and the threshold, with a margin. */
 function roomyRange(
   min: number | null,
   max: number | null,

@@ -25,7 +25,7 @@ export function readResolution(read: (name: string) => string): Resolution {
 
 /**
  * The parameters for a text that was typed: a duration, the name of a density, or nothing. Null if it is something
- * else.
+ * else. In the result, null removes a parameter from the URL.
  */
 export function typedResolution(text: string): Readonly<Record<string, string | null>> | null {
   const wanted = text.trim()

@@ -12,7 +12,10 @@ export type SampledRange = Readonly<{
 
 const steps = 60
 
-/** @param tick a relative range follows the clock only when this changes. */
+/**
+ * Divides a range into `steps` equal steps. `zoom` passes a dragged range to `set`.
+ * @param tick a relative range follows the clock only when this changes.
+ */
 export function useSampledRange(range: TimeRange, set: (range: TimeRange) => void, tick = 0): SampledRange {
   const times = useMemo(() => {
     const { startMs, endMs } = resolveRange(range, Math.floor(nowMs() / 1000) * 1000)

@@ -9,6 +9,7 @@ type Props = Readonly<{ labels: LabelSet; without: ReadonlySet<string>; first: r
 export function SeriesName({ labels, without, first }: Props) {
   const name = labels['__name__'] ?? ''
   const selector = seriesText(labels, without, first).slice(name.length)
+  // Splits `{a="1", b="2"}` into pairs: a space, the text up to `=`, the quoted value, and the comma or brace after it
   const pairs = [...selector.matchAll(/( ?)(.*?=)("(?:\\.|[^"\\])*")(.)/gs)]
   return (
     <code>

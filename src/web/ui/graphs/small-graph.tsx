@@ -25,7 +25,9 @@ export function SmallGraph({ expr, reading, range }: { expr: string; reading: st
   const parameters = { query: expr, ...timesOfQuery(range) }
   const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
   const { answer, problem } = useLoadState(JSON.stringify(parameters), load, { isPaused: !isInView })
+  // Shows the server's warnings about missing data in the page's notice
   useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
+  // The unit needs a request too, so it is not asked for until the graph has been in view
   const unit = useUnit(isInView || answer !== null ? [expr] : [])
   const points = (answer?.data.result[0]?.values ?? []).filter(([, value]) => Number.isFinite(Number(value)))
   const values = points.map(([, value]) => Number(value))

@@ -13,17 +13,20 @@ import styles from './sparkline.module.css'
 type Props = Readonly<{
   points: readonly Point[]
   range: SampledRange
+  /** Formats the value under the pointer. */
   text: (value: number) => string
   /** The value at the lower edge. */
   low?: number
   /** The least value at the upper edge. */
   high?: number
+  /** Chooses the line's colour. */
   level?: StateKind | undefined
   /** Disables zooming, because within a link the end of a drag would also follow the link. */
   isInLink?: boolean
   class?: string | undefined
 }>
 
+/** The height of the SVG's view box, whose width is the number of steps. */
 const height = 100
 
 export function Sparkline({ points, range, text, low = 0, high = low, level, isInLink = false, class: own }: Props) {
@@ -52,6 +55,7 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
       const fromMs = startMs + Math.min(from, to) * stepMs
       const toMs = startMs + Math.max(from, to) * stepMs
       zoom(fromMs, toMs)
+      // Lets the page offer to show what changed in this range
       announceDrag(fromMs, toMs)
     }
     setFrom(null)

@@ -7,6 +7,7 @@ const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)
 const minute = 60
 const hour = 3_600
 const day = 86_400
+/** Round durations in seconds. */
 const clockSteps = [
   ...[1, minute].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
   ...[1, 2, 3, 6, 12].map((count) => count * hour),
@@ -16,7 +17,7 @@ const clockSteps = [
 /** Seconds per unit, for the units whose labels `durationTicks` writes. */
 const durations = new Map(Object.entries({ ns: 1e-9, µs: 1e-6, ms: 1e-3, s: 1, m: minute, h: hour, d: day }))
 
-/** Null unless the values are durations or times. */
+/** Null unless the values are durations or times. Otherwise, the length of one unit in seconds. */
 function secondsOf(unit: string): number | null {
   if (/^(time|dtdurations|dthms|dtdhms|clocks)$/.test(unit)) return 1
   return /^(dtdurationms$|clockms$|dateTime|time:)/.test(unit) ? 1e-3 : (durations.get(unit) ?? null)
@@ -27,6 +28,7 @@ export function tickSteps(unit = ''): number[] {
   if (/^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.test(unit)) return powersOfTwo
   const seconds = secondsOf(unit)
   if (seconds === null) return decimalSteps
+  // Round durations in the axis' unit. Below the smallest of them, ticks are decimal
   const whole = clockSteps.filter((step) => step >= seconds).map((step) => Math.round(step / seconds))
   return [...decimalSteps.filter((step) => step < whole[0]!), ...whole]
 }

@@ -11,7 +11,9 @@ export type Pointer = Readonly<{ area: HTMLElement; leftPx: number; topPx: numbe
 
 type Props = Readonly<{
   pointer: Pointer
+  /** A column of times in seconds, then one of values for each line. */
   data: Columns
+  /** The index of the only visible line; null if all are visible. */
   only: number | null
   names: readonly string[] | undefined
   lineStyles: readonly LineStyle[] | undefined
@@ -30,6 +32,7 @@ export function Tooltip({ pointer, data, only, names, lineStyles, unit }: Props)
   }, [])
   const { left, top } = pointer.area.getBoundingClientRect()
   const point = { x: left + pointer.leftPx, y: top + pointer.topPx }
+  /** 1 for a line that is drawn thicker. Such lines are listed first. */
   const strength = (line: number): number => Number(lineStyles?.[line]?.isStrong === true)
   const all = data
     .slice(1)

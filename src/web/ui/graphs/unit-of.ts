@@ -1,5 +1,8 @@
 // Derives the unit of an expression's values from the names of its metrics. By Prometheus' conventions, a name ends
 // with its unit, such as `_seconds`. Units are identified by Grafana's names.
+//
+// A `QueryPart` is a node of the syntax tree: `name` is its operation, such as `sum by (job)` or `/`, `parts` are its
+// operands, and `text` is its whole expression.
 import { mayBeTimestamp } from '../../../../protocols/http/metric-types.ts'
 import type { QueryPart } from '../../../../protocols/http/query-parts.ts'
 
@@ -51,6 +54,7 @@ function unitOfPart({ name, text, type, parts }: QueryPart, { isObserved = false
   const word = /^[a-z_0-9]+/i.exec(name)?.[0] ?? name
   const units = parts.map((part) => unitOfPart(part))
   const known = units.filter((unit) => unit !== null)
+  // The unit of the last operand that has one: parameters come before the series, as in `topk(5, x)`
   const first = known.at(-1) ?? none
   if (counting.test(word) || odd.test(word)) return none
   if (word === 'timestamp') return { of: 'time', isRate: false }
@@ -60,10 +64,12 @@ function unitOfPart({ name, text, type, parts }: QueryPart, { isObserved = false
   if (comparisons.test(name) || /^(and|or|unless)\b/.test(name)) return units[0] ?? none
   const left = units[0] ?? null
   const right = units[1] ?? null
+  // Whether an operand is a literal, or the operator is unary
   const isNumber = units.length < 2 || left === null || right === null
   if (name.startsWith('*') || name.startsWith('^') || name.startsWith('%')) return none
   if (name.startsWith('/')) {
     if (isNumber) return none
+    // Equal units give a ratio. Dividing by a plain count gives a mean, which keeps the unit
     const isSame = left.of === right.of && left.isRate === right.isRate
     if (isSame) return left.of === '' ? none : { of: 'percentunit', isRate: false }
     return right.of === '' && left.isRate === right.isRate ? { of: left.of, isRate: false } : none
@@ -71,6 +77,7 @@ function unitOfPart({ name, text, type, parts }: QueryPart, { isObserved = false
   if (name.startsWith('-') || name.startsWith('+')) {
     if (isNumber) return first
     if (left.of !== right.of || left.isRate !== right.isRate) return none
+    // The difference between two times is a duration
     return left.of === 'time' ? { of: 's', isRate: false } : left
   }
   return first

@@ -20,6 +20,7 @@ export const valueInUnit = (value: number, unit: string): string =>
  * of a second.
  */
 function timestampTicks(ticks: readonly number[]): string[] {
+  // Each pair is a slice of `2026-12-21 03:02:15.250`
   for (const [start, end] of [
     [5, 16],
     [11, 19],

@@ -21,10 +21,12 @@ const columnDigitsMax = 7
  */
 export function columnFormat(values: readonly number[], unit: string): (value: number) => string {
   const sizes = values.map(Math.abs).filter((size) => size > 0 && size < Infinity)
+  // The decimal exponents of the smallest and the largest value
   const low = Math.floor(Math.log10(smallest(sizes)))
   const high = Math.floor(Math.log10(largest(sizes)))
   if (unit !== '' || sizes.length === 0 || high >= 3 || high < -4) return (value) => valueText(value, unit)
   let decimals = Math.min(Math.max(3 - high, 1 - low), columnDigitsMax - 1 - Math.max(0, high))
+  // Drops the decimals that are zero in all values
   while (decimals > 0 && sizes.every((size) => size.toFixed(decimals).endsWith('0'))) decimals--
   return (value) => {
     const text = value.toFixed(decimals)

@@ -8,6 +8,7 @@ import { classes } from '../design/classes.ts'
 import styles from './incident-annotations.module.css'
 import { shortened } from '../alerts/annotation-text.ts'
 
+/** These annotations come first, and are shown without their names. */
 const sentences = ['summary', 'description']
 
 export function Annotations({ annotations }: { annotations: LabelSet }) {
@@ -18,6 +19,7 @@ export function Annotations({ annotations }: { annotations: LabelSet }) {
       (name) => !sentences.includes(name) && (name !== 'runbook_url' || webLink(annotations[name]) === null),
     ),
   ]
+  // `splitAtLinks` gives texts and addresses in turn, so odd indexes are links. `shortened` rounds long floats
   return names.map((name) => (
     <p
       key={name}

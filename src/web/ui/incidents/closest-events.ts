@@ -13,6 +13,7 @@ const matchingLabels = ['pod', 'instance', 'service', 'job']
 /** @param events are related to the alert, and precede it. */
 export function closestFirst<T extends RankedEvent>(events: readonly T[], alert: LabelSet): T[] {
   const distanceOf = ({ labels }: T): number => {
+    // Such a deployment ranks after all events with a matching label, but before the rest
     if (labels === undefined) return matchingLabels.length
     const index = matchingLabels.findIndex((name) => name in alert && labels[name] === alert[name])
     return index < 0 ? matchingLabels.length + 1 : index

@@ -48,9 +48,11 @@ const icons = {
   reloaded: FileCog,
 }
 
+/** A time and a text. `level` chooses the colour, and `kind` the icon. */
 export type ShownEvent = TimelineRow &
   Readonly<{ level: StateKind; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
 
+/** `dataEnd` marks an alert that ended only because its data did, so the problem may still exist. */
 function levelOf(event: IncidentEvent, labels: LabelSet): ShownEvent['level'] {
   if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
   if (event.kind === 'ended' && event.dataEnd !== undefined) return 'warning'
@@ -63,7 +65,10 @@ function iconOf(event: IncidentEvent): keyof typeof icons {
   return event.kind === 'ended' && event.dataEnd !== undefined ? 'dataEnded' : event.kind
 }
 
-/** The events in the record of an incident. `isChange` marks the changes of its state. */
+/**
+ * The events in the record of an incident. `isChange` marks the changes of its state. An incident is one occurrence of
+ * an alert. Its `firedMs` is null if it has only been pending.
+ */
 export function recordedEvents({ timeline, firedMs, labels }: Incident, linksSilences: boolean): ShownEvent[] {
   return timeline.map((event) => ({
     atMs: event.atMs,

@@ -13,6 +13,7 @@ export const datedFigure = (title: string, ms: number): Figure => [
   timeText(ms).slice(0, 10),
 ]
 
+/** Entries that are false are left out, so callers can write `condition && figure`. */
 export const Figures = ({
   of,
   class: own,

@@ -16,6 +16,7 @@ import { queryLink, type LabelSet } from '../text.ts'
 import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
+/** The shortest range to which dragging zooms. */
 const lengthMsMin = 10_000
 /** A longer expression is folded away, because its many lines would distract from the summary and the graph. */
 const unfoldedLengthMax = 200
@@ -24,10 +25,14 @@ const expressionLengthMax = 1_000
 
 type Props = Readonly<{
   expr: string
+  /** The rule's `for` duration. */
   forMs: number
   labels: LabelSet
   unit: string
-  /** The incident, which is shown with the time around it unless the user has chosen a range. */
+  /**
+   * The incident, which is shown with the time around it unless the user has chosen a range. An incident is one
+   * occurrence of the alert; its `endMs` is null while it lasts. Without one, the last hour is shown.
+   */
   around: Readonly<{ startMs: number; endMs: number | null }> | undefined
   /**
    * The page of an alert takes over the time range of the previous page. Its URL parameters are the alert's labels, so

@@ -1,5 +1,8 @@
 // A graph of an alert's expression and the threshold it is compared with. The periods in which the alert was pending or
 // firing are shaded. They come from the recorded incidents.
+//
+// An incident is one occurrence of an alert: it is pending from `startMs`, and fires from `firedMs` until `endMs`. The
+// last two are null until that happens.
 import { useMemo, useState } from 'preact/hooks'
 import { incidentStates, type IncidentList } from '../../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
@@ -18,6 +21,7 @@ const linesMax = 20
 
 type Props = Readonly<{
   expr: string
+  /** The rule's `for` duration. */
   forMs: number
   labels: LabelSet
   /** Selects the alert by these labels. */
@@ -38,6 +42,8 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
   // A range may reach into the future, where an active incident must not be drawn
   const activeUntilMs = Math.min(endMs, now)
   const range = inSeconds({ startMs, endMs })
+  // If the expression compares a query with a number, only that query is drawn, so that values on both sides of the
+  // threshold are visible
   const comparison = parts?.comparison ?? null
   const query = comparison?.text ?? expr
   const times = { ...range, step: String(stepMs / 1000) }
@@ -105,6 +111,7 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
   )
 }
 
+/** The number of a series' labels whose values the alert does not have. */
 const differences = (alert: LabelSet, series: LabelSet): number =>
   Object.entries(series).filter(([name, value]) => name !== '__name__' && alert[name] !== value).length
 

@@ -1,4 +1,7 @@
 // A list of incidents, each with its state, time, duration, and who was notified or acknowledged it.
+//
+// An incident is one occurrence of an alert: it is pending from `startMs`, and fires from `firedMs` until `endMs`. The
+// last two are null until that happens. `dataEnd` is set if it ended only because its data did.
 import { BellOff, MailX, Send, UserCheck, type IconNode } from 'lucide'
 import { dataEndText } from '../../../../protocols/http/incident-text.ts'
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
@@ -110,6 +113,9 @@ function Track({
   )
 }
 
+/**
+ * What was done about an incident. `acknowledgedBy` is null if nobody acknowledged it, and '' if the name is missing.
+ */
 function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): (readonly [IconNode, string])[] {
   return [
     receivers.length > 0 && ([Send, `Notified ${receivers.join(', ')}`] as const),

@@ -1,4 +1,8 @@
 // Links to incidents, and their states and times in words.
+//
+// An incident is one occurrence of an alert: it is pending from `startMs`, and fires from `firedMs` until `endMs`. The
+// last two are null until that happens. The end reason `unknown` means that nobody saw the end, so its time is an
+// estimate.
 import type { Format } from '../../../../protocols/http/incident-text.ts'
 import { incidentsPath, type ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { levelOf } from '../alerts/severity.ts'
@@ -39,6 +43,10 @@ const placeOf = ({ state }: ListedIncident): number => (state === 'firing' ? 0 :
 export const activeFirst = (incidents: readonly ListedIncident[]): readonly ListedIncident[] =>
   incidents.toSorted((a, b) => placeOf(a) - placeOf(b) || (b.firedMs ?? b.startMs) - (a.firedMs ?? a.startMs))
 
+/**
+ * The colour (`of`) and the text of an incident's badge. `cleared` means that it ended while it was pending, and
+ * `dataEnd` that it ended only because its data did.
+ */
 export function stateOf({ state, endReason, dataEnd, labels }: ListedIncident) {
   if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
@@ -53,6 +61,7 @@ export const hasLabels = (labels: LabelSet, wanted: LabelSet): boolean =>
   Object.entries(wanted).every(([name, value]) => labels[name] === value)
 export const areSameLabels = (a: LabelSet, b: LabelSet): boolean => hasLabels(a, b) && hasLabels(b, a)
 
+/** The formats for the sentences about an incident, with the caller's format for times. */
 export const formatWith = (time: Format['time']): Format => ({
   time,
   duration: lengthText,

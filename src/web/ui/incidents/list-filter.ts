@@ -25,6 +25,7 @@ export function defaultRange(parameters: URLSearchParams): TimeRange {
   const last = parameters.get('last') ?? ''
   const lastMs = readDuration(last)
   const to = parameters.get('to') ?? 'now'
+  // Null unless `to` is an absolute time, which needs no current time, hence the 0
   const endMs = to.startsWith('now') ? null : timeOf(to, 0, 'end')
   if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
   return {
@@ -33,6 +34,10 @@ export function defaultRange(parameters: URLSearchParams): TimeRange {
   }
 }
 
+/**
+ * `selectors` is null if the search text is invalid. `isUndelivered` selects incidents for which a receiver got no
+ * notification because all attempts failed.
+ */
 export function listFilter(parameters: URLSearchParams, range: TimeRange, { startMs, endMs }: ResolvedRange) {
   return {
     range,

@@ -12,7 +12,10 @@ export const rangeParameters = ({ startMs, endMs }: Range) => ({
 
 const minuteMs = 60_000
 
-/** An incident with the time before and after it. The range follows the clock until that time has passed. */
+/**
+ * An incident with the time before and after it. The range follows the clock until that time has passed. An incident is
+ * one occurrence of an alert, and its `endMs` is null while it lasts.
+ */
 export function rangeAround(
   incident: Readonly<{ startMs: number; endMs: number | null }> | undefined,
   now: number,

@@ -1,4 +1,7 @@
 // The rules that paged most, at night, or for a short time, each with a link to its backtest.
+//
+// An incident is one occurrence of an alert, and has "paged" if a receiver was notified of it. A backtest shows when a
+// rule would have fired in the past.
 import { FlaskConical } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { shortIncidentMs, type IncidentSummary } from '../../../../protocols/http/incidents.ts'
@@ -23,6 +26,7 @@ const manyRules = 50
 
 type Props = Readonly<{
   summary: IncidentSummary
+  /** The key of the column by which rules are sorted. Any other text selects the default. */
   order: string
   setOrder: (order: string) => void
   /** The link to the incidents of a rule. */
@@ -106,6 +110,7 @@ function backtestOf(name: string, groups: RulesData['groups'], time: Props['time
   if (found.length !== 1) return found.length === 0 ? null : `rules?${new URLSearchParams({ search: name }).toString()}`
   const { group, rule } = found[0]!
   const draft = draftOfRule(group, rule)
+  // A group that was saved through the API may belong to a tenant, whose series the backtest must read
   const tenant = group.saved?.tenant ?? ''
   return `draft?${new URLSearchParams([...draft, ...Object.entries({ ...time, ...(tenant !== '' && { tenant }) })]).toString()}`
 }

@@ -1,5 +1,8 @@
 // Events in the half hour before an incident: restarts, deployments, failed targets, reloaded configurations, and other
 // alerts.
+//
+// An incident is one occurrence of an alert. `related` events concern its machine, pod, namespace or job, and the
+// others are `elsewhere`. `gaps` are the server's warnings that data is missing.
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { rangeBefore, type NearbyEvent } from '../../../../protocols/http/target-events.ts'
 import { EventList } from './event-list.tsx'

@@ -54,6 +54,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
 
   const notes = [...limitNotes, ...skippedTimeNotes(incident, now)]
+  // `samples`: the incident was rebuilt from the series ALERTS. `rule`: a rule of this server produced it
   if (source === 'samples')
     notes.push('This incident began before incidents were recorded, so only its labels and times are known.')
   if (source === 'rule' && flags !== null && !hasAlertmanager(flags))

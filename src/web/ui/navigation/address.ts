@@ -5,6 +5,7 @@ import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
 /** The kind of server that has delivered this page, which it writes into the HTML. */
 export const serves: Serves =
   document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
+/** Whether the server is a trial: a temporary run beside a Prometheus, which notifies nobody. */
 export const isTrial = 'trial' in document.documentElement.dataset
 const home = serves === 'alertmanager' ? 'notifications' : 'overview'
 
@@ -66,7 +67,10 @@ export function useAddress(): Address {
   return address
 }
 
-/** A parameter of the present page, which is stored in the address. */
+/**
+ * A parameter of the present page, which is stored in the address. Its value is `otherwise` while it is absent, and
+ * setting that value removes it.
+ */
 export function useParameter(name: string, otherwise = ''): [string, (value: string) => void] {
   const { page, parameters } = useAddress()
   const set = (value: string): void => {
@@ -78,7 +82,10 @@ export function useParameter(name: string, otherwise = ''): [string, (value: str
   return [parameters.get(name) ?? otherwise, set]
 }
 
-/** A parameter that may occur several times, such as `state=firing&state=pending`. */
+/**
+ * A parameter that may occur several times, such as `state=firing&state=pending`. Returns its values, and a function
+ * that adds or removes one.
+ */
 export function useChoices(
   name: string,
   otherwise: readonly string[] = [],

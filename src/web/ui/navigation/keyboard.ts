@@ -18,6 +18,7 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
   latest.current = commands
   useEffect(() => {
     let gPressedAtMs = -Infinity
+    /** Ctrl+K opens the search for pages, `?` the help, and `/` focuses the page's filter or query editor. */
     const pressed = (event: KeyboardEvent): void => {
       if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
         event.preventDefault()

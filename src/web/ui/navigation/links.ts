@@ -22,6 +22,7 @@ export function followLink(event: MouseEvent): void {
   // The manual keeps no such state, and scrolls to its anchors itself
   if (needsLoad && !link.startsWith('manual?')) return
   event.preventDefault()
+  // Stores the scroll position, which `restoreScrolling` needs when the user comes back
   history.replaceState({ ...history.state, scrollY }, '')
   goTo(link)
   scrollTo(0, 0)

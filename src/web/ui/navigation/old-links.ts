@@ -21,6 +21,7 @@ export function newAddress(hash: string, serves: Serves): string | null {
   if (page === 'status') return 'status'
   if (page === 'settings') return 'notifications?preferences=1'
   if (page !== 'silences') return withParameters('notifications', parameters)
+  // `#/silences/new`, `#/silences/<id>` or `#/silences/<id>/edit`. The parameter `new` opens the form
   if (rest[0] === 'new') parameters.set('new', '1')
   else if (rest[0] !== undefined) {
     parameters.set('id', rest[0])
@@ -29,7 +30,7 @@ export function newAddress(hash: string, serves: Serves): string | null {
   return withParameters('silences', parameters)
 }
 
-/** Converts links to pages of earlier versions of Prometheus. */
+/** Converts links to pages of earlier versions of Prometheus. Null if the link needs no change. */
 export function newPrometheusAddress(page: string, search: string, hash: string): string | null {
   const parameters = new URLSearchParams(search)
   const hasPools = page === 'targets' || page === 'service-discovery'
@@ -39,7 +40,8 @@ export function newPrometheusAddress(page: string, search: string, hash: string)
     parameters.set('pool', pool)
     return withParameters(page, parameters)
   }
-  // Links to rule groups have backslashes before special characters
+  // Links to rule groups have backslashes before special characters.
+  // `#content` is the target of the link "Skip to the content"
   if (page === 'rules' && hash.length > 1 && hash !== '#content')
     return withParameters(page, new URLSearchParams({ search: decoded(hash.slice(1)).replaceAll('\\', '') }))
   // Alerting rules that are not firing are on the page of rules

@@ -1,6 +1,8 @@
 // /alert?alertname=…&label=…: one alert as it is now, its latest incident, and its incidents in the last thirty days.
 // The URL contains its labels. With `__at`, a time in ms or as RFC 3339, it leads to the incident that was active
 // then: a notification knows that time, but not the id. `__from` and `__to` are the range of the graph.
+//
+// An incident is one recorded occurrence of an alert. Its `firedMs` is null until it fires, and `endMs` until it ends.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import { dataEndText } from '../../../../protocols/http/incident-text.ts'
@@ -143,6 +145,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
 
+  /** Set if the last incident ended only because its data did, so that the problem may still exist. */
   const dataEnd = state === null ? latest?.dataEnd : undefined
   const kind = dataEnd === undefined ? stateKind(state, labels, rule?.health) : 'off'
   // "Not firing" may be shown only once the sources have loaded. `isReliable` means current and complete

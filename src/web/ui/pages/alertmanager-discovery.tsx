@@ -25,6 +25,7 @@ export default function AlertmanagersPage() {
     everyMs: 30_000,
     isEnabled: flags !== null && !isAgent,
   })
+  // The failing service discoveries. Those of scrape jobs have an empty `alertmanagers`
   const troubles = (
     useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
   ).filter((one) => one.alertmanagers !== '')
@@ -37,6 +38,7 @@ export default function AlertmanagersPage() {
     if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, { replace: true })
   }, [isHere, link])
   const active = (answer?.data.activeAlertmanagers ?? []).map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
+  /** The address of the embedded Alertmanager; '' if there is none. */
   const own = ownAlertmanager(flags ?? {})
   const all = [...new Set([...(own === '' ? [] : [own]), ...active])]
   const dropped = answer?.data.droppedAlertmanagers ?? []

@@ -14,6 +14,7 @@ type Status = Readonly<{
   cluster: Readonly<{ name?: string; status: string; peers: readonly Readonly<{ name: string; address: string }>[] }>
   config: Readonly<{ original: string }>
   timeZoneData: string
+  /** Despite its name in Alertmanager's API, the time of the start. */
   uptime: string
   versionInfo: Readonly<Record<string, string>>
 }>

@@ -42,10 +42,12 @@ export default function AlertsPage() {
   const [search, setSearch] = useParameter('search')
   const [groupBy, setGroupBy] = useParameter('by', byName)
 
+  // By the fingerprint of an alert: its last notification if that failed, and the time of its last delivered one
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const incidents = useActiveIncidents()
+  // A row for each alert. `sent` is the same alert in the Alertmanager, and the recorded incidents give exact times
   const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [answer, known, incidents])
 
   const found = search === '' ? all : all.filter((row) => matches(search, searchedText(row)))

@@ -55,6 +55,7 @@ export default function ClusterPage() {
   const damaged = count('damaged')
   const healthy = count('healthy')
 
+  // `machineLoss` says whether the hive would survive the loss of one machine
   const { natsServers = [], machineLoss } = status
   const natsTroubled = troubledNatsServers(status).length
   // Other nodes do the work of a node that is slow, or that cannot reach its targets
@@ -150,6 +151,7 @@ export default function ClusterPage() {
   )
 }
 
+/** A hive is settled when every replica is on its intended node. */
 function HealthBadge({ isDegraded, isSettled }: { isDegraded: boolean; isSettled: boolean }) {
   if (isDegraded) return <State of="bad" isBadge children="Degraded" />
   if (!isSettled) return <State of="waiting" isBadge children="Rebalancing" />

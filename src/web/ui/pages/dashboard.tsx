@@ -34,6 +34,7 @@ export default function DashboardPage() {
         Choose one from the <a href="dashboards">list of dashboards</a>.
       </LaterEmpty>
     )
+  // The dashboard is still loading, or has failed to. The page's frame shows that
   if (dashboard?.uid !== uid) return null
   return (
     <>
@@ -62,6 +63,7 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
   const labels = Object.fromEntries(
     [...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])),
   )
+  // While this is true, the page shows "Loading …". The effect replaces the labels in the URL
   const hasLabels = Object.keys(labels).length > 0
   useEffect(() => {
     if (!hasLabels) return
@@ -96,6 +98,7 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
 function Editable({ dashboard, parameters, reload }: OpenedProps) {
   const mayEdit = editsDashboards(useFlags())
   const { uid, readOnly } = dashboard
+  // `readOnly` is the reason why the dashboard cannot be changed; '' if it can
   const isEditing = mayEdit && readOnly === '' && parameters.has('edit')
   const [isCopying, setCopying] = useState(false)
   const Editor = useLaterIf(isEditing, async () => (await import('../dashboard/editing/edit-mode.tsx')).Editor)

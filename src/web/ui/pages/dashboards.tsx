@@ -22,6 +22,7 @@ import { combined, tag as expressionTag } from './overview/combined-query.ts'
 import styles from './dashboards/dashboard-list.module.css'
 
 const tagsMax = 12
+/** Whether the server has generated the dashboard from the metrics of a job. */
 const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
 // A failed probe also counts as down. For a probed site, `up` only says that the blackbox exporter responds
 const healthQuery = combined({
@@ -38,6 +39,7 @@ function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
     everyMs: 30_000,
     isEnabled: isWanted,
   })
+  // `combined` has joined both expressions into one query. The label `expressionTag` says which one a series comes from
   const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
   const valueOf = (some: readonly WireSeries[], name: string): number =>
     Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1] ?? 0)
@@ -72,7 +74,8 @@ export default function DashboardsPage() {
   const chips = [...counts]
     .map(([value, some]) => ({ value, name: value.slice(0, 60), count: some.length }))
     .sort((a, b) => b.count - a.count)
-  // Users' own dashboards come first, and the many generated ones of jobs last
+  // Users' own dashboards come first, and the many generated ones of jobs last.
+  // `isOwn` marks the built-in dashboards
   const rankOf = (some: readonly ListedDashboard[]): number =>
     Number(some.every(({ isOwn }) => isOwn)) + Number(some.every(isOfJob))
   const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(
@@ -199,6 +202,7 @@ type EntryProps = Readonly<{
 
 function Entry({ dashboard, health, isStarred, toggleStar }: EntryProps) {
   const { uid, title, tags, panels, drawn } = dashboard
+  // `drawn` counts the panels that this application can draw
   const size = `${drawn === panels ? '' : `${drawn} of `}${panels} ${panels === 1 ? 'panel' : 'panels'}`
   return (
     <li class={styles.entry}>

@@ -48,11 +48,14 @@ export default function DraftPage() {
   const { parameters } = useAddress()
   const search = parameters.toString()
   const rule = useMemo(() => readDraft(parameters), [search])
+  /** Counts the backtests that the user has started, so that each moves a relative range to the present. */
   const [runs, setRuns] = useState(0)
+  /** The range in the URL; null if it has none. */
   const own = readRange(parameters)
   // The form keeps its state and focus while this page changes the URL, and begins anew if something else does, such as
   // the back button
   const form = useRef({ search, generation: 0 })
+  /** The query string that this page wrote last. Any other one raises `generation`, which mounts the form anew. */
   const ownSearch = useRef('')
   if (form.current.search !== search)
     form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
@@ -72,6 +75,7 @@ export default function DraftPage() {
   const DraftSave = useLaterIf(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
   const chooseTenant = (chosen: string): void =>
     show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), own)
+  /** Passes a newly chosen range from `chooseTime` to the form's submit handler. Null at all other times. */
   const chosenTime = useRef<TimeRange | null>(null)
   const chooseTime = (time: TimeRange, replace: boolean): void => {
     const fields = document.forms.namedItem('draft')
@@ -82,6 +86,7 @@ export default function DraftPage() {
     fields.requestSubmit()
     chosenTime.current = null
   }
+  // Without a range in the URL, the one chosen on a previous page is used. Null if there is neither
   const [chosenRange, setRange] = useCarriedRange(own, chooseTime)
   const time = chosenRange ?? defaultRange
   const range = useMemo(() => {
@@ -144,7 +149,9 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
     isEnabled: !isEmpty,
   })
   const isParsed = parts.state === 'current'
+  /** The expression divided into query, operator and threshold; null if it does not compare with a number. */
   const comparison = parts.answer?.data.comparison ?? null
+  /** Whether the expression is complete enough for a backtest. */
   const isCondition = isParsed && (isSubmitted || comparison !== null)
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
   const backtest = useApiState<Backtest>('api/promhive/backtest', {
@@ -156,6 +163,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
     isEnabled: isCondition,
   })
   const result = backtest.answer?.data
+  /** The result for the drafted rule, which is the only one in the backtest. */
   const found = result?.rules[0]
   const failures = found?.failures ?? null
   const views = useLaterIf(isCondition, async () => ({
@@ -169,6 +177,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   // The form splits the expression into query and threshold only once, when it mounts. So it waits for the parser
   const hasForm = useRef(false)
   hasForm.current ||= isEmpty || isParsed || parts.problem !== ''
+  // Shows "Loading …"
   if (!hasForm.current) return <Problem text="" waits />
   // Warns of a label that contains the alert's value. This is checked here, because such a label often makes the
   // backtest exceed its limits and return no result

@@ -23,8 +23,11 @@ import { OneMetric } from './explore/explore-metric.tsx'
 import { inListOrder, prefixOf } from './explore/metric-order.ts'
 import styles from './explore/explore.module.css'
 
+/** The number of metrics that are shown at first. Each click on "more" adds four times this number. */
 const cardsStep = 24
+/** The most buttons for prefixes of names, such as `node`. */
 const prefixesMax = 12
+/** The most label names or values in a list of choices. */
 const choicesMax = 1000
 const typeNames = { counter: 'Counter', gauge: 'Gauge', histogram: 'Histogram', summary: 'Summary', unknown: 'Untyped' }
 /** What the expression of a small graph computes from all series. */
@@ -34,6 +37,7 @@ export default function ExplorePage() {
   const { parameters } = useAddress()
   // Links of earlier releases have a parameter such as `range=6h`
   const length = readDuration(parameters.get('range') ?? '')
+  // Without such a parameter, the page takes over the range that was chosen on the previous page
   const [range, set] = useTimeRange(
     { from: `now-${length === null ? '1h' : oneUnit(length)}`, to: 'now' },
     length === null,

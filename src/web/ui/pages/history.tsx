@@ -1,4 +1,7 @@
 // /history: each server's blocks in the bucket, with time ranges and resolutions, waiting uploads, and problems.
+//
+// A group is the blocks with the same external labels and resolution. Its `gaps` are the time ranges without a block,
+// and `isOwn` marks the groups of this server or hive.
 import { Archive } from 'lucide'
 import type { HistoryGroup, HistoryOverview } from '../../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../server/flags.ts'
@@ -34,6 +37,7 @@ export default function HistoryPage() {
         )}
       </>
     )
+  // `listedMs` is when the bucket was last listed; null before the first time. `waiting` are the blocks to upload
   const { bucket, listedMs, uploadedUntilMs, groups, waiting, partialBlocks, problems } = answer.data
   const oldest = waiting[0]
   const own = isHive(flags) ? 'this hive' : 'this server'

@@ -1,4 +1,8 @@
 // /incident?id=…: the permanent page of an incident, as it was recorded. `from` and `to` are the range of its graph.
+//
+// An incident is one occurrence of an alert: it is pending from `startMs`, and fires from `firedMs` until `endMs`. The
+// last two are null until that happens. Its `source` is a `rule` of this server, an alert that another server `posted`,
+// or old `samples` of ALERTS.
 import { History, MailX } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import { dataEndText } from '../../../../protocols/http/incident-text.ts'
@@ -62,7 +66,9 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   const rule = useRule(incident)
   const unit = useUnit(rule === null ? [] : [rule.expr])
   const Changes = useLater(async () => (await import('../changes/incident-changes.tsx')).IncidentChanges)
+  // The labels in the Alertmanager: with external labels, and after relabelling
   const sentLabels = { ...labels, ...addedLabels }
+  // The Alertmanager's alerts and silences, which are loaded only while the incident fires. `sent` is its alert there
   const { known, isAcknowledged, reload: reloadKnown } = useKnown(useApi, state === 'firing')
   const sent = state === 'firing' ? finderOf(known.alerts)(sentLabels) : undefined
   const { of, word } = stateOf(incident)

@@ -1,5 +1,8 @@
 // /incidents: what happened in a range of time, and which rules paged most. The URL contains the filter and the page of
 // the list.
+//
+// An incident is one occurrence of an alert, and has "paged" if a receiver was notified of it. The parameter `after`
+// selects a later page of the list, and the response's `next` is its value for the following page, or null.
 import { ChevronRight, ChevronsLeft, History, MailX, Moon } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import {
@@ -69,6 +72,7 @@ export default function IncidentsPage() {
   // The server's pages are ordered by start, so an incident that has been firing for long may be on a later one
   const isFiringElsewhere =
     next !== null && !parameters.has('after') && (filter.states.length === 0 || filter.states.includes('firing'))
+  // Requests the firing ones separately in that case. Null selectors disable the request
   const firing = useIncidents<IncidentList>(
     '',
     { ...filter, states: ['firing'], selectors: isFiringElsewhere ? filter.selectors : null },
@@ -76,6 +80,7 @@ export default function IncidentsPage() {
   )
   const shown = new Map([...(firing.answer?.data.incidents ?? []), ...incidents].map((one) => [one.id, one]))
   const lengthMs = (endMs ?? now) - startMs
+  /** The time range for the links to backtests. */
   const backtest = {
     last: lengthMs <= dayMs ? '1d' : lengthMs <= 7 * dayMs ? '7d' : '30d',
     ...(endMs !== null && endMs < now && { end: String(endMs / 1000) }),
@@ -164,6 +169,7 @@ function useIncidents<T>(
   // These parameters are never sent, because `times` overrides them. They only identify the range, so that the response
   // stays while the clock advances, but is discarded for another range
   const identity = { start: range.from, ...(endMs !== null && { end: range.to }) }
+  // Such a range changes its times as the clock advances, which refreshes the data. Other ranges need polling
   const followsClock = /^now[^/]*$/.test(range.from)
   return useApiState<T>(incidentsApi + path, {
     parameters: { ...filter, ...identity },

@@ -47,6 +47,7 @@ export default function MonitorsPage() {
       (chosen.length === 0 || chosen.includes(shownState(resource))) &&
       matches(search, `${resource.kind} ${resource.namespace}/${resource.name} ${resource.reason}`),
   )
+  // The first 200 resources, and a button that shows 500 more
   const [shown, more] = useFirst(found, 200, 500)
   if (answer === 'disabled')
     return (

@@ -78,6 +78,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   // The server evaluates a filter that consists of matchers. Any other text is searched for here
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
+  /** Whether the user may flush a group at once. */
   const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
   const { answer, state, again } = useApi<readonly SentGroup[]>(alertmanagerPath('api/v2/alerts/groups'), {
     parameters: { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
@@ -95,6 +96,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     parameters: deliveries,
     everyMs: 10_000,
   }).answer?.data
+  // By the fingerprint of an alert: its last notification, if that failed
   const lost = useMemo(() => lostMessages(history), [history])
   // `customGrouping` and `group` come only from links in the format of Alertmanager's own UI
   const [by, setBy] = useParameter('customGrouping')
@@ -110,11 +112,13 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
     for (const alert of alerts) all[fateOf(alert)]++
     return all
   }, [alerts])
+  /** How many groups are listed. */
   const [groupsShown, setGroupsShown] = useState(50)
   /** An alert's fate is `active`, or the reason why it is suppressed. By default, only active alerts are shown. */
   const isShown = (fate: Fate): boolean => (parameters.get(fate) ?? String(fate === 'active')) === 'true'
   const toggle = (fate: Fate): void => {
     const next = new URLSearchParams(parameters)
+    // The URL has a parameter only for a choice that differs from the default
     if (isShown(fate) === (fate === 'active')) next.set(fate, String(!isShown(fate)))
     else next.delete(fate)
     go(page, next, { replace: true })
@@ -191,4 +195,5 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
 const keyOf = (receiver: string, labels: LabelSet): string =>
   JSON.stringify([receiver, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))])
 
+/** The rank of the worst severity. Lower is worse. */
 const worstOf = (alerts: readonly SentAlert[]): number => smallest(alerts.map(({ labels }) => rankOf(labels)))

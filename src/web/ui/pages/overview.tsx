@@ -24,6 +24,7 @@ import { Summary } from './overview/summary.tsx'
 import { isTrial } from '../navigation/address.ts'
 
 export default function OverviewPage() {
+  // The last hour, or less while the server has only a few minutes of samples
   const firstRange = useFirstRange({ from: 'now-1h', to: 'now' })
   const [chosen, choose] = useTimeRange(firstRange)
   const { startMs, endMs } = resolveRange(chosen, nowMs())
@@ -35,7 +36,9 @@ export default function OverviewPage() {
     parameters: { health: 'down' },
     everyMs: 10_000,
   })
+  // Faults that keep alerts from firing or arriving, such as a job without targets
   const blindSpots = useBlindSpots()
+  // The web sites that the blackbox exporter probes
   const sites = useSites()
   const machines = useMachines(alerts.firing)
 

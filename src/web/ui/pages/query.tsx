@@ -21,6 +21,7 @@ const linkedExpr = performance
 const rangeIn = (parameters: URLSearchParams, panel: number) =>
   readRange((name) => parameters.get(`g${panel}.${name}`) ?? '')
 
+/** Sets parameters of one panel. A list is a repeated parameter, and null removes one. */
 function write(parameters: URLSearchParams, panel: number, values: PanelValues): void {
   for (const [name, value] of Object.entries(values)) {
     parameters.delete(`g${panel}.${name}`)
@@ -30,6 +31,7 @@ function write(parameters: URLSearchParams, panel: number, values: PanelValues):
 
 export default function QueryPage() {
   const { parameters } = useAddress()
+  // If a notification has led here, the incidents of its alert are shown above the query
   const isLinked = linkedExpr !== null && parameters.get('g0.expr') === linkedExpr
   const OfAlert = useLaterIf(isLinked, async () => (await import('./query/query-of-alert.tsx')).OfAlert)
   const numbers = new Set<number>()

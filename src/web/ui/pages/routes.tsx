@@ -1,5 +1,8 @@
 // /routes: shows and tests the routes in use, and edits the routes, receivers and templates of a tenant, or those of no
 // tenant.
+//
+// The server keeps earlier versions. The version '' means that nothing is saved, and in the list it marks a deletion.
+// `parts` has the Alertmanager configuration as YAML, and the template files.
 import { Save, Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { SavedRoutesData, SavedRoutesParts } from '../../../../protocols/http/saved-routes.ts'
@@ -27,6 +30,7 @@ import styles from './notifications/routes.module.css'
 type Edited = Readonly<{ parts: SavedRoutesParts; version: string }>
 
 export default function RoutesPage() {
+  // The tenants that the user may configure; null if the user is not restricted to some
   const tenants = tenantsWith('configure')
   const [tenant, setTenant] = useParameter('tenant', tenants?.[0] ?? '')
   const about = `These routes get ${tenant === '' ? 'all alerts' : `the alerts of ${tenant}`}, in addition to the routes of the configuration file.`
@@ -58,14 +62,17 @@ function Editor({ tenant }: { tenant: string }) {
   const [edited, setEdited] = useState(() => JSON.parse(draft(draftKey) ?? 'null') as Edited | null)
   const [outcome, setOutcome] = useState<Readonly<{ done?: string; problem?: string; isBusy?: boolean }>>({})
   const [isDeleting, setDeleting] = useState(false)
+  /** Also keeps the changes in the browser, so that they survive a reload. Null discards them. */
   const edit = (next: Edited | null): void => {
     keepDraft(draftKey, next && JSON.stringify(next))
     setEdited(next)
   }
+  /** @param version '' for the current one. */
   const load = async (version = '') =>
     JSON.parse(
       await exchange('GET', `alertmanager/api/promhive/config?version=${version}`, null, tenantHeader(tenant)),
     ) as SavedRoutesData
+  /** Disables the form during `work`. Afterwards, shows the message `done`, or the error. */
   const run = (work: () => Promise<void>, done = ''): void => {
     setOutcome({ isBusy: true })
     work().then(
@@ -85,6 +92,7 @@ function Editor({ tenant }: { tenant: string }) {
     edit(null)
   }
   const change = async (method: 'POST' | 'DELETE'): Promise<void> => {
+    // The server refuses the change if someone else has saved since the editing began
     const condition = version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` }
     await exchange(method, 'mimir/api/v1/alerts', method === 'POST' ? JSON.stringify(parts) : null, {
       ...tenantHeader(tenant),
@@ -92,6 +100,7 @@ function Editor({ tenant }: { tenant: string }) {
     })
     await reset()
   }
+  /** Puts an earlier version into the editor. Saving it then replaces the current version. */
   const restore = async (earlier: string): Promise<void> =>
     edit({ parts: (await load(earlier)).parts ?? parts, version: saved.version })
   const isBusy = outcome.isBusy === true

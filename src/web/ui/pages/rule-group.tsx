@@ -1,4 +1,7 @@
 // /rule-group?tenant=…&namespace=…&name=…: edits a saved rule group as YAML. Without `name`, it creates one.
+//
+// A saved group is one that was created through the UI or API, not in a rule file. Its address is its tenant, namespace
+// and name. The server keeps earlier versions, and the version '' in that list marks a deletion.
 import { Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboards/edits.ts'
@@ -60,8 +63,10 @@ async function load(address: GroupAddress): Promise<Source & Readonly<{ versions
 }
 
 function Editor({ opened }: { opened: GroupAddress }) {
+  // `opened` is from the URL. `address` differs only for a new group, whose tenant and namespace the user chooses
   const [address, setAddress, discardAddress] = useForm(`address ${groupLink(opened)}`, opened)
   const [saved, setSaved] = useState<Awaited<ReturnType<typeof load>> | null>(null)
+  // The unsaved changes, which the browser keeps across reloads; null if there are none
   const [edited, setEdited] = useState(() => JSON.parse(draft(groupLink(opened)) ?? 'null') as Source | null)
   const [isDeleting, setDeleting] = useState(false)
   const { isBusy, problem, run } = useChange()
@@ -86,6 +91,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
     )
 
   const { text, version } = edited ?? saved
+  /** After the change has succeeded, discards the unsaved text and returns to the list of rules. */
   const finish = (change: Promise<unknown>): void => run(() => change.then(() => (edit(null), goTo('rules'))))
   const restore = (earlier: string): void =>
     run(async () => edit({ text: await textOf(opened, earlier), version: saved.version }))

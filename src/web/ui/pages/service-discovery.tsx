@@ -26,10 +26,12 @@ export default function DiscoveryPage() {
     parameters: { state: 'dropped', scrapePool: '-' },
     everyMs: 30_000,
   })
+  // The failures of service discovery, each with its pool
   const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', { everyMs: 30_000 }).answer?.data ?? []
   const kept = useApi<TargetsOverview>('api/v1/targets/overview', { everyMs: 30_000 }).answer?.data
   const [pool, setPool] = useParameter('pool')
   const [search, setSearch] = useParameter('search')
+  // The chosen chips: `active` for kept targets, `dropped`, both or none
   const [state, chooseState] = useChoices('state')
   const isSearched = search.trim() !== ''
   const found = useApi<DiscoveredCounts>('api/promhive/discovered', {
@@ -37,14 +39,17 @@ export default function DiscoveryPage() {
     everyMs: 30_000,
     isEnabled: isSearched,
   }).answer?.data
+  // The numbers of targets by pool. During a search, only matching targets count
   const keptIn: Counts = isSearched
     ? new Map(Object.entries(found ?? {}).map(([name, { kept: count }]) => [name, count]))
     : new Map(kept?.pools.map(({ name, up, down, unknown }) => [name, up + down + unknown]))
   const droppedIn: Counts = isSearched
     ? new Map(Object.entries(found ?? {}).map(([name, { dropped: count }]) => [name, count]))
     : new Map(Object.entries(dropped.answer?.data.droppedTargetCounts ?? {}))
+  // Whether those numbers have arrived
   const isCounted = isSearched ? found !== undefined : kept !== undefined && dropped.answer !== null
   const fails = (name: string): boolean => troubles.some(({ scrapePool }) => scrapePool === name)
+  /** Whether the pool is listed. A search hides pools without a matching target in the chosen state. */
   const isWanted = (name: string): boolean => {
     if (pool !== '' && name !== pool) return false
     const has = { active: (keptIn.get(name) ?? 0) > 0, dropped: (droppedIn.get(name) ?? 0) > 0 }
@@ -59,6 +64,7 @@ export default function DiscoveryPage() {
   const pools = (answer?.data.scrapePools ?? [])
     .filter(isWanted)
     .toSorted((a, b) => Number(fails(b)) - Number(fails(a)))
+  // The first 100 pools. `more` is a button for 500 more, or null
   const [shown, more] = useFirst(pools, 100, 500)
   return (
     <>

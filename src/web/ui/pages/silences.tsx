@@ -3,6 +3,8 @@
 //
 // In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
 // `edit` or `copy` fills the form from a schedule.
+//
+// A schedule is a silence that repeats. Each repetition is a window, for which the server creates an ordinary silence.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
@@ -104,6 +106,7 @@ export default function SilencesPage() {
   const isEditing = parameters.has('new') && may('silence')
   const template = templateOf(parameters, schedules.answer?.data ?? [])
   const needsTemplate = parameters.has('edit') || parameters.has('copy')
+  // The form takes its initial values only once, so it waits for the silence or schedule that the URL names
   const hasFormData = (id === '' || answer !== null) && (!needsTemplate || template !== undefined)
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
@@ -211,6 +214,7 @@ function NoSilences({ id, hasOthers }: Readonly<{ id: string; hasOthers: boolean
   )
 }
 
+/** Whether the silence is a future window of one of these schedules. The id of such a silence names its schedule. */
 function isNextWindow({ id, status }: Silence, schedules: readonly ScheduleResponse[]): boolean {
   const scheduleId = parseOccurrenceId(id)?.scheduleId
   return status.state === 'pending' && schedules.some((one) => one.id === scheduleId)

@@ -1,4 +1,7 @@
 // /status: information about this server, who loads it, its running queries and its slowest ones.
+//
+// The responses keep Prometheus' field names. `buildUser` has Promhive's version, `goVersion` that of Node, and
+// `GOMAXPROCS` the number of threads.
 import { CircleStop } from 'lucide'
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import type { BuildInfoData, RuntimeInfoData } from '../../../../protocols/http/prometheus-responses.ts'
@@ -28,6 +31,7 @@ export default function StatusPage() {
   }).answer?.data
   const build = useApi<BuildInfoData>('api/v1/status/buildinfo').answer?.data
   const flags = useFlags()
+  // An agent only forwards samples, so it has no retention and runs no queries
   const hasSamples = flags !== null && flags['agent'] !== 'true'
   return (
     <>
@@ -85,6 +89,7 @@ export default function StatusPage() {
 
 function Queries() {
   const { answer, again } = useApi<QueriesOfServer>('api/promhive/queries', { everyMs: 3_000 })
+  // `send` posts an admin request, and reloads the list after it has succeeded
   const { problem, send } = useOrder(again)
   if (answer === null) return null
   const { running, slowest, canStop } = answer.data
@@ -106,6 +111,7 @@ function Queries() {
   )
 }
 
+/** @param stop null if these queries cannot be stopped. */
 const QueryList = ({
   queries,
   stop,

@@ -1,5 +1,7 @@
 // /targets: the health of all targets, errors grouped by reason, then all pools with their targets.
 // The server filters and counts targets, because there may be a hundred thousand.
+//
+// A site is an address that the blackbox exporter probes. It is dead if its probe fails.
 import { Crosshair, SearchX } from 'lucide'
 import type { SeriesData, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../design/button.tsx'
@@ -46,6 +48,7 @@ export default function TargetsPage() {
     everyMs: 10_000,
     isEnabled: hasTotal,
   }).answer?.data
+  // The number of targets that have an `up` series, but that this server does not scrape
   const others = hasTotal && answer !== null ? Number(total?.result[0]?.value?.[1] ?? 0) - sizeOf(counts) : 0
   return (
     <>
@@ -114,6 +117,7 @@ function Figures({
   const [slowest] = listed
     .filter(({ health }) => health !== 'unknown')
     .sort((a, b) => b.lastScrapeDuration - a.lastScrapeDuration)
+  // The response counts all targets, but may list only some
   const isComplete = listed.length === sizeOf(counts)
   return (
     <KeyFigures>

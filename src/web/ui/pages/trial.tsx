@@ -1,5 +1,8 @@
 // /trial: the report of `promhive try`, which runs Promhive beside a Prometheus and compares the two. Each comparison
 // has a verdict. The verdict `version` is a difference that an upgrade of that Prometheus would also bring.
+//
+// `obstacles` are the things that a migration would not carry over, and `problems` says why the report is incomplete.
+// `progress` describes the first round of comparisons, and is '' once that is complete.
 import { manualLink } from '../../../../protocols/http/manual.ts'
 import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import {
@@ -79,6 +82,7 @@ function summaryOf({ comparisons, progress, problems, obstacles, scrapes }: Tria
   if (has('different')) return { kind: 'bad', text: 'differences found' } as const
   if (problems.length > 0 || !has('equal')) return { kind: 'warning', text: 'incomplete' } as const
   if (has('version') || obstacles.length > 0) return { kind: 'warning', text: 'needs attention' } as const
+  // `scrapes` is true if the trial also scrapes the targets itself
   return { kind: 'good', text: scrapes ? 'no difference found' : 'the engines agree' } as const
 }
 

@@ -32,6 +32,7 @@ const views = [
   ['series', 'Series'],
 ] as const
 
+/** The choices for how recently a series must have been created to count as new. */
 const windows = [
   ['10m', '10 minutes'],
   ['1h', '1 hour'],
@@ -43,6 +44,7 @@ export default function TsdbPage() {
   const job = parameters.get('job') ?? ''
   const metric = parameters.get('metric') ?? ''
   const label = parameters.get('label') ?? ''
+  // The scope restricts the page to some series. '' means no restriction
   const scope = { job, metric, label }
   const [view, setView] = useParameter('view', 'disk')
   if (job + metric + label !== '')
@@ -74,6 +76,7 @@ export default function TsdbPage() {
 }
 
 function Disk() {
+  // The form is loaded only if the admin API is enabled, and the user may use it
   const Deleting = useLaterIf(
     takesOrders(useFlags()),
     async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
@@ -88,6 +91,7 @@ function Disk() {
 
 const AllSeries = ({ scope }: { scope: Scope }) => <Cardinality scope={scope} limits={useLimits()} />
 
+/** Breadcrumbs from all series down to the current scope. */
 function Path({ scope: { job, metric, label } }: { scope: Scope }) {
   const steps: readonly (readonly [kind: string, name: string, scope: Scope])[] = [
     ['job', job, { job, metric: '', label: '' }],
@@ -118,8 +122,10 @@ function Path({ scope: { job, metric, label } }: { scope: Scope }) {
 
 function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: LimitsResponse | undefined }>) {
   const { job, metric, label } = scope
+  // Whether the page covers all series
   const isTop = job + metric + label === ''
   const [window, setWindow] = useParameter('window', '1h')
+  // The server also counts the series by each value of `focusLabel`
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
   const status = useApi<TsdbStatusData>('api/v1/status/tsdb', { parameters: query })
   const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { parameters: { ...query, limit: '10', window } })
@@ -128,6 +134,7 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
   const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(
     ({ name }) => name,
   )
+  // Which rules, dashboards and queries use the listed metrics is requested once both lists have arrived
   const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
   const used = useApi<MetricUseData>('api/promhive/cardinality/use', {
     parameters: {
@@ -149,6 +156,7 @@ function Cardinality({ scope, limits }: Readonly<{ scope: Scope; limits?: Limits
   const showsJobs = job + label === ''
   const showsMetrics = metric + label === ''
   const showsLabels = label === ''
+  /** Leaves out the labels that the scope fixes to one value. */
   const ownLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
     rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
   return (
@@ -225,6 +233,7 @@ type FiguresProps = Readonly<{
 }>
 
 function Figures({ counts, growth, limits, isTop }: FiguresProps) {
+  // `totalSeries` counts the series in the scope, and `head.numSeries` all series in memory
   const { headStats: head, totalSeries = head.numSeries } = counts
   // The limits below are refreshed, so a count from the time of loading would soon contradict them
   const allSeries = limits === undefined || limits.isEstimate || isTenant ? head.numSeries : limits.series
@@ -250,6 +259,7 @@ function Figures({ counts, growth, limits, isTop }: FiguresProps) {
   )
 }
 
+/** Names the metric with the most new series, the job with most of those, and their label with the most values. */
 function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
   const { cause, addedSeries, sinceMs, seriesByMetricName } = growth
   if (cause === null)

@@ -1,5 +1,8 @@
 // The button that acknowledges a firing alert, or withdraws its acknowledgement. Users who may not set silences do not
 // see it.
+//
+// An acknowledgement says that someone is handling the alert. It is a special silence that stops repeated
+// notifications.
 import { Undo2, UserCheck } from 'lucide'
 import { useState } from 'preact/hooks'
 import { acknowledgementPath } from '../../../../protocols/http/acknowledgements.ts'
@@ -29,6 +32,7 @@ export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, change
   const [chosen, setChosen] = useState<Props['alert'] | null>(null)
   const [problem, setProblem] = useState('')
   const Dialog = useLaterIf(chosen !== null, async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog)
+  // The page comes from an Alertmanager itself, or from a server that may have one inside
   if (!(serves === 'alertmanager' ? may('silence') : setsSilences(flags))) return null
   const withdraw = (): void => {
     setProblem('')

@@ -26,6 +26,7 @@ type Props = Readonly<{
 }>
 
 export function AcknowledgeDialog({ alert, changed, close }: Props) {
+  // `caller` is the signed-in user, whose name is fixed. It is null if the server has no sign-in
   const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
   const [{ note }, change, discard] = useForm(`acknowledge ${alert.fingerprint} ${alert.startsAt}`, { note: '' })
   const [problem, setProblem] = useState('')

@@ -42,6 +42,7 @@ export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const target = equalMatchers(labels).filter(({ name }) => name === 'job' || name === 'instance')
   const isOfTarget = named.includes('up') && target.length > 0
   const match = { 'match[]': `{__name__=~"${markers}", ${matchersText(target)}}` }
+  // Those of the `markers` that the target has
   const exposed = useApi<readonly string[]>('api/v1/label/__name__/values', {
     parameters: match,
     liveParameters: {
@@ -59,6 +60,7 @@ export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const all =
     labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
   const { alertname: _, ...own } = labels
+  // The dashboard page uses the parameters `label-…` to preselect its variables
   const about = [
     ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),
     ['from', String(Math.round(sinceMs - beforeMs))],

@@ -1,5 +1,6 @@
 // Formats the sizes of files and of memory.
 
+/** Uses decimal units: 1 KB is 1000 bytes. */
 export function bytesText(bytes: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
   let value = bytes

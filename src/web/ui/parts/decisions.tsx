@@ -15,7 +15,9 @@ export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readon
 
 export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
 
-/** Null if the alert is not acknowledged. */
+/**
+ * Null if the alert is not acknowledged. An acknowledgement is a silence whose comment names the alert's fingerprint.
+ */
 export function acknowledgementOfAlert(
   { status, fingerprint }: SentAlert,
   silences: readonly NamedSilence[],
@@ -30,7 +32,10 @@ export function acknowledgementOfAlert(
   return null
 }
 
-/** Removes the index if it is 0, because most receivers have only one integration of a kind. */
+/**
+ * Removes the index if it is 0, because most receivers have only one integration of a kind.
+ * @param receiver the name of one integration, which ends with its index in brackets.
+ */
 export const integrationText = (receiver: string): string => receiver.replace(/\[0\]$/, '')
 
 export const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`

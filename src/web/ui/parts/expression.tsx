@@ -11,7 +11,9 @@ type Props = Readonly<{
   /** Changes each time the text is changed by something other than typing. */
   version: number
   set: (text: string) => void
+  /** Called on Enter. */
   run: () => void
+  /** Called on Escape. */
   cancel: () => void
   /** The editor's code is loaded once this is true. The query page uses it to let the first result load first. */
   wantsEditor: boolean
@@ -20,6 +22,7 @@ type Props = Readonly<{
 
 export function Expression(props: Props) {
   const { text, version, set, run, cancel, wantsEditor, label } = props
+  /** Whether the editor has replaced the plain field. */
   const [isOpen, setOpen] = useState(false)
   const field = useRef<HTMLTextAreaElement>(null)
   const place = useRef<HTMLDivElement>(null)

@@ -22,6 +22,7 @@ type Props = Readonly<{
 }>
 
 export function FoldCard({ title, aside, figures, actions, opens, children }: Props) {
+  /** Whether the user has opened or closed the card; null before that. */
   const [chosen, choose] = useState<boolean | null>(null)
   const hasOpened = useRef(false)
   hasOpened.current ||= opens

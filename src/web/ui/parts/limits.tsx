@@ -55,6 +55,7 @@ export function MemoryBudget() {
   )
 }
 
+/** A limit applies to the series whose label `by` has this value, or with two special names to all series. */
 const nameOf = ({ by, value }: Pick<LimitUse, 'by' | 'value'>): string =>
   by === '__memory__' ? 'All series, by memory' : by === '__total__' ? 'All series' : `${by}=${quoted(value)}`
 

@@ -15,6 +15,7 @@ import styles from './load-boundary.module.css'
 type Props = Readonly<{ of?: readonly Loaded<unknown>[]; children?: ComponentChildren }>
 
 export function LoadBoundary({ of = [], children }: Props) {
+  // The set is changed in place. A new object around it causes the rendering
   const [{ reported }, setReported] = useState({ reported: new Set<Loaded<unknown>>() })
   const report = useCallback((loaded: Loaded<unknown>) => {
     setReported({ reported: reported.add(loaded) })
@@ -31,7 +32,12 @@ export function LoadBoundary({ of = [], children }: Props) {
   )
 }
 
+/**
+ * The notices for these requests. `gaps` are the server's warnings that an answer is incomplete. The class `late`
+ * delays an element, so that it does not flash during a quick load.
+ */
 function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
+  /** Why the server cannot be reached; '' if it can. */
   const outage = useOutage()
   const failed = all.filter(({ problem }) => problem !== '')
   const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))

@@ -28,6 +28,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
   const [search, setSearch] = useState('')
   const [remark, setRemark] = useState('')
   const [problem, setProblem] = useState('')
+  /** The query that was just deleted, which "Undo" saves again. */
   const [gone, setGone] = useState<NamedQuery | null>(null)
   const typed = exprs.filter((expr) => expr.trim() !== '')
   const showOutcome = ({ remark = '', problem = '' }): void => {
@@ -40,6 +41,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
     if (nameQuery(query)) showOutcome({ remark: `“${query.name}” is saved in this browser.` })
     else showOutcome({ problem: 'The query is not saved: the storage of this browser is full.' })
   }
+  /** Imports the chosen file. */
   const take = async (): Promise<void> => {
     const chosen = file.current?.files?.[0]
     if (chosen === undefined) return

@@ -6,7 +6,9 @@ import { goTo } from '../navigation/address.ts'
 export type Scope = Readonly<{ job: string; metric: string; label: string }>
 
 export function ScopeLink({ to, children }: { to: Scope; children: ComponentChildren }) {
+  // Keeps the time window that is chosen on the cardinality page
   const window = new URLSearchParams(location.search).get('window') ?? ''
+  // With nothing chosen, the page must be told to show its view of the series
   const view = to.job + to.metric + to.label === '' ? 'series' : ''
   const parameters = Object.entries({ ...to, view, window }).filter(([, value]) => value !== '')
   const href = `tsdb-status?${new URLSearchParams(parameters).toString()}`

@@ -5,6 +5,7 @@ import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
 import { isTrial } from '../navigation/address.ts'
 
+/** For each feature, the flag that enables it and the right that using it needs. */
 const features = {
   'Editing dashboards': ['web.enable-dashboard-editing', 'edit'],
   'Saving rules': ['web.enable-config-api', 'configure'],
@@ -15,6 +16,7 @@ const features = {
 export function SwitchedOff({ feature }: { feature: keyof typeof features }) {
   const flags = useFlags()
   const [flag, right] = features[feature]
+  // A trial is a temporary run beside a Prometheus, and shows no such hints
   if (isTrial || flags === null || flags[flag] === 'true' || !may(right)) return null
   return (
     <p class="hint small">

@@ -13,6 +13,7 @@ export function expressionOf(
   quantile = 0.9,
 ): string {
   const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name)
+  /** The selector for the name with this suffix. A name with unusual characters is quoted inside the braces. */
   const named = (suffix: string): string => {
     const inside = [...(isPlain ? [] : [JSON.stringify(name + suffix)]), ...filters.map(matcherText)].join(', ')
     return `${isPlain ? name + suffix : ''}${inside === '' ? '' : `{${inside}}`}`

@@ -78,6 +78,7 @@ export function importQueries(text: string): Readonly<{ added: number } | { prob
   if (!keep([...all.values()])) return { problem: 'The browser has no room for them.' }
   const history = Array.isArray(found.history) ? found.history.filter((one) => typeof one === 'string') : []
   const known = new Set(pastQueries())
+  // `noteQuery` puts a query first. So the imported history is added first, and this browser's own ends up before it
   for (const one of [...history.filter((text) => !known.has(text)).toReversed(), ...[...known].toReversed()])
     noteQuery(one)
   return { added }

@@ -2,6 +2,7 @@
 import { remember, remembered } from '../browser/remembered.ts'
 
 const queriesMax = 100
+/** Longer queries are not kept. */
 const textMax = 5_000
 
 export function pastQueries(): readonly string[] {

@@ -8,7 +8,10 @@ const unreadable = 'Some samples cannot be read now.'
 export const diagnosisText = (message: string, lastSample: string | number | undefined): string =>
   lastSample === undefined ? message : `${message} The last matching sample was at ${clockText(lastSample)}.`
 
-/** @param gaps the warnings of the empty result that data is missing. */
+/**
+ * Returns '' if the server has no explanation.
+ * @param gaps the warnings of the empty result that data is missing.
+ */
 export async function whyEmpty(
   query: string,
   timeMs: number,

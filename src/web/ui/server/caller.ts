@@ -9,7 +9,10 @@ export const may = (right: Right): boolean => caller?.rights.includes(right) ?? 
 /** Whether the caller sees only the data of some tenants. */
 export const isTenant = caller !== null && caller.tenants !== null
 
-/** The tenants for which the caller has a right; null if it is not restricted. */
+/**
+ * The tenants for which the caller has a right; null if it is not restricted. A grant gives rights for some tenants, or
+ * with `tenants` null for all.
+ */
 export function tenantsWith(right: Right): readonly string[] | null {
   const grants = caller?.grants.filter(({ rights }) => rights.includes(right) || rights.includes('admin'))
   return grants?.every(({ tenants }) => tenants !== null) === true

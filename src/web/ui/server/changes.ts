@@ -1,4 +1,6 @@
 // Requests that change something on the server.
+//
+// Each has `ownPageHeader`, by which the server knows that it comes from its own page and not from another site.
 import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { ApiFailure, errorMessageOf, read, type Envelope } from './api.ts'
 

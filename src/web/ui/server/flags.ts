@@ -34,10 +34,14 @@ export const takesOrders = (flags: Flags | null): boolean => flags?.['web.enable
 export const editsDashboards = (flags: Flags | null): boolean =>
   flags?.['web.enable-dashboard-editing'] === 'true' && may('edit')
 
-/** Whether silences can be created in the Alertmanager inside the server. */
+/**
+ * Whether silences can be created in the Alertmanager inside the server. Without an access file, `caller` is null, and
+ * flags decide instead of rights.
+ */
 export const setsSilences = (flags: Flags | null): boolean =>
   showsAlertmanager(flags) &&
   (caller === null ? flags?.['web.enable-silences'] === 'true' || takesOrders(flags) : may('silence'))
 
+/** Whether the user can save routes and receivers of that Alertmanager. */
 export const editsRoutes = (flags: Flags | null): boolean =>
   showsAlertmanager(flags) && flags?.['web.enable-config-api'] === 'true' && may('configure')

@@ -28,7 +28,10 @@ type Options = Readonly<{
   isPaused?: boolean
 }>
 
-/** Like `useLoad`, for callers that show all four states themselves or pass them to a `LoadBoundary`. */
+/**
+ * Like `useLoad`, for callers that show all four states themselves or pass them to a `LoadBoundary`. The states are
+ * `loading`, `failed`, `outdated` and `current`.
+ */
 export function useLoadState<T>(key: string | null, load: Load<T>, options: Options = {}): Loaded<T> {
   const { subject = key, everyMs = 0, tick = '', isPaused = false } = options
   const [, redraw] = useState({})

@@ -29,8 +29,11 @@ export class Loader<T> {
   everyMs = 0
   readonly #onChange: () => void
   #request = new AbortController()
+  /** When the pending request was sent; null if there is none. */
   #pendingSinceMs: number | null = null
+  /** The latest argument of `advance`. */
   #wantedTick = ''
+  /** The tick of the last request. Null makes the next `advance` send one in any case. */
   #sentTick: string | null = null
 
   /** @param previous the state of the loader that this one replaces. Its answer shows as outdated until a new one. */
@@ -58,11 +61,13 @@ export class Loader<T> {
     if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send({ isPoll })
   }
 
+  /** Sends the request again at once, and aborts a pending one. */
   readonly again = (): void => {
     if (this.value.state === 'failed') this.#set({ state: 'loading', answer: null, problem: '' })
     void this.#send({ isPoll: false })
   }
 
+  /** Aborts a pending request. Unless the answer is current, the next `advance` loads it again. */
   cancel(): void {
     this.#request.abort()
     if (this.#pendingSinceMs !== null || this.value.state !== 'current') this.#sentTick = null
@@ -75,6 +80,7 @@ export class Loader<T> {
     const after = (ms: number, act: () => void) => setTimeout(() => signal.aborted || act(), ms)
     this.#pendingSinceMs = Date.now()
     this.#sentTick = this.#wantedTick
+    // Marks an old answer as outdated, without an error
     if (this.value.state === 'current' && nowMs() - this.value.atMs > this.everyMs + oldMs) this.#fail('')
     // The first load of data that is not polled, such as a backtest, may take long without being reported as late
     const timer = after(lateMs, () => (this.everyMs > 0 || this.value.state !== 'loading') && this.#fail(late))
@@ -104,6 +110,7 @@ export class Loader<T> {
   }
 }
 
+/** When the pointer last moved. */
 let movedMs = -Infinity
 globalThis.addEventListener?.('pointermove', () => (movedMs = performance.now()), { passive: true })
 

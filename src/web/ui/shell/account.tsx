@@ -9,6 +9,7 @@ import styles from './account.module.css'
 
 export function Account() {
   const [hasFailed, setFailed] = useState(false)
+  // The server has no access file, so there are no accounts
   if (caller === null) return null
   if (caller.credential === 'anonymous')
     return (

@@ -11,6 +11,7 @@ import { Icon } from '../design/icon.tsx'
 import { stateIcons, type StateKind } from '../design/state.tsx'
 import styles from './counts.module.css'
 
+/** A count beside the link to `page` in the navigation. */
 type Mark = Readonly<{
   page: string
   kind: StateKind
@@ -19,6 +20,7 @@ type Mark = Readonly<{
   link: string
   /** Description for one, and for several. */
   what: readonly [string, string]
+  /** Null if the number is unknown. */
   count: (counts: AlertCounts) => number | null
 }>
 

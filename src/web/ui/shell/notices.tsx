@@ -11,6 +11,7 @@ import { clockText } from '../text.ts'
 import styles from './notices.module.css'
 
 type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
+/** The progress of replaying the log at a start. */
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
 /** A literal, because importing `manualTopics` would add all topics to the bundle that every page loads first. */
@@ -23,6 +24,7 @@ export function Notices({ path }: Readonly<{ path: string }>) {
   const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))
+  // Tells the rest of the page whether the server can be reached
   useEffect(() => setOutage(problem), [problem])
   return (
     <div role="status" class={problem === '' ? '' : styles.outage}>

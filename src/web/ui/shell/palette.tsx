@@ -27,6 +27,7 @@ const manualAfterMs = 400
 
 export function Palette({ pages, close }: { pages: readonly Command[]; close: () => void }) {
   const [typed, setTyped] = useState('')
+  /** The index of the highlighted result. */
   const [at, setAt] = useState(0)
   const isPrometheus = serves === 'prometheus'
   const hasSilences = showsAlertmanager(useFlags()) || !isPrometheus
@@ -50,6 +51,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
     const timer = window.setTimeout(() => setSearchesManual(true), manualAfterMs)
     return () => window.clearTimeout(timer)
   }, [typed])
+  // `manual.answer` is the search function, once its index has loaded
   const manual = useManualSearch({ isWanted: searchesManual })
 
   const found = useMemo(() => {

@@ -41,6 +41,7 @@ export function Preferences({ close }: { close: () => void }) {
   const [theme, setTheme] = useState(chosenTheme)
   const [zone, setZone] = useState(() => remembered('zone') ?? '')
   const [size, setSize] = useState(shownMax)
+  /** The browser's time zone, which the choice '' stands for. */
   const own = Intl.DateTimeFormat().resolvedOptions().timeZone
   return (
     <Dialog title="Preferences" close={close}>

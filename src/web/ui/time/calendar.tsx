@@ -11,6 +11,7 @@ const nameOf = (day: string, options: Intl.DateTimeFormatOptions): string =>
   new Date(day).toLocaleDateString('en-GB', { ...options, timeZone: 'UTC' })
 
 type Props = Readonly<{
+  /** `first` and `last` are the ends of the selected range. */
   first: string
   last: string
   today: string
@@ -31,6 +32,7 @@ export function Calendar({ first, last, today, isOneDay = false, choose }: Props
     hasMovedByKey.current = false
   }, [cursor])
   const month = new Date(`${cursor.slice(0, 7)}-01`)
+  /** The start of the month that is `by` months after the shown one. */
   const monthMs = (by: number): number => Date.UTC(month.getUTCFullYear(), month.getUTCMonth() + by)
   const days = Array.from({ length: (monthMs(1) - monthMs(0)) / dayMs }, (_, i) => dayAt(monthMs(0) + i * dayMs))
   const click = (day: string): void => {

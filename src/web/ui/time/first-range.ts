@@ -17,6 +17,7 @@ const stepSeconds = 300
  * @param mayShorten false if a user has chosen the default, as in the file of a dashboard.
  */
 export function useFirstRange(usual: TimeRange, mayShorten = true): TimeRange {
+  /** True once the server has too many minutes of scrapes for a shorter range, which ends the requests. */
   const [isMature, setMature] = useState(false)
   const hasChosen = useAddress().parameters.has('from')
   const isLastHour = usual.from === 'now-1h' && usual.to === 'now'

@@ -32,6 +32,7 @@ function readInstant(text: string): number | null {
 /** @param end the present evaluation time, as it is typed. */
 export function InstantPanel({ range, end, set, close }: RangeProps & Readonly<{ end: string; close: () => void }>) {
   const [typed, setTyped] = useState(end)
+  /** An invalid time is marked only after the user has tried to apply it. */
   const [hasTried, setTried] = useState(false)
   const choose = (text: string): void => {
     const ms = readInstant(text)

@@ -22,6 +22,7 @@ const presets: readonly TimeRange[] = [
 export type PanelProps = Readonly<{
   range: TimeRange
   set: (range: TimeRange) => void
+  /** Moves both ends by shares of the range's length. Negative shares move into the past. */
   move: (startBy: number, endBy: number) => void
   close: () => void
 }>
@@ -54,6 +55,7 @@ export function RangePanel({ range, set, move, close }: PanelProps) {
 
 function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
   const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
+  /** An invalid range is marked only after the user has tried to apply it. */
   const [hasTried, setTried] = useState(false)
   const now = nowMs()
   const from = readEnd(typed.from, 'start')

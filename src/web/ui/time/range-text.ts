@@ -31,6 +31,7 @@ export function endText(end: string): string {
  * day.
  */
 export function readEnd(text: string, edge: RangeEdge): string | null {
+  // Pads an hour of one digit: `9:30` becomes `09:30`
   const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
   if (typed.startsWith('now')) return timeOf(typed, 0, edge) === null ? null : typed
   const withTime = edge === 'end' && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
@@ -52,5 +53,6 @@ export function rangeText({ from, to }: TimeRange, nowMs: number): string {
   const brief = (text: string, knownDay: string): string =>
     /^\d{4}-/.test(text) ? text.slice(text.startsWith(knownDay) ? 11 : 0, isShort ? 19 : 16) : text
   const today = timeText(nowMs).slice(0, 10)
+  // The start's day is left out only if it is today, and the range ends today. '-' matches no day
   return `${brief(start, end === 'now' || end.startsWith(today) ? today : '-')} – ${brief(end, start.slice(0, 10))}`
 }

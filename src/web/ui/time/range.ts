@@ -114,6 +114,7 @@ export function useCarriedRange(
   // The browser's back button must be able to return to an address without a range
   const isBackAtDefault = own === null && history.state?.hasDefaultRange === true
   const carried = own === null && takesCarried && !isBackAtDefault ? carriedRange() : null
+  /** False during the page's first rendering. */
   const hasArrived = useRef(false)
   useEffect(() => {
     if (carried !== null) write(carried, true)

@@ -19,6 +19,7 @@ const isSame = (a: TimeRange | undefined, b: TimeRange): boolean => a?.from === 
 export function TimePicker({ range, set, isDefault = false }: RangeProps & Readonly<{ isDefault?: boolean }>) {
   const previous = usePrevious(range, isDefault)
   const text = rangeText(range, nowMs())
+  /** Moves both ends by shares of the range's length. Negative shares move into the past. */
   const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
   const group = useRef<HTMLSpanElement>(null)
   const wasFocused = group.current?.contains(document.activeElement) === true

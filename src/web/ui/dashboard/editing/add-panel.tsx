@@ -15,6 +15,7 @@ import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 import { useForm } from '../../browser/drafts.ts'
 
+/** Loads the dashboard's JSON, has the server apply the edit to it (`drafted`), and saves the result. */
 async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
   const { text, version } = await drafted(await sourceOf(uid))
   await save(uid, (await drafted(text, [edit])).text, version)
@@ -23,6 +24,7 @@ async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
 
 export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; close: () => void }>) {
   const { answer } = useApi<DashboardList>('api/promhive/dashboards')
+  // `readOnly` is the reason why a dashboard cannot be changed; '' if it can
   const editable = (answer?.data.dashboards ?? [])
     .filter(({ readOnly }) => readOnly === '')
     .sort((a, b) => a.title.localeCompare(b.title))
@@ -47,10 +49,12 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
       unit: unit === 'time' || type === 'heatmap' ? '' : unit,
       exprs,
     } as const
+    // A new dashboard begins with an empty text
     const saved = await (uid === '' ? saveAsNew(tenant, '', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
     remember('dashboard', saved)
     setSavedUid(saved)
   }
+  // `savedUid` is set once the panel has been saved
   if (savedUid !== '')
     return (
       <FormDialog

@@ -1,4 +1,8 @@
 // Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
+//
+// `saveAsNew(tenant, json, title)` saves a dashboard under a new uid, and begins an empty one if `json` is ''. The
+// tenant is '' for users who are not restricted to tenants. `useForm` keeps a form's input across reloads until
+// `discard` is called.
 import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
@@ -46,6 +50,7 @@ export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashbo
 /** An imported dashboard keeps its uid, unless that is invalid or taken, because other dashboards link to it by uid. */
 export function ImportDashboard({ close }: Closable) {
   const [{ text, tenant }, change, discard] = useForm('import', { text: '', tenant: firstTenant('edit') })
+  /** True after the server has refused the uid, because it exists. The next attempt then imports a copy. */
   const [isTaken, setTaken] = useState(false)
   const [fileProblem, setFileProblem] = useState('')
   const show = (next: string, problem = ''): void => {
@@ -57,10 +62,12 @@ export function ImportDashboard({ close }: Closable) {
     if (file !== undefined) fileText(file).then(show, (thrown: unknown) => show('', messageOf(thrown)))
   }
   const act = async (): Promise<void> => {
+    // The server parses the text, without saving it
     const { uid, title } = (await drafted(text)).dashboard
     if (isTaken || !/^[\w-]{1,40}$/.test(uid))
       return goTo(dashboardLink(await saveAsNew(tenant, text, isTaken ? `${title} (copy)` : title || 'Imported')))
     try {
+      // Null: there must be no earlier version
       await save(tenantUid(uid, tenant), text, null)
     } catch (thrown) {
       setTaken(failureKind(thrown) === 'conflict')

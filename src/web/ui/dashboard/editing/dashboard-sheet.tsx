@@ -170,7 +170,10 @@ function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draf
   )
 }
 
-/** Loading a version is an edit like any other: it is shown, and can be saved or undone. */
+/**
+ * Loading a version is an edit like any other: it is shown, and can be saved or undone. An entry with the version ''
+ * records a deletion.
+ */
 function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
   const loaded = useApiState<readonly VersionData[]>('api/promhive/dashboard/versions', { parameters: { uid } })
   const { answer } = loaded

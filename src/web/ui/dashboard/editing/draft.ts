@@ -1,5 +1,8 @@
 // The unsaved state of a dashboard. Edits go to the server in order, one request at a time, and each response replaces
 // the text. The text is also kept in the browser's tab, so that it survives a reload.
+//
+// `drafted(text, edits, path)` is that request. The server applies the edits to the dashboard's JSON text without
+// saving it, and describes the panel at `path`. The response's `version` is equal for equal texts.
 import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboards/edits.ts'
 import { isTransient } from '../../server/api.ts'
 import { draft as keptDraft, keepDraft } from '../../browser/drafts.ts'
@@ -27,6 +30,7 @@ export class Draft {
   problem = ''
   readonly #uid: string
   readonly #onChange: () => void
+  /** The earlier texts, the newest last. */
   readonly #undoSteps: string[] = []
   /** Edits that have not been sent yet. */
   #typed: DashboardEdit[] = []
@@ -37,6 +41,7 @@ export class Draft {
   #last: Promise<boolean> = Promise.resolve(true)
   /** The number of requests in that queue. */
   #running = 0
+  /** Set by `discard`. */
   #isEnded = false
   /** True while an edit that renumbers panels or rows is pending. New edits are ignored meanwhile. */
   #arePathsChanging = false
@@ -84,6 +89,7 @@ export class Draft {
     this.#onChange()
   }
 
+  /** Sends an edit at once. */
   apply(edit: DashboardEdit): void {
     // The second click of a double click would delete the next panel
     if (this.#arePathsChanging) return
@@ -99,6 +105,7 @@ export class Draft {
     this.#enqueue(() => this.#send(editsOf(this.data!)))
   }
 
+  /** Makes the panel at this JSON path the selected one, `data.panel`. */
   select(path: string): void {
     this.#flush()
     this.#enqueue(() => drafted(this.data!.text, [], path))
@@ -148,6 +155,7 @@ export class Draft {
     }
   }
 
+  /** Keeps the current text for `undo`, if the request changes it. */
   async #undoable(request: Promise<DraftData>): Promise<DraftData> {
     const data = await request
     if (data.version !== this.data!.version) this.#undoSteps.push(this.data!.text)
@@ -155,6 +163,7 @@ export class Draft {
     return data
   }
 
+  /** Runs `step` after all earlier requests. Its result becomes `data`, and is kept in the tab if it is unsaved. */
   #enqueue(step: () => Promise<DraftData>): void {
     this.#running++
     this.#onChange()

@@ -62,10 +62,11 @@ export function Editor({ uid, parameters, close }: Props) {
     async () => (await import('./dashboard-sheet.tsx')).DashboardSheet,
   )
   const RowSheet = useLaterIf(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
+  // Shows "Loading …" until the draft has arrived or failed
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
 
   const rows = titledRows(sections)
-  /** Adds an empty graph, and opens its sheet. */
+  /** Adds an empty graph, and opens its sheet. Without a section, the panel goes to the end of the dashboard. */
   const addPanel = (section?: Section): void => {
     const into = section && { row: section.index, place: freePlace(section.panels.map(({ place }) => place)) }
     draft.apply({ kind: 'add', title: newPanelTitle, type: 'timeseries', unit: '', exprs: [''], into })
@@ -185,6 +186,7 @@ function SaveBar({
     }
   }
 
+  /** Saves the draft, and then calls `close`. */
   const saveMine = (): void => void finish(async ({ text }) => (await save(uid, text, draft.base), close))
   /** Resolves a conflict by overwriting what somebody else has saved meanwhile. */
   const replaceTheirs = (): void =>

@@ -12,6 +12,7 @@ export async function fileText(file: File): Promise<string> {
     throw new Error(`cannot import ${file.name}: a dashboard may have ${bytesMax / 2 ** 20} MiB`)
   if (file.size === 0) throw new Error(`cannot import ${file.name}: it is empty`)
   const bytes = new Uint8Array(await file.arrayBuffer())
+  // The first two bytes are the byte order mark, if there is one
   const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.subarray(0, 2).join()] ?? 'utf-8'
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes)

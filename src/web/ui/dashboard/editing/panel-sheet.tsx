@@ -25,7 +25,10 @@ import { Thresholds } from './settings/thresholds.tsx'
 import { Values } from './settings/values.tsx'
 import { Actions, Group, Sheet, type SheetProps } from './sheet.tsx'
 
-/** For each kind of panel, the settings that it shows. */
+/**
+ * For each kind of panel, the settings that it shows. `columns` is a bar chart, and `none` a panel that cannot be
+ * drawn.
+ */
 const groupsOf = {
   graph: [Values, GraphStyle, RightAxis, Legend, Colors, Thresholds],
   stat: [Values, Colors, Thresholds, Mappings],
@@ -44,10 +47,12 @@ const groupsOf = {
   none: [],
 }
 
+/** `sections` are the dashboard's rows with their panels. `result` is the panel's data; null until it has loaded. */
 type Props = SheetProps & Readonly<{ sections: readonly Section[]; result: PanelResult | null }>
 
 export function PanelSheet({ draft, data: { panel: source }, sections, result, close }: Props) {
   const placed = sections.flatMap(({ panels }) => panels).find(({ panel }) => panel.path === source?.path)
+  // The panel has been deleted, for example by an undo
   const isGone = source === null || placed === undefined
   useEffect(() => void (isGone && close()), [isGone])
   if (isGone) return null
@@ -96,6 +101,8 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
 function PanelSettings(props: SettingsProps) {
   const { draft, source, panel, isBusy, type } = props
   const metrics = useMetrics()
+  // Shows the chosen kind until the server has applied it. `derive` computes the edits after all pending ones, because
+  // a new kind may also change the first query
   const [kind, setKind] = usePending({
     value: source.type,
     isBusy,

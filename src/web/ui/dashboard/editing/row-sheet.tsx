@@ -1,6 +1,9 @@
 // The dashboard editor's side pane with the settings of a row.
 //
 // `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
+//
+// A section is a row with its panels, and edits address it by its `index`. `draft.settled()` waits for the pending
+// edits, and says whether they succeeded.
 import { ArrowDown, ArrowUp, Trash2 } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
@@ -21,6 +24,7 @@ type Props = SheetProps &
 
 export function RowSheet({ draft, row, rows, select, close }: Props) {
   const position = rows.findIndex(({ index }) => index === row)
+  // Closes the pane if its row no longer exists
   useEffect(() => void (position < 0 && close()), [position])
   if (position < 0) return null
 

@@ -11,6 +11,7 @@ import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import type { Draft } from './draft.ts'
 import styles from './editing-sheet.module.css'
 
+/** `draft` is the unsaved dashboard, which takes edits, and `data` is its current content. */
 export type SheetProps = Readonly<{ draft: Draft; data: DraftData; close: () => void }>
 
 type Props = Readonly<{ label: string; tabs: Readonly<Record<string, ComponentChildren>>; close: () => void }>
@@ -22,6 +23,7 @@ export function Sheet({ label, tabs, close }: Props) {
   const element = useRef<HTMLElement>(null)
   useEffect(() => {
     const before = document.activeElement
+    // A field of the sheet has taken the focus already
     if (before !== null && element.current?.contains(before) === true) return
     element.current?.focus()
     return () => void (before instanceof HTMLElement && before.focus({ preventScroll: true }))

@@ -6,7 +6,10 @@ export const newDashboardTitle = 'New dashboard'
 export const newPanelTitle = 'New panel'
 export const textPanelTitle = 'Notes'
 
-/** Leaves out the panels above the first row, and those that follow a collapsed row without belonging to it. */
+/**
+ * Leaves out the panels above the first row, and those that follow a collapsed row without belonging to it. Their
+ * sections have no row, or a transparent one, which has no header. A section is a row with its panels.
+ */
 export const titledRows = (sections: readonly Section[]): readonly Section[] =>
   sections.filter(({ row }) => row?.isTransparent === false)
 

@@ -1,4 +1,7 @@
 // The buttons on a panel that is being edited. Its handles move and resize it, by dragging or with the arrow keys.
+//
+// A `Place` is `[x, y, width, height]` in columns and lines of the grid. `placed` is the panel with its place, and
+// `section` is its row with all panels in it.
 import { GripVertical, MoveDiagonal2, Pencil } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboards/grid.ts'
@@ -18,6 +21,7 @@ const smallColumnsMax = 5
 type Grip = 'Move' | 'Resize'
 const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
 
+/** The place after a move or resize by `right` columns and `down` lines, kept within the grid. */
 function changed([x, y, width, height]: Place, grip: Grip, right: number, down: number): Place {
   return grip === 'Move'
     ? [clamp(x + right, 0, gridColumns - width), Math.max(0, y + down), width, height]
@@ -76,7 +80,10 @@ const arrows: Readonly<Record<string, readonly [right: number, down: number]>> =
   ArrowDown: [0, 1],
 }
 
-/** Where the drag began on the page, and where the pointer is now in the window. */
+/**
+ * Where the drag began on the page, and where the pointer is now in the window. `columnPx` is the width of a column of
+ * the grid, including its gap.
+ */
 type Drag = Readonly<{ pageX: number; pageY: number; clientX: number; clientY: number; columnPx: number }>
 /**
  * Where a dragged panel would land. `row` is set if that is another row, and `place` is then relative to that row.
@@ -130,7 +137,9 @@ function Handle({
     if (document.activeElement === document.body) focused.current?.focus()
     focused.current = null
   }, [place.join()])
+  /** Moves or resizes the panel, unless its place stays the same. */
   const finish = (wanted: Place): void => void (wanted.join() === place.join() || move(wanted))
+  // A copy of the state renders the outline again after each step of scrolling
   useEdgeScrolling(drag, () => setDrag((now) => now && { ...now }))
   return (
     <>

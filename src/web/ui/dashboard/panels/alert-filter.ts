@@ -19,6 +19,7 @@ const orders: Readonly<Record<AlertListOptions['order'], (a: Alert, b: Alert) =>
   newest: (a, b) => activeMs(b) - activeMs(a),
 }
 
+/** `tests` runs a pattern that may be slow in a worker. That pattern matches nothing until its result has arrived. */
 function matches({ labels }: Alert, { name, value, isRegex, isEqual }: Matcher): boolean {
   const actual = labels[name] ?? ''
   return (isRegex ? tests(`/^(?:${value})$/s`, actual) : actual === value) === isEqual

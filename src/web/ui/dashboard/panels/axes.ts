@@ -1,5 +1,7 @@
 // What the graphs, bar charts and heat maps of a dashboard have in common: the style of their axes, and one pointer for
 // all of them.
+//
+// The results are options for uPlot, which draws the plots. `isRelative` marks a time range that moves with the clock.
 import type uPlot from 'uplot'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'

@@ -27,6 +27,7 @@ import { drawThresholds } from './thresholds.ts'
 /** Draws horizontal bars. Its code is loaded on first use. */
 const Bars = later(async () => (await import('./bars.tsx')).Bars)
 
+/** The average width of a character in an axis label. */
 const characterPx = 6.4
 /** The width that a shortened name needs. */
 const namePxMin = 56
@@ -117,6 +118,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
           ),
         )
     })
+    // Keeps the plot as large as its box, and returns the function that destroys it
     return fitted(plot, box, heightPx)
   }, [drawn, colors])
 

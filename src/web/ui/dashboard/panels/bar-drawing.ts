@@ -17,6 +17,7 @@ export type DrawnBar = Readonly<{ line: Line; group: number; left: number; width
 
 /** The share of a group's width that its bars take. */
 const groupShare = 0.75
+/** The height of a value's text. Bars that are narrower than this get none. */
 const textPx = 14
 
 const isStacked = ({ item }: Line): boolean => item.display.stacking !== 'none'

@@ -27,6 +27,7 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
   return (
     <div class={isUpright ? styles.upright : styles.bars} tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, shortName = name, value, item }, i) => {
+        // The scale runs from 0 to the largest value, unless the dashboard configures its ends
         const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
         const { text, color } = shownValue(value, item.display, {
           range: { min, max },

@@ -1,4 +1,7 @@
 // The content of a panel. The code for each kind of panel is loaded when the first of its panels comes into view.
+//
+// A body is the component that draws one kind of panel. `answer` has the results of a panel's queries: `frames` are
+// these as tables, `items` their columns, and `problems` the errors of failed queries.
 import type { ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { PanelData, PanelKind } from '../../../../../protocols/http/dashboards/dashboards.ts'
@@ -43,6 +46,7 @@ export function loadFirstBodies(panels: readonly Readonly<{ kind: PanelKind }>[]
 
 /** Null until the code has been loaded. */
 export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
+  // The state only causes a new rendering when the code has arrived
   const [, setLoaded] = useState<PanelKind | null>(null)
   const body = loaded.get(kind) ?? null
   useEffect(() => {

@@ -3,7 +3,10 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 export type Size = Readonly<{ width: number; height: number }>
 
-/** The size of an element, which is zero during the first rendering. */
+/**
+ * The size of an element, which is zero during the first rendering. The caller must put `place` as the `ref` on that
+ * element.
+ */
 export function useSize() {
   const place = useRef<HTMLDivElement>(null)
   const [size, setSize] = useState<Size>({ width: 0, height: 0 })

@@ -11,13 +11,17 @@ import styles from './panel-frame.module.css'
 
 /** The links of a clicked value, and the data that is filled into their URLs. */
 export type LinkChoice = Readonly<{ links: readonly LinkData[]; row: Row }>
-/** `time` is `from=…&to=…`. `choose` opens a list of links, below `anchor` or the panel's title. */
+/**
+ * `time` is `from=…&to=…`. `choose` opens a list of links, below `anchor` or the panel's title. `scope` has the values
+ * of the dashboard's variables.
+ */
 export type Linking = Readonly<{
   scope: Scope
   time: string
   choose: (choice: LinkChoice, anchor?: HTMLElement) => void
 }>
 
+/** The links of one value of a series or column. @param more adds to the data for their URLs, such as a time. */
 export const choiceOf = (
   { display, field, name }: Item,
   value: Cell | undefined,
@@ -38,6 +42,7 @@ type LinkedProps = Readonly<{ choice: LinkChoice; linking: Linking; label?: stri
 export function Linked({ choice, linking: { scope, time, choose }, label, children }: LinkedProps) {
   const { links, row } = choice
   if (links.length === 0) return <>{children}</>
+  // `followed` fills in the URL. It returns null for a link that must not be opened, which the list then shows as text
   const only = links.length === 1 ? followed(links[0]!, scope, time, row) : null
   return only === null ? (
     <Button kind="link" class={styles.link} aria-label={label} onClick={(event) => choose(choice, event.currentTarget)}>

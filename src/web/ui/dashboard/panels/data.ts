@@ -89,6 +89,7 @@ export function usePanelAnswer(
     ),
     isPaused: !isInView,
   })
+  // Passes the data to the dashboard editor, if this panel is selected there
   useReportedAnswer(panel.path, loaded.answer)
   return loaded
 }

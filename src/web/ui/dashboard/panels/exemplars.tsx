@@ -8,6 +8,7 @@ export type { ExemplarPlace }
 
 const ExemplarPoints = later(async () => (await import('./exemplar-points.tsx')).ExemplarPoints)
 
+/** `place` is the plot on which the points are positioned; null until it has been drawn. */
 export function Exemplars({ requests, place, ...others }: ExemplarProps & Readonly<{ place: ExemplarPlace | null }>) {
   const wanted = requests.filter(({ kind, query }) => kind === 'range' && query.showsExemplars)
   return storesExemplars(useFlags()) && wanted.length > 0 && place !== null ? (

@@ -25,6 +25,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
 
   // A gauge is 1.1 times as wide as it is high
   const cell = compactCellsOf(size, singles.length, 1.1, { width: 72, height: 72 })
+  // `--stacked` is the height on phones, which have 3 columns of cells that are 88 px high
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
@@ -33,6 +34,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
 
   const { textMode = 'auto' } = panel.options
   const showsName = textMode === 'auto' ? singles.length > 1 || panel.title === '' : textMode.endsWith('name')
+  /** The colour with enough contrast to the background, or `otherwise` if it is not a valid colour. */
   const painted = (color: string, otherwise: string): string => visible(color, colors.theme, ratios.area) || otherwise
 
   return (

@@ -41,6 +41,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
 
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
+  // A click in the legend shows one line alone. `only` is its index, or null
   const { only, choose } = useOnlyLine(lines)
 
   // Creates a new plot whenever data, range or colours change
@@ -82,6 +83,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       chart.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(chart, lines)))
     chart.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
 
+    // Keeps the plot as large as its box, until `dispose` destroys it
     const dispose = fitted(chart, box, () => plotHeightPx(box))
     plot.current = chart
     if (pointer.current !== null) chart.setCursor(pointer.current)

@@ -26,6 +26,7 @@ type Bucket = Readonly<{
   counts: readonly number[]
 }>
 
+/** The number of rows if the heat map counts the values itself. */
 const rangeCount = 24
 
 const edgeOf = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
@@ -72,6 +73,7 @@ function combined(rows: readonly Bucket[], hasHeatmapFormat: boolean): readonly 
 
 export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
   const items = answer.items.filter(({ field }) => field.kind === 'number')
+  // Aligns all series on common times, in ms. `columns[i]` has the values of `fields[i]`
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const seconds = times.map((ms) => ms / 1000)
   const unit = panel.options.yUnit ?? items[0]?.display.unit

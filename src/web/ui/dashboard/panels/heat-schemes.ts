@@ -25,6 +25,7 @@ const fromRed: readonly HeatScheme[] = ['Spectral', 'RdYlGn', 'Rainbow', 'Sinebo
  */
 export function schemeScale(scheme: HeatScheme, isReversed: boolean, theme: Theme): (share: number) => string {
   const interpolate = schemes[`interpolate${scheme}`]
+  // Schemes that begin with red are inverted in both themes, so that red means many. `isReversed` flips any result
   const isInverted = (fromRed.includes(scheme) || fromDark.includes(scheme) === (theme === 'light')) !== isReversed
   // The very end of a scheme would look like an empty cell
   return (share) => interpolate(isInverted ? 0.9 * (1 - share) : 0.1 + 0.9 * share)

@@ -21,10 +21,13 @@ import { withUnit } from '../units.ts'
 export default function HeatPanel({ panel, answer, shown, zoom, linking }: PanelProps) {
   const colors = usePageColors()
   const container = useRef<HTMLDivElement>(null)
+  /** Gives the plot's handler the current `zoom`, without a new plot at each rendering. */
   const latestZoom = useRef(zoom)
   latestZoom.current = zoom
   const { times, rows, edges } = useMemo(() => heatOf({ panel, answer }), [answer])
+  /** The cell under the pointer, by the indexes of its time (`at`) and its row. */
   const [pointed, setPointed] = useState<Readonly<{ at: number; row: number; pointer: Pointer }> | null>(null)
+  /** Lets `Exemplars` position its points on the plot. Null until a plot with exemplars has been drawn. */
   const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
 
   const { heatColors = {}, legend, cellUnit = 'short', cellDecimals } = panel.options
@@ -32,6 +35,7 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
   const colorAt = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
   const most = heatColors.max ?? Math.max(least, largest(rows.map(({ counts }) => largest(counts))))
+  /** The position of a count on the colour scale, from 0 to 1. */
   const shareOf = (count: number): number => Math.max(0, Math.min(1, (count - least) / (most - least || 1)))
 
   useEffect(() => {
@@ -96,6 +100,7 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
       const topPx = (value: number): number => plot.valToPos(edges.filter((edge) => edge < value).length + 0.5, 'y')
       plot.hooks.draw!.push(() => setExemplarPlace({ plot, locate: () => ({ color: 'var(--ink)', display, topPx }) }))
     }
+    // Keeps the plot as large as its box, and returns the function that destroys it
     return fitted(plot, box, () => plotHeightPx(box))
   }, [times, rows, shown.startMs, shown.endMs, colors, colorAt])
 

@@ -32,6 +32,7 @@ type LegendProps = Readonly<{
   widthPx: number
 }>
 
+/** The most figures that are shown for each series. */
 const figuresMax = 12
 /** The approximate width of a table with short names. */
 const tablePx = (calcs: readonly string[]): number => 80 + 64 * calcs.length

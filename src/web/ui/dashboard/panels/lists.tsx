@@ -22,6 +22,7 @@ const entriesMax = 100
 export function AlertsPanel({ panel, scope }: PanelProps) {
   const loaded = useApi<AlertsData>('api/v1/alerts', { everyMs: 30_000 })
   const written = panel.options.alertList!
+  // Inserts the values of the dashboard's variables (`scope`) into the panel's filters
   const options = { ...written, name: readable(written.name, scope), labels: inExpression(written.labels, scope) }
   const active = loaded.answer?.data.alerts ?? []
   const alerts = selectAlerts(active, options)
@@ -59,6 +60,7 @@ function AlertGroups({
   rulesMax,
   groupBy,
 }: Readonly<{ alerts: readonly Alert[]; rulesMax: number; groupBy: readonly string[] }>) {
+  // A `rulesMax` of 0 means that the panel sets no limit
   const rules = new Set([...new Set(alerts.map(ruleOf))].slice(0, rulesMax || entriesMax))
   const listed = alerts.filter((alert) => rules.has(ruleOf(alert))).slice(0, entriesMax)
   const groups = Map.groupBy(listed, ({ labels }) => groupBy.map((name) => `${name}=${labels[name] ?? ''}`).join(', '))
@@ -101,6 +103,7 @@ export function DashboardsPanel({ panel, scope, time }: PanelProps) {
       tags.every((tag) => one.tags.includes(tag)) &&
       one.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
   )
+  /** Builds Grafana's link to a dashboard, which `followed` converts to that of this application. */
   const linkTo = (uid: string) =>
     followed({ title: '', url: `d/${encodeURIComponent(uid)}`, tags: [], keepsTime, keepsVariables }, scope, time)
 

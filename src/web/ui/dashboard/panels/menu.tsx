@@ -1,4 +1,7 @@
 // The menus of a panel: its own, and the data links of a value. Loaded when a menu is first opened.
+//
+// A data link is one that the dashboard defines for a series or a table cell. `followed` fills its URL from the
+// dashboard's variables (`scope`), the time range and the clicked value (`row`).
 import { BellPlus, ChartLine, Download, ExternalLink, LayoutDashboard, Maximize2 } from 'lucide'
 import type { LinkData, PanelData } from '../../../../../protocols/http/dashboards/dashboards.ts'
 import { download } from '../../browser/download.ts'
@@ -16,9 +19,11 @@ import styles from './panel-menu.module.css'
 
 type MenuProps = Readonly<{
   title: string
+  /** The requests and results of the panel's queries. Null until they have loaded. */
   answer: PanelAnswer | null
   panel: PanelData
   linking: Linking
+  /** The panel's time range. */
   shown: Shown
   /** Returns a URL that shows this panel alone. */
   link: () => string

@@ -14,6 +14,7 @@ export type PanelProps = Readonly<{
   shown: Shown
   /** The values of the dashboard's variables. */
   scope: Scope
+  /** Sets the time range of the whole page. */
   zoom: (startMs: number, endMs: number) => void
   /** Events to draw in a graph, such as restarts and alerts. */
   marks: readonly Mark[]

@@ -1,4 +1,7 @@
 // Shows texts in Markdown or HTML. The parser and the sanitizer are loaded when a text needs them.
+//
+// `scope` has the values of the dashboard's variables, and `time` is the page's range as `from=…&to=…`. `followed`
+// inserts both into the links of the text.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { followed } from '../links.ts'
 import type { Sanitized } from '../sanitize.ts'
@@ -23,9 +26,11 @@ export default function TextPanel({ panel, scope, time }: PanelProps) {
   const { content = '', mode = 'markdown' } = panel.options
   const text = readable(content, scope)
   const container = useRef<HTMLDivElement>(null)
+  /** What the sanitizer has left out, such as "images". */
   const [missing, setMissing] = useState<readonly string[]>([])
   useEffect(() => {
     let isCurrent = true
+    /** With null, shows the text without formatting. */
     const show = (formatted: Sanitized | null): void => {
       if (!isCurrent) return
       container.current?.replaceChildren(

@@ -4,6 +4,10 @@ import { visible } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Line } from './lines.ts'
 
+/**
+ * Uses the settings and the axis of the first series that has thresholds switched on. `visible(color, theme, 3)` gives
+ * a colour a contrast of 3:1 to the background, and is '' for a transparent one.
+ */
 export function drawThresholds(plot: uPlot, lines: readonly Line[], colors: PageColors): void {
   const line = lines.find(({ item }) => (item.display.thresholdsStyle ?? 'off') !== 'off')
   if (line === undefined) return

@@ -1,4 +1,7 @@
 // Shows states over time, with a row for each series. Consecutive values that look the same become one span.
+//
+// An item is a series with its display settings. `shown` is the panel's time range. `shownValue` gives the text and
+// colour of a value, or '' if it has no colour of its own.
 import { useMemo, useState } from 'preact/hooks'
 import { inkOn, type Theme } from '../colors.ts'
 import { isTransparent, rangeOf, shownValue, type Item } from '../fields.ts'

@@ -1,5 +1,6 @@
 // Shows the large value of a stat or gauge panel, with its unit in a smaller font.
 
+/** The font size of the unit, relative to that of the number. */
 const unitScale = 0.6
 
 /** Only a unit that follows a single number is set apart, so that dates and `1 day, 2 hours` stay as they are. */

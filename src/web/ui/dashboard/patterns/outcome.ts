@@ -3,10 +3,12 @@
 /** @param replacement null if the text is only searched. */
 export type Job = Readonly<{ source: string; flags: string; text: string; replacement: string | null }>
 export type Outcome = Readonly<{
+  /** The matches. `parts` has the whole match and then the numbered groups, and `groups` has the named ones. */
   finds: readonly Readonly<{
     parts: readonly (string | undefined)[]
     groups: Readonly<Record<string, string | undefined>>
   }>[]
+  /** The text after the replacement; null if the job has none. */
   replaced: string | null
 }>
 

@@ -87,6 +87,7 @@ export function isQuick(source: string, length: number, { isAnchored = false } =
     .replace(/\\./gs, 'x')
     .replace(/\[[^\]]*\]/g, 'x')
     .replace(/\(\?(?:[:=!]|<[=!]|<\w+>)/g, '(')
+  // A repetition count of two or more digits may be slow
   if (/\{\d{2,}/.test(bare)) return false
   const repeated = /^(?:[*+]|\{\d+,\d*\})/
   const groups: Group[] = []
@@ -109,5 +110,6 @@ export function isQuick(source: string, length: number, { isAnchored = false } =
     if (closed) repeats = Math.max(closed.repeatsMax, repeats)
     if (isRepeated) repeats++
   }
+  // Each repetition multiplies the steps by the length, and so does trying the pattern at each position
   return length ** (isAnchored ? repeats : repeats + 1) <= stepsMax
 }

@@ -13,6 +13,7 @@ export async function runAll(jobs: readonly Job[]): Promise<readonly (Outcome | 
     if (slow.has(jobs[outcomes.length]!.source)) outcomes.push(null)
     else {
       await runSome(jobs.slice(outcomes.length), (outcome) => outcomes.push(outcome))
+      // If a job is left, the worker was stopped while running it
       const next = jobs[outcomes.length]
       if (next !== undefined) slow.add(next.source)
     }

@@ -18,6 +18,7 @@ export const column = (name: string, values: readonly Cell[], kind = kindOf(valu
   legend: '',
 })
 
+/** A column with one cell for each element of `rows`. Without `kind`, its kind follows from the cells. */
 export const columnOf = <T>(
   name: string,
   rows: readonly T[],
@@ -33,7 +34,9 @@ export const columnOf = <T>(
 /** The indexes of all rows. */
 export const rowsOf = ({ fields }: Frame): number[] => Array.from(fields[0]?.values ?? [], (_, i) => i)
 
-/** An index outside of the column gives an empty cell. */
+/**
+ * An index outside of the column gives an empty cell. The result has only the cells at these indexes, in their order.
+ */
 export const atRows = (field: Field, rows: readonly number[]): Field => ({
   ...field,
   values: rows.map((i) => field.values[i] ?? null),
@@ -56,7 +59,10 @@ export const isTime = ({ kind }: Field): boolean => kind === 'time'
 /** The name by which later transformations and overrides select a frame that was made from others. */
 export const refOf = (id: string, frames: readonly Frame[]): string => [id, ...frames.map(({ ref }) => ref)].join('-')
 
-/** A cell as calculations and comparisons take it. NaN if it has no number. */
+/**
+ * A cell as calculations and comparisons take it. NaN if it has no number. An empty cell counts as 0 in a column with
+ * `isEmptyZero`, as in Grafana after some transformations.
+ */
 export function numberAt({ values, isEmptyZero = false }: Field, row: number): number {
   const value = values[row] ?? null
   return value === null && !isEmptyZero ? NaN : Number(value)

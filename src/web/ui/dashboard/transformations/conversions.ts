@@ -29,6 +29,10 @@ const asTexts = (field: Field, format: string): Field =>
     isTime(field) ? dateText(Number(value), format || 'YYYY-MM-DDTHH:mm:ssZ') : String(value),
   )
 
+/**
+ * The conversion to each target type. As in Grafana, later calculations read the empty cells of a converted number
+ * column as 0 (`isEmptyZero`).
+ */
 const types: Readonly<Record<string, (field: Field, dateFormat: string) => Field>> = {
   number: (field) => ({
     ...converted(field, 'number', (value) => finite(number(String(value).replaceAll(',', '')))),

@@ -1,4 +1,7 @@
 // The transformation `extractFields`, which makes columns from the contents of cells.
+//
+// A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
+// file, with Grafana's names.
 import { isNamed } from '../frames.ts'
 import { findsOf } from '../patterns/patterns.ts'
 import type { Cell } from '../reduce.ts'
@@ -41,6 +44,7 @@ export const extractFields: Transform = (frames, options) =>
     if (from === undefined) return frame
 
     const rows = from.values.map((value) => new Map(partsOf(value, options)))
+    // Throws if there would be too many columns
     const names = withinColumnLimit([...new Set(rows.flatMap((row) => [...row.keys()]))])
     const columns = names.map((name) => columnOf(name, rows, (row) => row.get(name)))
 

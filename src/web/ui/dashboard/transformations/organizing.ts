@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
 // file, with Grafana's names.
+//
+// A column is shown by its `title`, which a renaming sets, or else by its `legend`, or else by its name and labels.
+// `nameOf` gives that text.
 import { isNamed, nameOf, type Field, type Frame } from '../frames.ts'
 import { replacedBy, tests } from '../patterns/patterns.ts'
 import { eachField, isTime, type Transform } from './columns.ts'
@@ -69,6 +72,7 @@ export const rename: Transform = (frames, options) =>
   })
 
 export const organize: Transform = (frames, options) => {
+  // Converts an option such as `{ job: true, pod: false }` to the list of its enabled names
   const rule = (name: string) => ({
     names: Object.entries(record(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])),
   })

@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. A reducer is a function such as `max`. `options` is
 // unchecked JSON from the dashboard's file, with Grafana's names.
+//
+// `rowsOf` gives the indexes of a frame's rows, and `atRows` picks cells by them. `columnOf(name, list, cell)` makes a
+// column with one cell for each element. A frame's `ref` names the query or transformation that it comes from.
 import { reducerTitle } from '../../../../../protocols/http/dashboards/reducers.ts'
 import { isNamed, nameOf, type Field } from '../frames.ts'
 import { reduced } from '../reduce.ts'
@@ -88,6 +91,7 @@ export const reduce: Transform = (frames, options) => {
 /** A row for each series, with the value that Grafana writes beside its sparkline. */
 export const timeSeriesTable: Transform = (frames, options) =>
   [...Map.groupBy(frames, ({ ref }) => ref)].flatMap(([ref, own]) => {
+    // Frames with text columns are no time series, and stay as they are
     if (own.some(({ fields }) => fields.some(({ kind }) => kind === 'string'))) return own
 
     const rows = own.flatMap(({ fields }) => fields.filter(({ kind }) => kind === 'number'))

@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
 // file, with Grafana's names.
+//
+// `rowsOf` gives the indexes of a frame's rows, and `withRows` picks rows by them. `shownAs` finds a column by the name
+// that users see.
 import type { Field } from '../frames.ts'
 import { partialPattern, tests } from '../patterns/patterns.ts'
 import { isPresent, type Cell } from '../reduce.ts'
@@ -27,13 +30,14 @@ export function orderOf(values: readonly Cell[], isDescending: boolean, { isNatu
   return values.map((_, i) => i).sort((a, b) => compare(values[a]!, values[b]!) || a - b)
 }
 
-/** The value by which an empty cell of this column is sorted. */
+/** The value by which an empty cell of this column is sorted. Some transformations set `isEmptyZero`, as in Grafana. */
 function emptyValueOf({ kind, isEmptyZero }: Field): Cell {
   if (kind === 'string') return ''
   return isEmptyZero === true ? 0 : null
 }
 
 export const sortBy: Transform = (frames, options) => {
+  // Only the first sort key is used. It names its column by position or by name
   const [{ field, index, desc } = {}] = records(options['sort'])
   return frames.map((frame) => {
     const by = frame.fields[number(index) ?? -1] ?? shownAs(text(field), frame)

@@ -70,6 +70,7 @@ export const transformations: Readonly<Record<string, Transform>> = {
 
 /** @throws if a result would be too large for a page. */
 export function transformed(frames: readonly Frame[], all: readonly TransformationData[]): readonly Frame[] {
+  // Transformations do not see the steps at which a series has no sample
   let result: readonly Frame[] = frames.map(withoutPadding)
   for (const { id, options } of all) {
     // A transformation may apply only to the results of some queries

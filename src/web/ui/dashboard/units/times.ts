@@ -80,7 +80,7 @@ const hms = (value: number): string =>
     .map((part) => String(Math.floor(part)).padStart(2, '0'))
     .join(':')
 
-/** Each unit is used while its rounded count is below the limit. */
+/** Each unit is used while its rounded count is below the limit. The entries are name, length in seconds, and limit. */
 const roughUnits = [
   ['minute', minute, 45],
   ['hour', hour, 22],
@@ -119,6 +119,7 @@ export const timeFormats: Readonly<Record<string, Format>> = {
   m: duration('min', ['min', 'hour', 'day', 'week', 'year'], 31_556_880, 60 * week),
   h: duration('hour', ['hour', 'day', 'week', 'year']),
   d: duration('day', ['day', 'week', 'year']),
+  // SNMP's unit: hundredths of a second
   timeticks: (value, decimals) => seconds(value / 100, decimals),
   dtdurations: spelled('second'),
   dtdurationms: spelled('millisecond'),

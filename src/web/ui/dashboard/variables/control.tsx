@@ -44,6 +44,7 @@ function Text({ held, label, choose }: LabelledProps) {
 }
 
 function Values({ held, label, choose }: LabelledProps) {
+  // `isAuto`: an interval that follows the time range. `allValue` stands for the choice "All"
   const { variable, chosen, isAuto = false } = held
   /** Several values are applied when the list closes, because each change makes all panels send their queries again. */
   const [pending, setPending] = useState<readonly string[] | null>(null)
@@ -78,7 +79,7 @@ function Values({ held, label, choose }: LabelledProps) {
   )
 }
 
-/** The matchers that users have added to all queries of the dashboard. */
+/** The matchers that users have added to all queries of the dashboard. `chosen` has each as `label|operator|value`. */
 function Filters({ held: { chosen, variable }, label, choose }: LabelledProps) {
   return (
     <span class={styles.filters} role="group" aria-label={label}>

@@ -84,6 +84,9 @@ export function withMatchers(expr: string, matchers: string): string {
   })
 }
 
-/** An expression with all filters of the page. */
+/**
+ * An expression with all filters of the page. `scope` has the values of the dashboard's variables. The filters of a row
+ * or tab apply only if `sectionVariables` names their variable.
+ */
 export const filtered = (expr: string, scope: Scope, sectionVariables: readonly string[] = []): string =>
   withMatchers(expr, matchersOf(allFilters(scope, sectionVariables)))

@@ -13,9 +13,11 @@ const component = (text: string): string => strictly(encodeURIComponent(text))
 const braced = ({ values, isList }: Values): string => (isList ? `{${values.join()}}` : values.join())
 const entities: Readonly<Record<string, string>> = { '&': 'amp', '<': 'lt', '>': 'gt', '"': 'quot', "'": '#39' }
 
+/** Writes `key=value` for each value. The key is the variable's name by default, and values may get a prefix. */
 const asParameters: Format = ({ name, values }, [key, prefix = '']) =>
   values.map((value) => `${component(key || name)}=${component(prefix + value)}`).join('&')
 
+/** By Grafana's names. `parameters` are the parts after the format's name, separated by colons. */
 export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> = {
   raw: ({ values }) => values.join(),
   csv: ({ values }) => values.join(),

@@ -11,11 +11,13 @@ import { allValue, valuesOf, type Held } from './variables.ts'
 /** A variable with more options than this gets a search field. */
 const listedMax = 10
 const shownMax = 200
+/** Stands for the choice "auto" of an interval, which follows the time range. `allValue` stands for "All". */
 const autoValue = '$__auto'
 
 type Props = Readonly<{
   held: Held
   label: string
+  /** The values that the list shows as selected, which may not have been applied to `held` yet. */
   selected: readonly string[]
   select: (values: readonly string[]) => void
   close: () => void

@@ -16,11 +16,13 @@ type Props = Readonly<{
   /** The alert in the embedded Alertmanager, while it fires. */
   sent: SentAlert | undefined
   isAcknowledged: (alert: SentAlert) => boolean
+  /** Called after the user may have silenced or acknowledged the alert. */
   changed: () => void
 }>
 
 export function AlertActions({ labels, annotations, sent, isAcknowledged, changed }: Props) {
   const [alertmanager] = useAlertmanagers() ?? []
+  // Whether this page can create the silence in the embedded Alertmanager. Otherwise it links to the first Alertmanager
   const isOwn = setsSilences(useFlags())
   return (
     <div class={styles.actions}>

@@ -26,9 +26,11 @@ export const DetailsLayout = ({ children, side, below }: LayoutProps) => (
 )
 
 type SummaryProps = Readonly<{
+  /** Chooses the colour of the card's edge. */
   state: StateKind
   labels: LabelSet
   annotations: LabelSet
+  /** Values with their titles, such as the time of firing. Entries that are false are left out. */
   figures: readonly (Figure | false)[]
   /** Below the labels. */
   children?: ComponentChildren

@@ -1,4 +1,7 @@
 // The entries of the list on /alerts. Each is one alert, or a group of alerts of the same name that a click expands.
+//
+// A row is one alert of a rule. Its `sent` is the same alert in the Alertmanager, and its `fate` is why notifications
+// are suppressed, or `active` if they are not.
 import { ChevronDown, ChevronRight } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../../protocols/http/decision-responses.ts'
@@ -21,6 +24,7 @@ type Shared = Readonly<{
   lost: ReadonlyMap<string, DecisionResponse>
   /** By the fingerprint of an alert: the time of its last notification. */
   notifiedMs?: ReadonlyMap<string, number>
+  /** The Alertmanager's alerts and silences, which explain a suppression. */
   known: Known
   reload: () => void
 }>
@@ -56,6 +60,7 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
   const maySilence = setsSilences(useFlags())
   const linesMax = shownMax()
   const first = rows[0]!
+  // The labels that all these alerts share, and a text about one in which they differ, such as `zone: north, south`
   const [{ common }, spread] = useMemo(() => {
     const all = rows.map(({ alert }) => alert.labels)
     return [spreadOf(all), spreadText(all)] as const
@@ -103,6 +108,7 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
 
 /** @param common for an alert within a group, the names of the labels that the group's own line already shows. */
 function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; common?: readonly string[] }>) {
+  // `quotesValue`: the summary already contains the value
   const { alert, expr, sent, fate, sinceMs, quotesValue } = row
   const { labels, annotations } = alert
   const unit = useUnit([expr])

@@ -17,10 +17,12 @@ import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 
 type Props = Readonly<{
   labels: LabelSet
+  /** The Alertmanager's alerts and silences, by which reasons show names instead of ids. */
   known: Known
   isFiring: boolean
   /** The Alertmanager is known not to have the alert. */
   isMissing: boolean
+  /** The alert's latest recorded occurrence, if it has one. */
   incidentId: string | undefined
 }>
 
@@ -42,9 +44,11 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
     isEnabled: hasAlertmanager(flags) && incidentId !== undefined,
   })
   const recorded = incident.answer?.data
+  // Leaves out the changes of the alert's state, so that notifications, silences and the like remain
   const events =
     recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
   const list = <EventList events={events} shownMax={10} keeps="last" />
+  // The times at which the alert's groups are next flushed
   const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
   if (flags !== null && !isShown) {
     return (

@@ -1,4 +1,6 @@
 // The incidents of an alert in the last thirty days.
+//
+// An incident is one occurrence of the alert. Its `firedMs` is null if it has only been pending.
 import type { IncidentList } from '../../../../../protocols/http/incidents.ts'
 import { selectorOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
@@ -12,6 +14,7 @@ const shownMax = 10
 export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentList>; labels: LabelSet; now: number }) {
   const { incidents = [], total = 0, recordedSinceMs = 0 } = list.answer?.data ?? {}
   const fired = incidents.filter(({ firedMs }) => firedMs !== null)
+  // `total` includes incidents beyond this response. Those in it that have not fired are subtracted
   const count = total - (incidents.length - fired.length)
   const isRecordShorter = recordedSinceMs > now - occurrenceDays * 86_400_000
   const never = isRecordShorter

@@ -29,6 +29,8 @@ export function rowsOf(
   isAcknowledged: (alert: SentAlert) => boolean = () => false,
 ): readonly Row[] {
   const find = finderOf(sent)
+  // An incident is a recorded occurrence of an alert, and has its exact times. Those that other servers posted are
+  // skipped
   const incidentOf = finderOf(incidents.filter(({ source }) => source === 'rule'))
 
   return rules

@@ -7,8 +7,10 @@ import { countText, type LabelSet } from '../../text.ts'
 import { Labels } from '../../design/labels.tsx'
 import { Notice } from '../../design/notice.tsx'
 
+/** @param siblings all active alerts of this name, including this one. */
 export function Where({ labels, siblings }: { labels: LabelSet; siblings: readonly AlertData[] }) {
   if (siblings.length < 2) return null
+  // This alert's labels, grouped by the number of siblings that have the same value
   const groups = Map.groupBy(
     alikeOf(
       labels,

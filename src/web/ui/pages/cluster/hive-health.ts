@@ -12,7 +12,10 @@ import type { StateKind } from '../../design/state.tsx'
 import { largest } from '../../graphs/extremes.ts'
 import { countText } from '../../text.ts'
 
-/** A smaller number of waiting records is normal. */
+/**
+ * A smaller number of waiting records is normal. A replica's `behind` is the number of log records that it has not
+ * applied yet.
+ */
 const behindMin = 50
 
 export const isDown = (node: ClusterNodeStatus): boolean => !hasLeft(node) && !node.alive
@@ -34,6 +37,7 @@ export type ShardHealth = Readonly<{
   replicas: readonly ReplicaHealth[]
 }>
 
+/** @param reports what the nodes report about their replicas. A report names its node by number. */
 export function shardHealth(
   { nodes, shards, copies }: ClusterStatus,
   reports: readonly ReplicaStatus[],

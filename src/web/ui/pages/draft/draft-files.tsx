@@ -16,6 +16,7 @@ const hints = {
 }
 type Kind = keyof typeof hints
 
+/** @param firing a period in which the rule fired in the backtest; undefined if it never did. */
 export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing | undefined }) {
   const [kind, setKind] = useState<Kind>('Rule file')
   const isTest = kind === 'Unit test'

@@ -2,6 +2,8 @@
 //
 // An expression such as `rate(errors[5m]) > 3` is edited in three fields: query, operator and threshold. `ruleOf` joins
 // them again.
+//
+// A backtest shows when the rule would have fired in the past.
 import { FlaskConical, Plus, X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'

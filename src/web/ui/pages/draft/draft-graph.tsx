@@ -1,4 +1,7 @@
 // The graph of a backtest.
+//
+// A backtest evaluates a drafted alerting rule over a past range. Each of its alerts has periods, which begin pending
+// at `activeAtMs`. `firedAtMs` is null if a period never fired, and `endedAtMs` if it has not ended.
 import { useMemo } from 'preact/hooks'
 import type { RuleBacktest } from '../../../../../protocols/http/backtest.ts'
 import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
@@ -19,6 +22,7 @@ type Props = Readonly<{
   range: Readonly<{ startMs: number; endMs: number }>
   /** Parameters that restrict the query to a tenant. */
   restriction: Readonly<Record<string, string>>
+  /** The backtest's result; undefined until there is one. */
   found: RuleBacktest | undefined
   /** The labels that the rule sets, in place of those of a series. */
   ruleLabels: Pairs
@@ -113,6 +117,7 @@ export function DraftGraph({
 
 /** Joins overlapping periods, because their shades would add up. Firing hides pending. */
 function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
+  // Each entry changes the numbers of active and of firing alerts. Summed in order of time, they give the state
   const changes = alerts.flatMap(({ periods }) =>
     periods.flatMap(({ activeAtMs, firedAtMs, endedAtMs }) => [
       { atMs: activeAtMs, active: 1, firing: 0 },

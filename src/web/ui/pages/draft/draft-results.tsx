@@ -1,4 +1,7 @@
 // What a backtest has found: when the alerts would have fired, and who would have been notified.
+//
+// A backtest evaluates a drafted alerting rule over a past range. A period is one occurrence of an alert. Its
+// `firedAtMs` is null if it was only pending, and `endedAtMs` if it lasts until the end of the range.
 import { BellOff, CircleCheck } from 'lucide'
 import { useState } from 'preact/hooks'
 import type {
@@ -101,7 +104,9 @@ export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; 
 }
 
 export function Notifications({ notifications }: Pick<Backtest, 'notifications'>) {
+  // The Alertmanager's routes are unknown, and a warning says why
   if (notifications === null) return null
+  // `origin` says whose routes were used, and `first` lists the first notifications
   const { origin, receivers, first } = notifications
   const count = receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
   const notified = receivers.filter(({ integrations }) => integrations.some((one) => one.notifications > 0))

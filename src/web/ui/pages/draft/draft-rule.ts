@@ -83,11 +83,14 @@ export function draftParameters({
  * parentheses.
  */
 export function compared(query: string, operator: string, threshold: string): string {
+  // Removes strings, and reduces each comment to `#`
   const code = query.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g, (text) => (text[0] === '#' ? '#' : ''))
   let depth = 0
+  // Keeps only the text outside of all parentheses
   const outermost = code.replace(/[^]/g, (char) =>
     char === '(' ? (depth++, ' ') : char === ')' ? (depth--, ' ') : depth === 0 ? char : '',
   )
+  // A line break ends a comment, which would otherwise swallow the comparison
   const left = code.includes('#') ? `${query.trim()}\n` : query.trim()
   return `${/\b(and|or|unless)\b/i.test(outermost) ? `(${left})` : left} ${operator} ${threshold.trim()}`
 }

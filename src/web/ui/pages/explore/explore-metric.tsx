@@ -35,8 +35,10 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const filters = useMemo(() => readMatchers(filter) ?? [], [filter])
   const [quantile, setQuantile] = useParameter('quantile', 'p90')
   const expr = expressionOf(metric, filters, by, quantiles[quantile])
+  // The range in ms, with the steps of the small graphs
   const sampled = useSampledRange(range, set)
   const rangeMs = sampled.endMs - sampled.startMs
+  // Null makes each request use the current time
   const endMs = range.to === 'now' ? null : sampled.endMs
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
   const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 })
@@ -56,10 +58,12 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   })
   const labels = useApi<readonly string[]>('api/v1/labels', { parameters: { 'match[]': selectorOf(metric, filters) } })
   const names = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
+  /** Filters by this value, in place of any other filter for the label. */
   const keep = (name: string, value: string): void =>
     setFilter(
       matchersText([...filters.filter((one) => one.name !== name), { name, value, isRegex: false, isEqual: true }]),
     )
+  /** Removes a filter. */
   const release = (gone: Matcher): void => setFilter(matchersText(filters.filter((one) => one !== gone)))
   return (
     <>

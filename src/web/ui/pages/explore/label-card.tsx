@@ -49,6 +49,7 @@ export function LabelCard({ name, metric, filters, quantile, range, endMs, isSpl
   const [hovered, setHovered] = useState<number | null>(null)
   const all = answer?.data.result ?? []
   const values = all.slice(0, valuesMax).map((one) => one.metric[name] ?? '')
+  // A matcher for the listed values, so that the graph's query reads no others
   const listed = { name, value: values.map(escapedRegex).join('|'), isRegex: true, isEqual: true }
   const expr = expressionOf(metric, all.length > valuesMax ? [...filters, listed] : filters, name, quantile)
   const hasGraph = all.length > 1
@@ -114,6 +115,7 @@ function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
   const parameters = { query: expr, ...timesOfQuery(range) }
   const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
   const { answer } = useLoad(JSON.stringify(parameters), load, { isPaused: !isInView })
+  // Shows the server's warnings about missing data in the page's notice
   useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
   const Plot = useLaterIf(isInView, async () => (await import('../../graphs/plot.tsx')).Plot)
   const unit = useUnit(answer === null ? [] : [expr])

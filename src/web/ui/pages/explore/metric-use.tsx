@@ -16,9 +16,11 @@ export const UseMark = ({ use }: { use: MetricUse | undefined }) =>
     </State>
   ) : null
 
+/** @param job restricts the suggested rule to this value of the label `job`; '' for all series. */
 export function MetricUses({ data, job }: { data: MetricUseData; job: string }) {
   const [use] = data.metrics
   if (use === undefined) return null
+  // `queriedMs` is the time of the last query, or null. `observedMs` is how long the server has been recording queries
   const { rules, dashboards, queriedMs, observedMs, sentTo } = use
   const noQuery = observedMs < 60_000 ? 'none yet' : `none in ${roughly(observedMs)} of observation`
   return (

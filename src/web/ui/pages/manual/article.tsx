@@ -30,6 +30,7 @@ export function Article({ name, entries }: Readonly<{ name: string; entries: rea
   const address = useAddress()
   useLayoutEffect(() => {
     const anchor = location.hash.slice(1)
+    // If the section is now on another page, this is the link to it
     const moved = page && movedLink(page, anchor)
     if (moved === undefined) document.getElementById(anchor)?.scrollIntoView()
     else goTo(moved, { replace: true })

@@ -16,7 +16,7 @@ const queryLengthMax = 300
 const excerptLength = 220
 const excerptLeadLength = 60
 
-/** Factors of a section's score. */
+/** Factors of a section's score. `verbatim` applies to a section that contains the whole query as it was typed. */
 const weights = { heading: 4, title: 2, verbatim: 3 }
 /** A flag, a metric or a path. */
 const namePattern = /^(--\S+|\S*[_./]\S+)$/
@@ -57,6 +57,7 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
     // words, so a guide that merely has these words could otherwise outrank the name's reference entry
     const isName = namePattern.test(query)
     const lacksName = (id: number): number => Number(isName && !isVerbatim[id])
+    // The kind of a page ranks before the score, in the order of `manualPageKinds`
     const kindRank = (id: number): number => manualPageKinds.indexOf(sections[id]!.kind)
     results.sort((a, b) => lacksName(a.id) - lacksName(b.id) || kindRank(a.id) - kindRank(b.id) || b.score - a.score)
 

@@ -12,6 +12,7 @@ const hitsMax = 30
 
 export function SearchResults({ query }: Readonly<{ query: string }>) {
   const search = useManualSearch({ isWanted: true })
+  // `answer` is the search function, once its index has loaded. In a hit's `excerpt`, the odd pieces are the matches
   const hits = useMemo(() => search.answer?.(query, { hitsMax, needsAllWords: false }), [search.answer, query])
 
   // A search can be typed far down a page, where the best results would be out of view

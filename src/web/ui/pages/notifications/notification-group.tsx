@@ -1,4 +1,7 @@
 // A group of alerts on /notifications: its receiver, its alerts, its next flush, and the decisions about it.
+//
+// A decision says what happened to a group's notification, such as `sent` or `silenced`. Its `receiver` includes the
+// integration, as in `team/slack[0]`.
 import { ChartLine, Send } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { DecisionResponse, DecisionsResponse } from '../../../../../protocols/http/decision-responses.ts'
@@ -25,6 +28,7 @@ export type NextFlush = Readonly<{
   group: string
   receiver: string
   labels: LabelSet
+  /** For a saved route, the labels of the tenant that owns it. */
   owner?: LabelSet
   nextLookAt: string
 }>
@@ -33,6 +37,7 @@ const alertsMax = 200
 
 type Props = Readonly<{
   group: SentGroup
+  /** Those of the group's alerts that pass the page's filters. */
   alerts: readonly SentAlert[]
   flush: NextFlush | undefined
   /** By the fingerprint of an alert: its last notification, if that failed. */
@@ -49,6 +54,7 @@ type Props = Readonly<{
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
 export function Group({ group, alerts, flush, lost, deliveries, known, reload, isOpenFirst, onFlushed }: Props) {
   const [isOpen, setOpen] = useState(isOpenFirst)
+  // A failed notification about any of these alerts
   const unreached = lost.get(alerts.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
   const sent = deliveries.find(
     (one) =>

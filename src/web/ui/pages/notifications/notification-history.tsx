@@ -13,6 +13,7 @@ const kinds = ['sent', 'failed', 'silenced', 'inhibited', 'muted', 'deduplicated
 /** The default selection: notifications that were sent, or should have been. */
 const ordinary = ['sent', 'failed']
 
+/** @param known the current silences and alerts, by which reasons show names instead of ids. */
 export function History({ known }: { known: Known }) {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('decision', ordinary)

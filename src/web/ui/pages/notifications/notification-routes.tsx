@@ -28,6 +28,7 @@ const example = 'alertname="DiskFull", severity="page"'
 export function RoutingTest() {
   const [text, setText] = useParameter('labels')
   const read = readMatchers(text)
+  // The text is parsed as matchers, and is a set of labels if all of them use `=`
   const isGood = read !== null && read.every(({ isEqual, isRegex }) => isEqual && !isRegex)
   const labels = JSON.stringify(Object.fromEntries((isGood ? read : []).map(({ name, value }) => [name, value])))
   const { answer } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { parameters: { labels } })

@@ -1,4 +1,7 @@
 // The receivers of an Alertmanager, each with the last delivery of its integrations and a button that sends a test.
+//
+// A receiver comes from the configuration file, or was saved through the API. Only a saved one has an `owner`: the
+// label of its tenant, or no labels if it belongs to none.
 import { BellOff, Send } from 'lucide'
 import { useState } from 'preact/hooks'
 import {

@@ -4,6 +4,10 @@ import type { SavedRoutesParts } from '../../../../../protocols/http/saved-route
 import { Problem } from '../../design/notice.tsx'
 import styles from './routes.module.css'
 
+/**
+ * A first configuration for the editor. @param destinations the addresses to which saved receivers may send. The
+ * example uses one without a wildcard.
+ */
 export function exampleParts(destinations: readonly string[]): SavedRoutesParts {
   const origin =
     destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'
@@ -21,6 +25,7 @@ receivers:
 type Props = Readonly<{
   parts: SavedRoutesParts
   isReadOnly: boolean
+  /** The server's errors, one on each line; '' if there are none. */
   problem: string
   change: (parts: SavedRoutesParts) => void
 }>

@@ -48,6 +48,7 @@ export function RoutingTree() {
   )
 }
 
+/** @param inherited the receiver of the parent route; '' at the root. */
 const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; inherited: string }>) => (
   <ul>
     {routes.map((route, i) => {

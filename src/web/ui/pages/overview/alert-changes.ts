@@ -1,4 +1,6 @@
 // The beginnings and ends of incidents, as entries in the overview's list of changes.
+//
+// An incident is one occurrence of an alert. `dataEnd` is set if it ended only because its data did.
 import type { ListedIncident } from '../../../../../protocols/http/incidents.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import type { StateKind } from '../../design/state.tsx'
@@ -22,6 +24,7 @@ const togetherMs = 120_000
 type Event = Readonly<{ atMs: number; isEnd: boolean; incident: ListedIncident }>
 
 export function alertChanges(incidents: readonly ListedIncident[], range: Range): Change[] {
+  // An event for the firing and one for the end, if they are in the range. An incident that never fired has neither
   const events = incidents
     .flatMap((incident): Event[] =>
       [incident.firedMs, incident.firedMs === null ? null : incident.endMs].flatMap((atMs, i) =>

@@ -21,6 +21,7 @@ const incidentsMax = 200
 /** Changes of targets are searched for only in this many last hours, because finding them reads raw samples. */
 const targetHours = 3
 
+/** `chosen` is the range as the user wrote it, such as `now-1h`, and `range` is the same in ms. */
 type Props = Readonly<{ chosen: TimeRange; range: Range }>
 
 export const Changes = (props: Props) => (
@@ -31,6 +32,7 @@ export const Changes = (props: Props) => (
 
 function ChangeList({ chosen, range }: Props) {
   const ofTargets = { startMs: Math.max(range.startMs, range.endMs - targetHours * 3_600_000), endMs: range.endMs }
+  // `useNearby` finds the events around an incident. With no id and no labels, it finds those of all targets
   const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
   // "Now" was rounded down to a whole second. One more second includes alerts that have started firing since
   const ofAlerts = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
@@ -40,6 +42,7 @@ function ChangeList({ chosen, range }: Props) {
   })
   const [rowsMax, setRowsMax] = useState(firstRows)
   const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
+  // Nearby events with a link are about alerts, which `alertChanges` lists already
   const all = [
     ...alertChanges(incidents.answer?.data.incidents ?? [], ofAlerts),
     ...targetChanges([...related, ...elsewhere].filter(({ link }) => link === undefined)),

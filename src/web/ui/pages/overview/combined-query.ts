@@ -5,6 +5,7 @@ import { escapedRegex } from '../../alerts/matchers.ts'
 /** The label that says which expression a series of the result comes from. */
 export const tag = 'promhive_expression'
 
+/** Labels the results of each expression with its name. A `$` is doubled, or `label_replace` would expand it. */
 export const combined = (expressions: Readonly<Record<string, string>>): string =>
   Object.entries(expressions)
     .map(([name, expr]) => `label_replace(${expr}, "${tag}", ${JSON.stringify(name.replaceAll('$', '$$$$'))}, "", "")`)

@@ -16,6 +16,7 @@ export function Dashboards({ troubledJobs }: { troubledJobs: readonly string[] }
   if (all === undefined) return null
   if (all.length === 0) return <NoRows>Dashboards appear with the first samples.</NoRows>
 
+  // The server generates a dashboard for each job, with the uid `job:<name>`
   const troubled = new Set(troubledJobs.map((job) => `job:${job}`))
   const shown = all
     .toSorted((a, b) => Number(troubled.has(b.uid)) - Number(troubled.has(a.uid)))

@@ -36,6 +36,7 @@ type Alerts = ReturnType<typeof useAlerts>
 
 export function Firing(alerts: Alerts) {
   const { loaded, sources, rules, all, firing } = alerts
+  // The alerts of the first lines of the list. One line may fold many alerts of the same name
   const shown = useMemo(() => linesOf(firing, { isGrouped: true }).slice(0, linesMax).flat(), [firing])
   const failing = rules.filter(({ health }) => health === 'err').length
   const links = (
@@ -68,6 +69,7 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
     everyMs: 10_000,
     isEnabled: hasAlertmanager,
   }).answer
+  // By the fingerprint of an alert: its last notification, if that failed
   const lost = useMemo(() => lostMessages(history?.data), [history])
   // This code is loaded while the requests are pending
   const AlertLines = useLater(async () => (await import('../alerts/alert-lines.tsx')).AlertLines)

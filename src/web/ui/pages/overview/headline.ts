@@ -9,9 +9,13 @@ export type Health = Readonly<{
   /** The firing alerts, without informational ones. */
   alerts: readonly ('bad' | 'warning' | 'suppressed')[]
   rules: Readonly<{ total: number; failing: number; unevaluated: number }>
+  /** `unknown` targets have not been scraped yet. */
   targets: Readonly<{ total: number; down: number; unknown: number }>
+  /** The web sites that the blackbox exporter probes. `missing` ones have no current probe. */
   sites: Readonly<{ total: number; down: number; missing: number }>
+  /** The number of faults that keep alerts from firing or arriving, such as a job without targets. */
   blindSpots: number
+  /** The number of machines whose samples have stopped without a failed scrape. */
   machinesMissing: number
   nodesUnresponsive: number
 }>
@@ -30,6 +34,7 @@ export function headlineOf({
   machinesMissing,
   nodesUnresponsive,
 }: Health): Headline {
+  // Each entry has a count, its phrase, and whether it is bad rather than a warning
   const problems = (
     [
       [alerts.length, `${counted(alerts.length, 'alert')} firing`, alerts.includes('bad')],

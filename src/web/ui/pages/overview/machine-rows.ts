@@ -11,6 +11,7 @@ import { combined, tag } from './combined-query.ts'
 /** Every node exporter has this series once, with only the labels of its target. */
 const marker = 'node_boot_time_seconds'
 const windowSeconds = 3600
+/** For each machine, the number of its scrapes in the window. */
 const seen = `count_over_time(${marker}[${windowSeconds}s])`
 const diskLabels = ['device', 'device_error', 'fstype', 'mountpoint']
 
@@ -37,6 +38,7 @@ const expressions = {
   ...usageExpressions(''),
 }
 
+/** One query for all expressions. In its result, the label `tag` names the expression of each series. */
 export const machinesQuery = combined(expressions)
 
 export type MachineSample = Readonly<{ metric: LabelSet; value: WireSample }>
@@ -95,11 +97,13 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
         machine.usage[resource] = usageOf(resource, sample)
     }
   const byInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
+  /** The machines with the `instance` in these labels. */
   const ownersOf = (labels: LabelSet): readonly Machine[] => closest(byInstance.get(instanceOf(labels)) ?? [], labels)
   for (const { metric } of resultOf('name'))
     for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
   const byHost = Map.groupBy(machines.values(), ({ instance }) => hostOf(instance))
   const byHostname = Map.groupBy(machines.values(), ({ hostname }) => hostname.toLowerCase())
+  /** The machines with the same host, for an alert about another port. */
   const hostsOf = (labels: LabelSet): readonly Machine[] => {
     const host = hostOf(labels['instance'] ?? '')
     const found = host === '' ? [] : closest(byHost.get(host) ?? byHostname.get(host) ?? [], labels)
@@ -111,6 +115,7 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
     for (const machine of byInstance.has(instanceOf(labels)) ? ownersOf(labels) : hostsOf(labels))
       machine.alerts.push(row)
   }
+  // Machines with the same `instance` get the labels that tell them apart
   for (const namesakes of byInstance.values()) {
     if (namesakes.length === 1) continue
     const common = commonLabels(namesakes.map(({ labels }) => labels))
@@ -125,6 +130,7 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
     .map(({ machine }) => machine)
 }
 
+/** The machines by their keys, from the results of the expressions `seen`, `age` and `down`. */
 function withStates(
   counts: readonly MachineSample[],
   ages: readonly MachineSample[],
@@ -180,7 +186,7 @@ function closest(machines: readonly Machine[], labels: LabelSet): readonly Machi
   return machines.filter((_, i) => scores[i] === best)
 }
 
-/** Suppressed alerts are neutral. */
+/** Suppressed alerts are neutral. `fate` is `active` unless the alert is silenced or otherwise suppressed. */
 export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> =>
   fate === 'active' ? levelOf(alert.labels) : 'off'
 

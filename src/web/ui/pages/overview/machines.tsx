@@ -95,6 +95,7 @@ function sorted(machines: readonly Machine[], order: string): readonly Machine[]
 
 function MachineTable({ machines, range }: { machines: readonly Machine[]; range: SampledRange }) {
   const instances = machines.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
+  // One range query for all sparklines. `trends(resource)` gives the series of one resource
   const trends = useTrends(usageExpressions(anyOf('instance', instances)), range)
   const byMachine = resources.map((resource) => Map.groupBy(trends(resource), ({ metric }) => keyOf(metric)))
   return (
@@ -132,6 +133,10 @@ const Absence = ({ machine: { state, instance } }: { machine: Machine }) =>
     <State of="off" isBadge children="no data" />
   )
 
+/**
+ * `distinction` has the labels that tell this machine from others with the same `instance`. The link passes them to the
+ * dashboard as filters. An alert's `fate` is `active`, or the reason why it is suppressed.
+ */
 function MachineName({ machine: { instance, hostname, distinction, alerts } }: { machine: Machine }) {
   const filters = Object.entries(distinction).map(([label, value]) => printFilter({ label, operator: '=', value }))
   return (

@@ -9,6 +9,9 @@ import { ownJobs } from './own-jobs.ts'
 
 const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 
+/**
+ * @param targets the number of targets. A single one may be this server itself, so the names of the jobs are checked.
+ */
 export function NextStep({ targets, hasRules }: { targets: number; hasRules: boolean }) {
   const flags = useFlags()
   const isEmbedded = hasAlertmanager(flags)
@@ -51,6 +54,7 @@ export function NextStep({ targets, hasRules }: { targets: number; hasRules: boo
         configuration.
       </Step>
     )
+  // No receiver has an integration, such as `slack_configs`
   if (routes?.receivers.every((receiver) => Object.keys(receiver).every((key) => !key.endsWith('_configs'))) === true)
     return (
       <Step title="Get notified">

@@ -30,7 +30,10 @@ const badShare = 0.05
 /** A metric that counts requests. Metrics with the same prefix are about the same requests. */
 export type Source = Readonly<{ name: string; prefix: string; kind: 'counter' | 'summary' | 'classic' | 'native' }>
 
-/** Short prefixes come first, because common conventions such as `http_requests_total` have them. Counters win ties. */
+/**
+ * Short prefixes come first, because common conventions such as `http_requests_total` have them. Counters win ties. A
+ * `requestRank` of 0 marks a metric about the requests that a job serves.
+ */
 export function sourcesOf(names: readonly string[]): readonly Source[] {
   return metricsOf(names, {})
     .filter(({ name }) => requestRank(name) === 0 && /^[a-zA-Z_]\w*$/.test(name))
@@ -50,6 +53,10 @@ function rateOf({ name, kind }: Source, matchers: string): string {
   return kind === 'native' ? `histogram_count(${rate})` : rate
 }
 
+/**
+ * One query with two results for each source: its rates by job and status, and its number of series by job. The label
+ * `tag` names the result of each series.
+ */
 export const servicesQuery = (sources: readonly Source[]): string =>
   combined(
     Object.fromEntries(
@@ -84,6 +91,7 @@ export function servicesOf(sources: readonly Source[], samples: readonly WireSer
 function serviceOf(job: string, sources: readonly Source[], samples: readonly WireSeries[]): Service | null {
   const resultOf = (name: string) => samples.filter(({ metric }) => metric[tag] === name)
   const sumOf = (some: readonly WireSeries[]): number => some.reduce((sum, { value }) => sum + Number(value![1]), 0)
+  /** The label that has a source's status codes; undefined if there is none. */
   const statusOf = ({ name }: Source) =>
     statusLabels.find((label) => resultOf(name).some(({ metric }) => /^([1-5](\d\d|xx)|OK)$/.test(metric[label] ?? '')))
   const own = sources.filter(({ name }) => resultOf(name).length > 0)
@@ -95,6 +103,7 @@ function serviceOf(job: string, sources: readonly Source[], samples: readonly Wi
   const failed = resultOf(count.name).filter(({ metric }) => isFailure(metric[status ?? ''] ?? ''))
   const errorShare = status === undefined || !(perSecond > 0) ? null : sumOf(failed) / perSecond
   const isSmall = ({ name }: Source): boolean => sumOf(resultOf(`series ${name}`)) <= seriesMax
+  // The histogram about the same requests
   const duration = own.find(({ prefix, kind }) => prefix === count.prefix && (kind === 'classic' || kind === 'native'))
   const ofJob = `job=${JSON.stringify(job)}`
   const rate = `sum(${rateOf(count, ofJob)})`

@@ -1,4 +1,7 @@
 // The table of services on the overview. A server without metrics about requests shows nothing.
+//
+// A service is a job that counts the requests which it serves. `combined` joins named expressions into one query, whose
+// result has their names in the label `tag`.
 import { useMemo, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../../../protocols/http/prometheus-responses.ts'
 import type { SampledRange } from '../../graphs/sampled-range.ts'
@@ -18,6 +21,7 @@ const rateText = (perSecond: number): string => `${figureText(perSecond)}/s`
 const shareText = (share: number): string => `${figureText(share * 100)}%`
 
 export function Services({ range }: { range: SampledRange }) {
+  // Only metrics with samples in the last ten minutes count
   const start = String(Math.floor(useNow(60_000) / 1000) - 600)
   const names = useApiState<readonly string[]>('api/v1/label/__name__/values', {
     parameters: { 'match[]': namesSelector },
@@ -25,6 +29,7 @@ export function Services({ range }: { range: SampledRange }) {
       start,
     },
   })
+  // The metrics among these that count requests
   const sources = useMemo(() => sourcesOf(names.answer?.data ?? []), [names.answer])
   const rates = useApiState<SeriesData>('api/v1/query', {
     parameters: { query: servicesQuery(sources) },

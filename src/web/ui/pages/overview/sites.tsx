@@ -31,6 +31,7 @@ export type Site = Readonly<{
   link: string
 }>
 
+/** Identifies a site by its labels, without the metric name and the label (`tag`) that `useTrends` adds. */
 const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => seriesText(labels)
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {

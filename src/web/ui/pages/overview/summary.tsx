@@ -1,4 +1,8 @@
 // The top of the overview: the headline, and the numbers behind it with their sparklines.
+//
+// Sites are the web sites that the blackbox exporter probes. Blind spots are faults that keep alerts from firing or
+// arriving. `combined` joins named expressions into one query, whose result has their names in the label `tag`. An
+// alert's `fate` is `active` unless it is suppressed.
 import type {
   AlertCounts,
   SeriesData,
@@ -47,6 +51,7 @@ export function Summary(props: Props) {
   const { alerts, targets, sites, range } = props
   const totals = useApi<SeriesData>('api/v1/query', { parameters: { query: totalsQuery }, everyMs: 10_000 })
   const hive = useApi<AlertCounts>('api/promhive/alert_counts', { everyMs: 10_000, isEnabled: isHive(useFlags()) })
+  // One range query for all sparklines. `trends(name)` gives the series of one expression
   const trends = useTrends(trendExpressions, range)
   const health = healthOf(props, totals, hive)
   const { level, text } = headlineOf(health)
@@ -205,6 +210,7 @@ type TileProps = Readonly<{
   note?: string
   /** The colour of the tile while its count is above zero. */
   level?: StateKind
+  /** The request from which the count comes. */
   source: Loaded<unknown>
   points: readonly Point[]
   range: SampledRange

@@ -25,8 +25,10 @@ type Props = Readonly<{
   /** The texts in the editors, which may not have run yet. */
   exprs: readonly string[]
   showsTree: boolean
+  /** Writes parameters of the panel to the URL. */
   set: (values: PanelValues) => void
   format: () => void
+  /** Removes the panel; null if it is the only one. */
   remove: (() => void) | null
 }>
 

@@ -42,6 +42,7 @@ const linesMax = 1000
 /** More rows need too much memory in a browser. */
 const rowsMax = 50_000
 
+/** Runs again whenever `asked` changes. `isPrevious` is true while the answers still belong to an earlier request. */
 export function useQueries(asked: Asked, { isOff = false } = {}) {
   const { exprs, isRange, rangeMs, endMs, stepMs: step, compareMs } = asked
   const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({
@@ -52,8 +53,10 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
   /** The `key` of the request that gave the current answers; '' if older answers were kept after a failure. */
   const [answeredKey, setAnsweredKey] = useState('')
   const [isRunning, setRunning] = useState(false)
+  /** An increase runs the same queries again. */
   const [runs, setRuns] = useState(0)
   const request = useRef<AbortController | null>(null)
+  // The queries also run again if this computer's clock turns out to differ from the server's
   const offset = useClockOffset()
   useEffect(() => {
     const wanted = exprs.filter((expr) => expr.trim() !== '')
@@ -72,6 +75,9 @@ export function useQueries(asked: Asked, { isOff = false } = {}) {
       stepMs: step,
       isRange,
     }
+    /**
+     * Runs one expression. `columns` asks for Promhive's compact format: one value for each step, without timestamps.
+     */
     const one = async (expr: string, agoMs: number): Promise<Answered> => {
       const seconds = (ms: number): string => String(ms / 1000)
       const { data, warnings, infos, tookMs } = isRange

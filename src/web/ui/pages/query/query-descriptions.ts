@@ -1,4 +1,7 @@
 // Says in one sentence what a part of an expression does.
+//
+// A part is a node of the syntax tree: `name` is its operation, such as `sum by (job)`, `parts` are its operands, and
+// `text` is its whole expression. For a selector or a literal, `name` and `text` are equal.
 import type { QueryPart } from '../../../../../protocols/http/query-parts.ts'
 
 const table = (texts: Readonly<Record<string, string>>): ReadonlyMap<string, string> => new Map(Object.entries(texts))
@@ -113,6 +116,7 @@ function aggregationText(word: string, name: string): string | undefined {
 }
 
 function operatorText(word: string, { name, text, parts }: QueryPart): string | undefined {
+  // Whether the text is only the operator and one operand, apart from parentheses, as in `-x`
   const isUnary =
     name === word && parts.length === 1 && text.replace(/[()]/g, '') === word + parts[0]!.text.replace(/[()]/g, '')
   if (isUnary && (word === '-' || word === '+')) return word === '-' ? 'Negates each value' : undefined

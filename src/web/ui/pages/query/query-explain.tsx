@@ -1,5 +1,8 @@
 // The parts of an expression, with the number of series in each result: the first part without series explains an empty
 // result.
+//
+// A part is a node of the syntax tree: `name` is its operation, `parts` are its operands, and `text` is an expression
+// that can be queried.
 import type { QueryPart, QueryParts } from '../../../../../protocols/http/query-parts.ts'
 import { callApi } from '../../server/api.ts'
 import { useApi, useLoadState } from '../../server/load.ts'
@@ -40,7 +43,10 @@ function OneExpression({ expr, timeMs, range }: { expr: string } & Omit<ExplainP
 }
 
 type Found = Readonly<{ count: number; tookMs: number; labels: readonly (readonly [name: string, values: number])[] }>
-/** The maximum number of series that are loaded just to count them. */
+/**
+ * The maximum number of series that are loaded just to count them. The exact number of series comes from `count`. These
+ * only give the numbers of label values.
+ */
 const sampledMax = 500
 
 function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
@@ -65,6 +71,7 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
       labels: labelsOf(data.result),
     }
   }
+  // Numbers and strings have no series, so nothing is requested for them
   const loaded = useLoadState(type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`, load)
   const found = loaded.answer
   const description = describePart(part)

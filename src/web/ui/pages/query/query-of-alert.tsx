@@ -30,6 +30,7 @@ export function OfAlert({ expr }: { expr: string }) {
     isEnabled: names.length > 0,
   }).answer?.data
   if (list === undefined) return null
+  // An incident is one occurrence of an alert. Its `endMs` is null while it lasts
   const firingFirst = list.incidents.toSorted((a, b) => Number(a.endMs !== null) - Number(b.endMs !== null))
   return (
     <>

@@ -8,13 +8,16 @@ import { readResolution, resolutionText, typedResolution } from '../../graphs/re
 import styles from './query-options.module.css'
 import type { PanelValues } from './query-range.ts'
 
+/** Returns a URL parameter of the panel, or ''. */
 type Read = (name: string) => string
+/** `set` writes parameters, and null removes one. With `replace`, the browser's history gets no new entry. */
 type Props = Readonly<{ read: Read; set: (values: PanelValues, replace?: boolean) => void }>
 
 /** Graphs that compare two times can't be stacked. */
 export const isStackedIn = (read: Read): boolean =>
   read('compare') === '' && (read('display_mode') === 'stacked' || read('stacked') === '1')
 
+/** The lower end of the Y axis; null if it follows the values. */
 export function lowestOf(read: Read): number | null {
   const text = read('y_axis_min')
   return text === '' || !Number.isFinite(Number(text)) ? null : Number(text)

@@ -1,5 +1,8 @@
 // Where the operations of a query have run, how much has moved between the shards and the coordinator, and whether a
 // refresh reuses its steps.
+//
+// The coordinator is the storage worker that plans the query and combines the results. A stage is one round in which it
+// sends work to the shards and gets their results.
 import type { PlanNode, QueryPlan, Transfer } from '../../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
 import { timesOfQuery, type SampledRange } from '../../graphs/sampled-range.ts'
@@ -39,6 +42,10 @@ export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | n
 /** A longer matcher is cut, because it may list hundreds of values. */
 const matcherLengthMax = 80
 
+/**
+ * Lists the selectors that got an extra matcher (`narrowedBy`) from the other side of a join, so that they read fewer
+ * series.
+ */
 function NarrowedSelectors({ root }: { root: PlanNode }) {
   return (
     <>

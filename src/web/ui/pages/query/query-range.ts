@@ -30,6 +30,7 @@ function endsOf(range: TimeRange, nowMs: number): readonly [startMs: number, end
 
 export const fixedRange = (range: TimeRange, nowMs: number): TimeRange => rangeBetween(...endsOf(range, nowMs))
 
+/** The parameters for a range. `moment_input` is an older name for the end, which is removed. */
 export function rangeValues(range: TimeRange, nowMs: number): PanelValues {
   const [startMs, endMs] = endsOf(range, nowMs)
   const length = lengthOf(range)

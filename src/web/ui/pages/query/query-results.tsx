@@ -73,6 +73,7 @@ export function Results(props: {
 
 function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs } }: { answer: Answered }) {
   const isEmpty = scalar === null && series.length === 0
+  // The user can switch warnings off, except for those about missing data, which `gapsIn` selects
   const showsRemarks = isOn('warnings')
   return (
     <>

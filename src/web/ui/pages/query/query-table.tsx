@@ -34,6 +34,7 @@ const restPx = 450
 export function ResultTable({ series, isOrdered }: { series: readonly WireSeries[]; isOrdered: boolean }) {
   const [filter, setFilter] = useState('')
   const [chosenOrder, setOrder] = useState<Order | null>(null)
+  // Null keeps the order of the response
   const order: Order | null =
     chosenOrder ?? (isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' })
   const rows = useMemo(
@@ -42,12 +43,15 @@ export function ResultTable({ series, isOrdered }: { series: readonly WireSeries
   )
   const common = useMemo(() => commonOf(series), [series])
   const hidden = new Set(Object.keys(common))
+  // The order of labels in the names of a long list: those with the most different values come first
   const first = useMemo(
     () => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []),
     [series],
   )
   const labels = useMemo(() => labelLengths(series).filter(([name]) => !hidden.has(name)), [series])
+  // The length of the longest value in characters; Infinity if a row has a histogram or a range of samples
   const valueLength = useMemo(() => largest(series.map(({ value }) => value?.[1].length ?? Infinity)), [series])
+  /** The sorting fields of a column. The first click sorts in the direction `atFirst`, and the next one reverses it. */
   const sortable = (
     by: Order['by'],
     atFirst: Order['direction'] = 'up',

@@ -1,6 +1,7 @@
 // Formats the samples of a series for a cell of the result table.
 import type { WireHistogram, WireSeries } from '../../../../../protocols/http/prometheus-responses.ts'
 
+/** An instant vector has `value` or `histogram`, and a range vector has the lists. Each sample is `[time, value]`. */
 export function valueText({ value, histogram, values = [], histograms = [] }: WireSeries): string {
   const only = value ?? histogram
   if (only !== undefined) return sampleText(only[1])

@@ -4,7 +4,10 @@ import { durationOf } from '../../time/times.ts'
 import { Button } from '../../design/button.tsx'
 import { Notice } from '../../design/notice.tsx'
 
-/** Matches strings and comments, too, so that `"$1"` in them is skipped. */
+/**
+ * Matches strings and comments, too, so that `"$1"` in them is skipped. A variable is `${name}`, `${name:format}` or
+ * `$name`. The two groups capture the name with and without braces.
+ */
 const variable = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*|\$(?:\{(\w+)(?::\w+)?\}|(\w+))/g
 
 /** Covers four scrapes at Prometheus' default interval. */

@@ -11,6 +11,7 @@ import { useChange } from './use-change.ts'
 import { useForm } from '../../browser/drafts.ts'
 import styles from '../draft/draft-form.module.css'
 
+/** `isTested`: the page shows the backtest of exactly this rule. `parameters` are those of the URL. */
 type Props = Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams; isTested: boolean }>
 
 export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
@@ -20,6 +21,7 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
     namespace: parameters.get('namespace') ?? defaultNamespace,
     name: rule.group || rule.name,
   })
+  // The version of the saved group, and the position of the rule in it; null for a new rule
   const replaced = version === null ? null : { version, index: Number(parameters.get('index')) }
   const address = { tenant, namespace: namespace.trim(), name }
   const save = async (): Promise<void> => {

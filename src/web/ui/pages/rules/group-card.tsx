@@ -3,6 +3,9 @@
 //
 // Promhive adds to Prometheus' data. A group's `owner` has the labels of the only series that it reads and writes, and
 // `saved` says where it is stored. A rule has `emptySelectors` if it cannot have a result for lack of series.
+//
+// Until `warmUpUntil`, alerts from before a downtime cannot end. In a cluster, `ownerReason` says which node evaluates
+// the group and why, if that is unusual.
 import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'

@@ -1,4 +1,6 @@
 // Requests for saved rule groups. All of them throw ApiFailure.
+//
+// A saved group is one that was created through the UI or API, not in a rule file.
 import type { VersionData } from '../../../../../protocols/http/dashboards/edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../../protocols/http/saved-rules.ts'
 import { formOf } from '../../server/api.ts'
@@ -11,7 +13,10 @@ type Namespace = Omit<GroupAddress, 'name'>
 
 export const defaultNamespace = 'alerts'
 
-/** @param tenant default: any. */
+/**
+ * Whether the server and the user's rights allow saving rules.
+ * @param tenant default: any.
+ */
 export const savesRules = (flags: Flags | null, tenant?: string): boolean =>
   flags?.['web.enable-config-api'] === 'true' &&
   may('configure') &&
@@ -20,10 +25,15 @@ export const savesRules = (flags: Flags | null, tenant?: string): boolean =>
 export const groupLink = ({ tenant, namespace, name }: GroupAddress): string =>
   `rule-group?${formOf({ tenant, namespace, name }).toString()}`
 
+/** A path in the API that is compatible with Mimir's ruler. */
 const ruler = (...names: string[]): string => `config/v1/rules/${names.map(encodeURIComponent).join('/')}`
+/** A path in Promhive's own API, which adds versions and the saving of single rules. */
 const own = (...names: string[]): string => `api/promhive/saved_rules/${names.map(encodeURIComponent).join('/')}`
 const dataOf = <T>(text: string): T => (JSON.parse(text) as Readonly<{ data: T }>).data
-/** @param version '' for a new group. */
+/**
+ * Headers with which the server refuses the change if the group is no longer at this version.
+ * @param version '' for a new group.
+ */
 const replacing = (version: string): Record<string, string> =>
   version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` }
 

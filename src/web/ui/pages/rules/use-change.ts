@@ -1,6 +1,9 @@
 // The state of a form that sends a change to the server.
 import { useState } from 'preact/hooks'
 
+/**
+ * `run` starts a change. `problem` is its error for display, with a position such as `group:3:5` turned into `line 3`.
+ */
 export function useChange(): Readonly<{
   isBusy: boolean
   problem: string

@@ -11,7 +11,7 @@ import { clockText, countText } from '../../text.ts'
 
 const weekMs = 7 * 86_400_000
 
-/** '' if nothing was sent. */
+/** '' if nothing was sent. `serves` is the kind of server that has delivered this page. */
 export const pastNotifications = (matchers: readonly Matcher[], signal: AbortSignal): Promise<string> =>
   serves === 'alertmanager'
     ? lastNotification(matchers.map(matcherText), signal)
@@ -34,6 +34,7 @@ async function recordedNotifications(matchers: readonly Matcher[], signal: Abort
 async function lastNotification(filter: readonly string[], signal: AbortSignal): Promise<string> {
   const { data } = await callApi<DecisionsResponse>('api/promhive/decisions', { filter }, signal)
   const sent = data.groups.flatMap(({ decisions }) => decisions).filter(({ decision }) => decision === 'sent')
+  // Equal decisions in a row are merged into one entry, which lasts from `at` to `lastAt`
   const lastMs = largest(sent.map(({ at, lastAt = at }) => Date.parse(lastAt)))
   return sent.length === 0 ? '' : `The last notification for such alerts was sent at ${clockText(lastMs)}.`
 }

@@ -1,4 +1,6 @@
 // The fields of the form that say when a silence repeats, and the next windows that result from them.
+//
+// A silence that repeats is a schedule, and each of its repetitions is a window.
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import {
@@ -28,6 +30,7 @@ type Props = Readonly<{
 export function RecurrenceInputs({ repeat, fields, change, children }: Props) {
   const { days, timezone } = fields
   const zones = useMemo(() => [...new Set([timezone, 'UTC', ...Intl.supportedValuesOf('timeZone')])].sort(), [])
+  /** The props that connect an input to one of the fields. */
   const bound = (name: 'time' | 'cron' | 'firstDay' | 'lastDay') => ({
     value: fields[name],
     onInput: (event: Readonly<{ currentTarget: HTMLInputElement }>) => change({ [name]: event.currentTarget.value }),
@@ -90,6 +93,7 @@ export function usePreview(recurrence: Recurrence | null): LoadedApi<SchedulePre
 }
 
 export function Preview({ of, timezone }: Readonly<{ of: ReturnType<typeof usePreview>; timezone: string }>) {
+  // `isWanted` is false while the request is disabled, when an earlier response would be misleading
   const windows = of.isWanted ? (of.answer?.data.next ?? []) : []
   return (
     <>

@@ -1,4 +1,6 @@
 // Converts between the choices of the form, such as "every day at 02:00", and the cron expressions of schedules.
+//
+// A schedule is a silence that repeats, and each of its repetitions is a window.
 import type { Recurrence, WindowTimes } from '../../../../../protocols/http/schedules.ts'
 import { zoneNamed } from '../../text.ts'
 
@@ -13,6 +15,7 @@ export type RecurrenceFields = Readonly<{
   days: readonly string[]
   cron: string
   timezone: string
+  /** The first and the last day on which a window may start, such as `2027-03-01`. Both are optional. */
   firstDay: string
   lastDay: string
 }>
@@ -66,6 +69,7 @@ export function windowText({ startsAt, endsAt }: WindowTimes, timeZone: string):
   const start = partsOf(startsAt)
   const end = partsOf(endsAt)
   const days = (Date.parse(end.date) - Date.parse(start.date)) / 86_400_000
+  // The end names its day only if that differs from the start's: by weekday within a week, and otherwise by date
   const endDay = days === 0 ? '' : days < 7 ? `${end.weekday} ` : `${end.date} `
   return `${start.weekday} ${start.date} ${start.clock} – ${endDay}${end.clock}`
 }

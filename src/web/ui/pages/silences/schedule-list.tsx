@@ -1,5 +1,8 @@
 // The schedules on the page Silences, each with its next windows. Users can skip a window, and edit, copy or end a
 // schedule.
+//
+// A schedule is a silence that repeats, and each of its repetitions is a window. A skipped window does not mute, but
+// `stillMutedBy` has the ids of other silences that mute the same alerts during it.
 import { BellOff, CalendarClock, CircleStop, Copy, Pencil } from 'lucide'
 import { useState } from 'preact/hooks'
 import {
@@ -25,6 +28,7 @@ import styles from './silences.module.css'
 /** A change that cannot be undone, and therefore waits for a confirmation. */
 type Question = Readonly<{ action: string; text: string; send: () => Promise<unknown> }>
 
+/** `run` sends a confirmed change, and reloads the list. */
 type Props = Readonly<{ schedules: readonly ScheduleResponse[]; run: (send: Question['send']) => void }>
 
 export function ScheduleList({ schedules, run }: Props) {
@@ -48,6 +52,7 @@ export function ScheduleList({ schedules, run }: Props) {
 
 function ScheduleRow({ schedule, ask }: Readonly<{ schedule: ScheduleResponse; ask: (question: Question) => void }>) {
   const { id, matchers, cron, duration, timezone, lastDay, comment, createdBy, next, skipped = [] } = schedule
+  // `next` has the first three windows that are not over. Later ones are listed only if they are skipped
   const windows = [...next, ...skipped.filter(({ startsAt }) => !next.some((one) => one.startsAt === startsAt))]
   const formLink = (action: 'edit' | 'copy'): string =>
     `silences?${new URLSearchParams({ new: '1', [action]: id }).toString()}`

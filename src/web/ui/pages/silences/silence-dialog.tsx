@@ -1,4 +1,6 @@
 // A dialog with the form for a silence, filled in for an alert on the page below.
+//
+// The form can also create a schedule, which is a silence that repeats.
 import { useState } from 'preact/hooks'
 import { isScheduleId } from '../../../../../protocols/http/schedules.ts'
 import { equalMatchers, matchersText } from '../../alerts/matchers.ts'

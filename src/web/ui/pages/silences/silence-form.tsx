@@ -1,4 +1,6 @@
 // The form for creating or changing a silence, and for creating a schedule. It shows the affected alerts during typing.
+//
+// A schedule is a silence that repeats.
 import { Pencil, X } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import {
@@ -33,6 +35,7 @@ import { Segments } from '../../design/choices.tsx'
 import { DialogActions } from '../../design/dialog.tsx'
 import styles from './silence-form.module.css'
 
+/** The fields of a silence without its id and state. The times are in RFC 3339. */
 export type Draft = Readonly<{
   matchers: readonly Matcher[]
   startsAt: string
@@ -143,6 +146,7 @@ export function SilenceForm({ edited, template, filter, comment, done }: Props) 
     }
   }
 
+  // Descriptions of the fields that are still empty or invalid, for the hint below the form
   const missing = [
     (matchers === null || matchers.length === 0) && 'matchers',
     !isOnce &&

@@ -12,6 +12,7 @@ import { agoText, clockText, countText, roughly, timeText } from '../../text.ts'
 import type { Draft } from './silence-form.tsx'
 import styles from './silences.module.css'
 
+/** `parseOccurrenceId(id)` is null, unless the silence is one repetition of a schedule. */
 export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
 
 /** @param silenced the number of alerts; undefined while it is unknown. */
@@ -22,6 +23,7 @@ export function SilenceRow({
 }: Readonly<{ silence: Silence; silenced: number | undefined; expire: () => void }>) {
   const { id, status, matchers, comment, createdBy, startsAt, endsAt } = silence
   const { state } = status
+  // An acknowledgement of an alert is a silence with a special comment. `note` is undefined for all other silences
   const note = parseAcknowledgementComment(comment)?.note
   const untilText = (time: string): string => roughly(Math.max(1_000, Date.parse(time) - nowMs()))
   const alertsLink = `notifications?${new URLSearchParams({ filter: matchersText(matchers), silenced: 'true' }).toString()}`

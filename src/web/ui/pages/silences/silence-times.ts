@@ -26,6 +26,7 @@ export function readStart(text: string, nowMs: number): number | null {
   const [, word, clock = ''] = /^\s*([a-z]{3,}),?\s+(\d\d?:\d\d)\s*$/.exec(text.toLowerCase()) ?? []
   if (word === undefined) return readTime(text)
 
+  // Today's date in the displayed time zone, as midnight UTC, so that every day below has 24 hours
   const todayMs = Date.parse(timeText(nowMs).slice(0, 10))
   for (let days = 0; days <= 7; days++) {
     const day = new Date(todayMs + days * 86_400_000)
@@ -46,6 +47,7 @@ export function silenceTimes(
     return { startsAt: stored.startsAt, endsAt: stored.endsAt }
   const { start, duration } = { ...timeFieldsOf(stored, nowMs), ...changes }
   const storedMs = stored === null ? nowMs : Date.parse(stored.startsAt)
+  // An unchanged start is the stored one, or now if that has passed. An empty one is now. Null if it is unreadable
   const wantedMs =
     changes.start === undefined
       ? Math.max(storedMs, nowMs)

@@ -9,6 +9,7 @@ import styles from './silence-form.module.css'
 import { readStart, type silenceTimes, type TimeFields } from './silence-times.ts'
 
 type Change = (fields: Partial<TimeFields>) => void
+/** `times` has the start and end that result from the fields, or names the invalid field. */
 type Props = TimeFields & Readonly<{ times: ReturnType<typeof silenceTimes>; change: Change }>
 
 export function TimeInputs({ start, duration, times, change }: Props) {

@@ -1,4 +1,7 @@
 // The section of /status that lists who loads the server, with links to the panels, rules and queries.
+//
+// A cost is the time for which storage workers have run queries. A row's `name` depends on the grouping: a dashboard's
+// uid, a caller, a tenant, a query or a rule group.
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import {
@@ -102,6 +105,7 @@ function Costs({ by, data: { since, total, isApproximate, result } }: Readonly<{
 
 type LineProps = Readonly<{ cost: CostOfPanel; totalSeconds: number; isPanel?: boolean; children: ComponentChildren }>
 
+/** `missedSeconds` is present only if `seconds` may be too low, and says by how much at most. */
 function CostLine({ cost: { queries, seconds, samples, missedSeconds }, totalSeconds, isPanel, children }: LineProps) {
   const percent = totalSeconds === 0 ? 0 : Math.min(100, Math.round((100 * seconds) / totalSeconds))
   return (
@@ -118,6 +122,10 @@ function CostLine({ cost: { queries, seconds, samples, missedSeconds }, totalSec
   )
 }
 
+/**
+ * `kind` is `grafana` or `promhive` for a dashboard, and `user`, `token`, `address` or `server` for a caller. `isCut`
+ * means that `name` has only the beginning of the query.
+ */
 function RowName({ by, row, grafana }: Readonly<{ by: string; row: CostRow; grafana: string }>) {
   const { name, title, kind = '', file = '', isCut } = row
   switch (by) {

@@ -10,6 +10,7 @@ const ownLengthMax = 50
 
 /** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
 export function QueryText({ query }: Readonly<{ query: string }>) {
+  // `tag` is the name of a label that the pages add when they combine several expressions into one query
   if (query.includes(`"${tag}"`))
     return (
       <>

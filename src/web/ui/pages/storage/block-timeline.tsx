@@ -1,4 +1,7 @@
 // The blocks on a time line. The height of a bar is its bytes per day, so its area is its size.
+//
+// Each bar is a period: one block, or several that overlap or were merged for display. Dense blocks are those in
+// Promhive's own, smaller format, and `denseBytes` is their part of `bytes`.
 import { useState } from 'preact/hooks'
 import type { BlockPeriod, StorageData } from '../../../../../protocols/http/storage-responses.ts'
 import { classes } from '../../design/classes.ts'
@@ -20,6 +23,7 @@ const describe = ({ startMs, endMs, blocks, bytes }: Omit<BlockPeriod, 'denseByt
   `${counted(blocks, 'block')} with ${bytesText(bytes)}, from ${minuteText(startMs)} to ${minuteText(endMs)}`
 
 export function BlockTimeline({ data: { periods, nowMs } }: { data: StorageData }) {
+  // The start of the period under the mouse; null if there is none
   const [pointedMs, setPointedMs] = useState<number | null>(null)
   if (periods.length === 0) return null
 

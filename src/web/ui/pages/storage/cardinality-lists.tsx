@@ -1,4 +1,6 @@
 // The lists of the cardinality page, whose rows lead to a narrower scope.
+//
+// A scope restricts the page to the series of a job, of a metric, or with a label. '' means no restriction.
 import type { ComponentChildren } from 'preact'
 import { Table } from '../../design/table.tsx'
 import { Long, MetricName } from '../../design/labels.tsx'
@@ -24,9 +26,11 @@ type Props = Readonly<{
   /** Titles of the columns with the names and the numbers. */
   what: string
   unit?: string
+  /** `added` is the part of `value` that is new. Only lists of growth have it. */
   rows: readonly Readonly<{ name: string; value: number; added?: number }>[]
   /** Where a row leads; undefined if rows are not links. */
   scopeOf?: (name: string) => Scope
+  /** Shown after a row's name. */
   note?: (name: string) => ComponentChildren
   format?: (value: number) => string
   /** Number of rows shown at first. A button reveals the rest. */

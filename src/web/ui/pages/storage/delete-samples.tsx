@@ -47,6 +47,7 @@ export function DeleteSamples() {
       ...chosen.parameters,
       limit: String(countedMax),
     })
+    // A warning that some data could not be read, so that the count may be too low
     const [gap] = gapsIn(warnings)
     if (data.length === 0 && gap === undefined) return setRemark('No series matches this selector in this time range.')
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`

@@ -1,4 +1,8 @@
 // What dense blocks would save or, once they are switched on, how far their conversion is.
+//
+// Dense blocks are in Promhive's own, smaller format, and plain blocks in that of Prometheus. `conversion` is null
+// while dense blocks are switched off. `pendingBlocks` are old enough to be converted, and `holds` says why some of
+// them wait.
 import type {
   ConversionProgress,
   StorageContentsData,
@@ -13,7 +17,10 @@ import { sentence } from '../../text.ts'
 import styles from './disk-usage.module.css'
 import { counted, spanText } from './outlook.ts'
 
-/** Undefined while it is not loaded. */
+/**
+ * The size of the plain blocks now, and as dense blocks. Null if there are too few samples, and undefined while it is
+ * not loaded.
+ */
 type Estimate = StorageContentsData['dense'] | undefined
 
 export function DenseCard({ data: { conversion }, estimate }: Readonly<{ data: StorageData; estimate: Estimate }>) {

@@ -73,8 +73,10 @@ const useContents = () => useApiState<StorageContentsData>('api/promhive/storage
 
 function Summary({ data }: { data: StorageData }) {
   const { nowMs, isInHive, hasBucket, disk, oldestMs, retention, forecast, rules } = data
+  // Retention rules keep some series for their own time. The entry with a null `match` stands for all other series
   const hasRules = rules.some(({ match }) => match !== null)
   const { kind, title, detail } = outlookOf(data)
+  // A limit of 0 is no limit. Without a time limit, the retention needs as much as its size limit allows
   const neededBytes = forecast?.neededBytes ?? (retention.timeMs > 0 ? null : retention.sizeBytes || null)
   const limits = [
     hasRules ? 'with its rules' : retention.timeMs > 0 && `for ${spanText(retention.timeMs)}`,
@@ -116,6 +118,7 @@ function Summary({ data }: { data: StorageData }) {
 const estimated = (bytes: number | null) =>
   bytes === null ? { value: '–' } : { value: bytesText(bytes), suffix: 'estimated' }
 
+/** The sizes are estimated from a sample of the series. `skippedBlocks` could not be read for it. */
 function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: { contents: StorageContentsData }) {
   if (sampledSeries + skippedBlocks === 0) return null
   const list = (all: readonly NamedBytes[]) => ({

@@ -8,6 +8,7 @@ export type Outlook = Readonly<{ kind: 'good' | 'info' | 'warning' | 'bad'; titl
 const hourMs = 3_600_000
 export const dayMs = 24 * hourMs
 const yearMs = 365 * dayMs
+/** A disk that will be full sooner than this is shown as an error instead of a warning. */
 const urgentMs = 7 * dayMs
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
@@ -31,6 +32,7 @@ const roughSpanText = (ms: number): string => (ms > 100 * yearMs ? 'more than 10
 
 type OutlookFacts = Pick<StorageData, 'disk' | 'forecast' | 'retention' | 'hasBucket' | 'rules'>
 
+/** `reserveBytes` are the last free bytes, which are kept for new samples. A retention limit of 0 is no limit. */
 export function outlookOf({ disk, forecast, retention, hasBucket, rules }: OutlookFacts): Outlook {
   if (disk !== null && disk.freeBytes <= disk.reserveBytes)
     return {
@@ -41,10 +43,13 @@ export function outlookOf({ disk, forecast, retention, hasBucket, rules }: Outlo
   if (forecast === null)
     return { kind: 'info', title: 'No forecast yet.', detail: 'It needs two scrapes, or other new samples.' }
 
+  // `limit` is what is reached first: the time limit, the size limit, or the end of the disk. `neededBytes` is the
+  // space for the whole retention time, `roomBytes` the space available, and `fitsMs` the history that fits into it
   const { limit, neededBytes, roomBytes, fitsMs, keepsMsMax, fullInMs } = forecast
   if (roomBytes === null || fitsMs === null)
     return { kind: 'info', title: 'The free space is unknown.', detail: 'The file system does not report its size.' }
 
+  // The entry with a null `match` is no retention rule, but stands for the series without one
   const hasRules = rules.some(({ match }) => match !== null)
   const subject = hasRules ? 'The retention with its rules' : `The retention of ${spanText(retention.timeMs)}`
   const need = neededBytes === null ? '' : `${subject} needs about ${bytesText(neededBytes)}. `
@@ -70,7 +75,9 @@ export function outlookOf({ disk, forecast, retention, hasBucket, rules }: Outlo
         : `At the present growth, there is room for ${roughSpanText(fitsMs)}.${bucket}`,
     }
 
+  // The size limit removes samples before their retention time is over, and no bucket has a copy
   const losesSamples = retention.timeMs > 0 && !hasBucket
+  // The history varies between `fitsMs` and `keepsMsMax`. That is mentioned only if they differ by a quarter
   const most = keepsMsMax === null || keepsMsMax < 1.25 * fitsMs ? null : roughSpanText(keepsMsMax)
   const swing = most === null ? '' : `Blocks are removed whole, so at times it keeps ${most}. `
   return {

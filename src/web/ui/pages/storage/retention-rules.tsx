@@ -1,4 +1,7 @@
 // The retention rules of this server, and a place to try others.
+//
+// A retention rule keeps the series that match a selector for their own time. `rulesStatus` is null if the server has
+// no file with such rules.
 import { useState } from 'preact/hooks'
 import { manualTopics } from '../../../../../protocols/http/manual-topics.ts'
 import type { RetentionHoldReason, RetentionRulesStatus } from '../../../../../protocols/http/retention-rules.ts'
@@ -34,6 +37,11 @@ export function RetentionRules({ data }: { data: StorageData }) {
   )
 }
 
+/**
+ * Changed rules take effect only after a delay, and are `waiting` until then. `arrivals` are old samples that were
+ * added lately, such as by an import, and are also spared for a while. `holds` says why samples stay although their
+ * time has passed.
+ */
 function Status({
   status: { file, waiting, arrivals, isDelayPaused, holds, warnings, pendingBlocks, removed },
 }: {
@@ -71,6 +79,7 @@ function Status({
   )
 }
 
+/** @param blocks how many blocks wait; null if all do. */
 function holdTitle(reason: RetentionHoldReason, blocks: number | null): string {
   if (reason === 'file') return 'The delay pauses:'
   return blocks === null ? 'The rules remove nothing for now:' : `${counted(blocks, 'block')} waiting:`

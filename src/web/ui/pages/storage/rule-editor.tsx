@@ -29,12 +29,14 @@ const example = `rules:
 /** @param initial the server's own rules; null if it has none. */
 export function RuleEditor({ data, initial }: Readonly<{ data: StorageData; initial: string | null }>) {
   const [{ text }, change, discard] = useForm('retention rules', { text: initial ?? example })
+  // The text at the last pause in typing, which is what the preview is for
   const [tried, setTried] = useState(text)
   useEffect(() => {
     const timer = window.setTimeout(() => setTried(text), typingPauseMs)
     return () => window.clearTimeout(timer)
   }, [text])
 
+  // With a constant `subject`, the previous preview stays visible while the next one loads
   const loaded = useLoadState(
     tried,
     (signal) => callApi<RetentionPreviewData>('api/promhive/storage/preview', { rules: tried }, signal),
@@ -78,6 +80,7 @@ function Result({ data, preview }: Readonly<{ data: StorageData; preview: Retent
       </>
     )
 
+  // `generalMs` is the general retention that the preview assumes: the server's, unless a rule needs a longer one
   const { kind, title } = outlookOf({ ...data, rules, forecast, retention: { ...data.retention, timeMs: generalMs } })
   return (
     <>

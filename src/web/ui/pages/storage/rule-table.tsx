@@ -7,8 +7,13 @@ import { countText } from '../../text.ts'
 import { minuteText, spanText } from './outlook.ts'
 import styles from './rule-table.module.css'
 
+/** `#` marks a column of numbers. */
 const columns = ['Rule', 'Kept for', '#Series', '#Size', '#Will need', 'Oldest sample', 'Goes next']
 
+/**
+ * `match` is a rule's selector: '' if the rule matches all series, and null for the series without a rule. `next` is
+ * the next removal, which happens at `atMs` and takes the samples before `untilMs`.
+ */
 export function RuleTable({ rules, nowMs }: Readonly<{ rules: readonly RulePreview[]; nowMs: number }>) {
   const others = rules.length > 1 ? 'All other series' : 'All series'
   return (

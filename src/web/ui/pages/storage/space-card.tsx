@@ -3,6 +3,7 @@ import type { SpaceKind, StorageData } from '../../../../../protocols/http/stora
 import { bytesText } from '../../parts/bytes-text.ts'
 import styles from './disk-usage.module.css'
 
+/** Dense blocks are in Promhive's own, smaller format, and plain blocks in that of Prometheus. */
 const kindNames: Readonly<Record<SpaceKind, string>> = {
   denseBlocks: 'Dense blocks',
   blocks: 'Plain blocks',
@@ -16,6 +17,7 @@ const kindNames: Readonly<Record<SpaceKind, string>> = {
 export const usedBytesOf = ({ directory }: StorageData): number =>
   Object.values(directory.bytes).reduce((sum, bytes) => sum + bytes)
 
+/** An entry of a legend: the kind's colour and its name. */
 export const KindName = ({ kind }: { kind: SpaceKind }) => (
   <span class={styles.kind}>
     <i class={styles.fill} data-space={kind} /> {kindNames[kind]}
@@ -23,6 +25,7 @@ export const KindName = ({ kind }: { kind: SpaceKind }) => (
 )
 
 export function SpaceCard({ data }: { data: StorageData }) {
+  // `linkedBytes` is the part of the blocks that has other hard links
   const { bytes, linkedBytes, isComplete } = data.directory
   const kinds = (Object.keys(kindNames) as SpaceKind[]).filter((kind) => bytes[kind] > 0)
   return (

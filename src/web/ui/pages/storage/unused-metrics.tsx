@@ -1,5 +1,8 @@
 // Lists the metrics that nobody reads. For the selected ones, it offers rules that shorten their retention or drop
 // them.
+//
+// A histogram or summary is one entry, whose `names` has the names of its series, such as `…_bucket` and `…_sum`.
+// `sentTo` lists the remote write endpoints that get a metric.
 import { useMemo, useState } from 'preact/hooks'
 import type { UnusedMetric, UnusedMetricsData } from '../../../../../protocols/http/cardinality-responses.ts'
 import { manualLink } from '../../../../../protocols/http/manual.ts'
@@ -19,6 +22,7 @@ import { DropRule, SentOn } from '../explore/metric-use.tsx'
 import styles from './unused-metrics.module.css'
 
 const dayMs = 86_400_000
+/** From one day on, the duration is rounded down to whole days. */
 const daysText = (ms: number): string => roughly(ms < dayMs ? ms : ms - (ms % dayMs))
 const totalBytes = (metrics: readonly UnusedMetric[]): number => metrics.reduce((sum, { bytes }) => sum + bytes, 0)
 const metricsText = ({ length }: readonly UnusedMetric[]): string =>
@@ -103,6 +107,7 @@ function Offers({
 }: Readonly<{ chosen: readonly UnusedMetric[] } & Pick<UnusedMetricsData, 'shortRetentionDays'>>) {
   const namesOf = (some: readonly UnusedMetric[]): string[] => some.flatMap(({ names }) => names)
   const { recorded = [], scraped = [] } = Object.groupBy(chosen, (one) => (one.isRecorded ? 'recorded' : 'scraped'))
+  // `days` is null if the server has a bucket, or if its general retention is already as short
   const rule = days === null ? null : retentionRule(namesOf(chosen), days)
   return (
     <div class={styles.offers}>

@@ -12,7 +12,10 @@ import { useApi } from '../../server/load.ts'
 import { countText, matches, type LabelSet } from '../../text.ts'
 import styles from './discovered-targets.module.css'
 
-/** Loads the targets of one pool, because all pools together may have a hundred thousand. */
+/**
+ * Loads the targets of one pool, because all pools together may have a hundred thousand.
+ * @param state which targets to show: `active`, `dropped`, or all if it is empty.
+ */
 export function DiscoveredTargets({
   pool,
   search,
@@ -53,7 +56,10 @@ const textOf = (labels: LabelSet): string =>
     .map((pair) => pair.join('='))
     .join(' ')
 
-/** Removes labels that every target has. */
+/**
+ * Removes labels that every target has. These are `job` and those with the prefix `__`, except for `__meta_` and
+ * `__param_`.
+ */
 const informativeLabels = (labels: LabelSet): LabelSet =>
   Object.fromEntries(Object.entries(labels).filter(([name]) => !/^__(?!meta_|param_)|^job$/.test(name)))
 
@@ -100,6 +106,7 @@ function Row({ pool, discovered, labels }: Readonly<{ pool: string; discovered: 
   )
 }
 
+/** One relabel rule, with the labels after it. `keep` is false if the rule drops the target. */
 type Step = Readonly<{ rule: Readonly<Record<string, unknown>>; output: LabelSet; keep: boolean }>
 
 function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {

@@ -36,7 +36,9 @@ const menu = { button: { kind: 'plain', isSmall: true, icon: Ellipsis }, align: 
 
 type Props = Readonly<{
   pool: Pool
+  /** The addresses whose probe by the blackbox exporter fails, in all pools. */
   deadSites: readonly Site[]
+  /** Whether the card is unfolded by default. */
   opens: boolean
   /** Null if the page shows only this pool. */
   showAlone: (() => void) | null
@@ -49,6 +51,8 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
   const [shown, more] = useFirst(targets, 20, 200)
   const unlisted = sizeOf(pool) - targets.length
   const jobs = new Set(targets.map(({ labels }) => labels['job']))
+  // This pool's dead sites by `instance`. Their targets count as up, because the exporter responds. So a pool with any
+  // says "scraped" instead of "up"
   const dead = Map.groupBy(
     deadSites.filter(({ labels }) => jobs.has(labels['job'])),
     (site) => site.name,
@@ -144,6 +148,7 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
 
 type RowProps = Readonly<{ pool: string; target: Target; isSiteDown: boolean }> & Pick<Props, 'ordered'>
 
+/** In a cluster, `target.ownerReason` says which node scrapes the target and why, if that is unusual. */
 function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
   const { scrapeUrl, labels, health, lastScrape, lastScrapeDuration, lastError, pausedUntil } = target
   const { isUnderWay, problem, send } = useOrder(() => ordered?.())

@@ -13,6 +13,7 @@ export function targetHint(scrapeUrl: string, lastError: string): TargetHint | n
   const address = /^(https?):\/\/(\w[\w.-]*|\[[\da-f:.]+\])(:\d+)?(?:[/?]|$)/i.exec(scrapeUrl)
   if (address === null) return null
   const [, scheme, host = '', port = ''] = address
+  // An IPv6 address is quoted, because a shell would interpret its brackets
   const add = (target: string): string => `promhive add ${host.startsWith('[') ? `'${target}'` : target}`
   const noPort = `The address has no port, so port ${scheme === 'https' ? 443 : 80} is used. A node exporter listens on ${host}:9100.`
   // Most web sites have no page /metrics

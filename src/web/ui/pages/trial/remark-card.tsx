@@ -10,6 +10,7 @@ import styles from './trial.module.css'
 
 type Props = Readonly<{
   title: string
+  /** Only comparisons have a `subject`, `links`, and a basis: when they were made, and on how many series. */
   all: readonly (Remark & Partial<Comparison>)[]
   /** The URL of that Prometheus. */
   theirUrl?: string

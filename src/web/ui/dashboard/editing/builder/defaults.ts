@@ -16,6 +16,7 @@ function wordsOf({ name }: Metric): string {
     .replace(/\b(api|cpu|dns|gc|grpc|http|io|jvm|sql|tcp|tls|udp)\b/g, (word) => word.toUpperCase())
 }
 
+/** A filter in words. In a pattern, `5..` becomes `5xx`, `|` becomes a comma, and escapes are removed. */
 function filterText({ value, isEqual, isRegex }: Matcher): string {
   const text = isRegex
     ? value.replace(/\b(\d)\.\./g, '$1xx').replace(/\\(.)|\|/g, (_, sign?: string) => sign ?? ', ')
@@ -23,6 +24,7 @@ function filterText({ value, isEqual, isRegex }: Matcher): string {
   return isEqual ? text : `not ${text}`
 }
 
+/** What a calculation adds to the title. Those that are not listed add their own name, such as `, p90`. */
 const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
   rate: ' per second',
   ratio: '',
@@ -42,6 +44,7 @@ function subjectOf(words: string, calculation: Calculation, isErrors: boolean): 
 }
 
 export function titleOf({ metric, calculation, filters, by }: Recipe): string {
+  // A filter for server errors, such as `code=~"5.."`
   const isErrors = (one: Matcher): boolean => isOutcome(one.name) && filterText(one) === '5xx'
   const words = wordsOf(metric)
   const subject = subjectOf(words, calculation, filters.some(isErrors))
@@ -56,6 +59,7 @@ export function titleOf({ metric, calculation, filters, by }: Recipe): string {
 
 export function unitFor({ metric: { name }, calculation }: Recipe): string {
   if (calculation === 'ratio') return 'percentunit'
+  // `unitOf` needs a syntax tree, so this builds one for the metric, inside `rate` if the recipe has that
   const leaf = { name, text: name, type: 'vector', parts: [] } as const
   const unit =
     calculation === 'observations'
@@ -88,10 +92,12 @@ export function editsFor(
   const panel = dashboard.panels.find(({ path }) => path === source?.path)
   if (source === null || panel === undefined) return []
   const { path, type, queries } = source
+  // The query's recipe before this change. Null if the builder has not written its expression
   const before = recipeOf(queries[index]?.expr ?? '', metrics)
   /** The new default, if the setting is empty or still has its old default. Undefined leaves the setting unchanged. */
   const following = (present: string, defaultOf: (recipe: Recipe) => string): string | undefined =>
     present === '' || (before !== null && present === defaultOf(before)) ? defaultOf(next) : undefined
+  // Grafana's automatic legend, `__auto`, counts as empty
   const legend = following(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
   const query = { kind: 'query', path, index, expr: promqlOf(next), legend } as const
   if (index > 0) return [query]

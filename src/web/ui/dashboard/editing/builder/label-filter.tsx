@@ -52,7 +52,10 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
 
   const chosen = filter === null ? [] : patternsOf(filter)
   const isEqual = filter?.isEqual ?? true
-  /** The text of each entry, by its pattern. */
+  /**
+   * The text of each entry, by its pattern. The dashboard's variable of the same name comes first, then classes of
+   * status codes if the label has such codes.
+   */
   const offered = new Map([
     ...(variables.includes(label) ? [[`$${label}`, `$${label} (variable)`] as const] : []),
     ...(isOutcome(label) && values.some((value) => /^[1-5]\d\d$/.test(value)) ? statusClasses : []),

@@ -22,7 +22,9 @@ export function useMetrics(): Metrics | null {
   }, [names, metadata])
 }
 
+/** Longer lists are grouped. */
 const ungroupedMax = 20
+/** The number of items that are shown at first. Each click on "more" adds five times this number. */
 const itemsStep = 100
 
 export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; choose: (metric: Metric) => void }>) {

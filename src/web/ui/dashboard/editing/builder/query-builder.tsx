@@ -1,4 +1,6 @@
 // Builds a query from lists: a metric, a calculation that fits its type, filters and groups.
+//
+// These choices together are a recipe, from which the caller makes the PromQL expression.
 import { ChevronDown, Plus, X } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { Metric } from '../../../../../../protocols/http/metric-types.ts'
@@ -20,6 +22,7 @@ type Props = Readonly<{
   metrics: Metrics
   /** Null if the expression is empty, or was written by hand. */
   recipe: Recipe | null
+  /** Whether the expression is empty. */
   isEmpty: boolean
   /** Whether the panel is a heat map, which needs the buckets of a histogram. */
   wantsBuckets: boolean
@@ -28,6 +31,7 @@ type Props = Readonly<{
 }>
 
 export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables, set }: Props) {
+  /** Starts a new recipe for a metric, with the calculation that is suggested for its type. */
   const begin = (metric: Metric): void => {
     if (metric === recipe?.metric) return
     const calculation =
@@ -55,6 +59,7 @@ export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables
 
 type ChoicesProps = Readonly<{ recipe: Recipe; variables: readonly string[]; change: (some: Partial<Recipe>) => void }>
 
+/** The settings below the metric. After each change, `consistent` replaces a calculation that no longer fits. */
 function Choices({ recipe, variables, change }: ChoicesProps) {
   const { metric, calculation, filters, by } = recipe
   const selector = selectorOf(metric, [])
@@ -63,6 +68,7 @@ function Choices({ recipe, variables, change }: ChoicesProps) {
   const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
   const setFilter = (i: number, filter: Matcher | null): void =>
     change({ filters: filter === null ? filters.toSpliced(i, 1) : filters.toSpliced(i, 1, filter) })
+  // `value` shows each series as it is, so it cannot be grouped
   const choose = (chosen: string): void =>
     change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
   return (

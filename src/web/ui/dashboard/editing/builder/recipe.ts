@@ -26,10 +26,12 @@ export type Recipe = Readonly<{
   metric: Metric
   calculation: Calculation
   filters: readonly Matcher[]
+  /** The labels to group by. */
   by: readonly string[]
 }>
 
 const ofGauge = ['value', 'sum', 'avg', 'min', 'max'] as const
+/** The calculations for each type of metric, the suggested one first. */
 const ofType: Readonly<Record<Metric['type'], readonly Calculation[]>> = {
   counter: ['rate', 'ratio', 'increase'],
   histogram: ['p90', 'p50', 'p95', 'p99', 'heatmap', 'mean', 'observations'],
@@ -59,7 +61,8 @@ const labelText = (label: string): string => (/^[a-zA-Z_]\w*$/.test(label) ? lab
 
 function selectorText(name: string, filters: readonly Matcher[]): string {
   const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name)
-  // Unlike Alertmanager, PromQL wants quotes around label names with dots
+  // Unlike Alertmanager, PromQL wants quotes around label names with dots.
+  // Prints each matcher with the placeholder name `_`, and replaces that by the label
   const matchers = filters.map((one) => labelText(one.name) + matchersText([{ ...one, name: '_' }]).slice(1))
   const inside = [...(isPlain ? [] : [JSON.stringify(name)]), ...matchers].join(', ')
   return (isPlain ? name : '') + (inside === '' ? '' : `{${inside}}`)
@@ -109,13 +112,18 @@ const quoted = String.raw`"(?:[^"\\]|\\.)*"`
 const grouping = new RegExp(String.raw`^[^"]*?\bby ?\(((?:${quoted}|[^")])*)\)`)
 /** A selector is followed by its range, by the end of an aggregation, or by nothing. */
 const selector = new RegExp(String.raw`(?:^|\()([a-zA-Z_:][\w:]*)?(?:\{((?:${quoted}|[^"}])*)\})?(?=[[)]|$)`)
+/** A quoted metric name at the start of a selector's braces, and the matchers after it. */
 const leadingName = new RegExp(`^(${quoted})(?:,|$)(.*)`, 's')
+/** Uses the parser of matchers to remove the quotes and escapes of a string. */
 const unquoted = (text: string): string => readMatchers(`_=${text}`)?.[0]?.value ?? ''
 const withoutSpaces = (expr: string): string => expr.replace(new RegExp(String.raw`(${quoted})|\s+`, 'g'), '$1')
 /** Longer expressions were not made by the builder. */
 const lengthMax = 10_000
 
-/** Null if the builder would not write this expression. */
+/**
+ * Null if the builder would not write this expression. Extracts metric, filters and grouping, and then tries which
+ * calculation reproduces the expression.
+ */
 export function recipeOf(expr: string, metrics: ReadonlyMap<string, Metric>): Recipe | null {
   if (expr.length > lengthMax) return null
   const [, plainName, inside = ''] = selector.exec(expr.replace(grouping, '').trim()) ?? []

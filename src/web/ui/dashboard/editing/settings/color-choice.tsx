@@ -11,6 +11,7 @@ const hues = ['red', 'orange', 'yellow', 'green', 'blue', 'purple']
 const colors = ['light-', '', 'dark-'].flatMap((shade) => hues.map((hue) => shade + hue))
 
 function Swatch({ color }: Readonly<{ color: string }>) {
+  // The colour's shade for this theme, which a contrast ratio of 1 leaves unchanged. '' if the text is not a colour
   const background = visible(color, usePageColors().theme, 1)
   return background === '' ? <Icon of={Ban} /> : <i class={styles.swatch} style={{ background }} />
 }

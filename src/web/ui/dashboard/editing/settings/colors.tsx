@@ -18,6 +18,7 @@ const schemes = Object.entries({
   'continuous-RdYlGr': 'Red to green, by value',
 })
 const coloringNames = [['none', 'None'], ['text', 'Text'], ['background', 'Background']] as const // prettier-ignore
+/** The number of series that are listed at first. Each click on "more" adds five times this number. */
 const seriesStep = 12
 
 export const schemeOf = ({ kind, field }: PanelData): string =>
@@ -30,17 +31,23 @@ export function coloringOf({ kind, field, options }: PanelData): (typeof colorin
   return mode.includes('background') ? 'background' : mode === 'value' || mode === 'color-text' ? 'text' : 'none'
 }
 
+/**
+ * `result` is the panel's data, with an item for each series. `apply` sends a change of the panel to the server, and
+ * `isBusy` is true while edits are pending.
+ */
 export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const [count, setCount] = useState(seriesStep)
   const { theme } = usePageColors()
   const scheme = schemeOf(panel)
   const coloring = coloringOf(panel)
+  /** The colours that the panel's overrides assign, by the name of the series. */
   const fixed = new Map(
     panel.overrides.flatMap(({ matcher, match, field }) =>
       matcher === 'byName' && field.color !== undefined ? [[match[0]!, field.color] as const] : [],
     ),
   )
   const items = panel.kind === 'table' ? [] : (result?.items ?? []).filter(({ field }) => field.kind === 'number')
+  /** The colour with which each series is drawn now, by its name. It may depend on the series' last value. */
   const automatic = new Map(
     items.map(({ field, frame, display, index }) => [
       nameOf(field, frame),

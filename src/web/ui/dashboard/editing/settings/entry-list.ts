@@ -5,6 +5,7 @@ import { usePending } from '../fields.tsx'
 /**
  * The server may reorder the entries. While the focus is within the element that gets `focusEvents`, they keep their
  * order.
+ * @param isBusy whether edits are on their way to the server. Until they have arrived, `entries` has the user's input.
  */
 export function useEntries<T>(saved: readonly T[], isBusy: boolean, save: (entries: readonly T[]) => void) {
   const [hasFocus, setFocus] = useState(false)

@@ -1,4 +1,7 @@
 // How a graph draws its series, and its legend.
+//
+// These are groups of settings in the dashboard editor. `apply` sends a change of the panel to the server, and `isBusy`
+// is true until it has been applied. `calcs` are Grafana's reducers, such as `max`, whose results the legend shows.
 import type { FieldData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Button } from '../../../design/button.tsx'
 import { CheckField, SegmentsField, Setting, usePending } from '../fields.tsx'
@@ -43,6 +46,7 @@ export function GraphStyle({ panel: { field }, isBusy, apply }: SettingsProps) {
 export function Legend({ panel: { kind, options }, isBusy, apply }: SettingsProps) {
   const { isShown = true, mode: given = 'list', placement = 'bottom', calcs = [] } = options.legend ?? {}
   const mode = !isShown ? 'hidden' : given === 'table' ? 'table' : 'list'
+  // `chosen` has the user's choice already while the server is applying it
   const [chosen, choose] = usePending({ value: calcs, isBusy, set: (legendReducers) => apply({ legendReducers }) })
   if (kind === 'heat')
     return (

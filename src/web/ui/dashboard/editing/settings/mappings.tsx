@@ -1,4 +1,7 @@
 // Texts and colours that replace values, such as "Down" for 0.
+//
+// This is a group of settings in the dashboard editor. `type` sends a change of the panel to the server when the user
+// pauses.
 import { Plus } from 'lucide'
 import type { MappingData } from '../../../../../../protocols/http/dashboards/dashboards.ts'
 import { Menu, MenuItem } from '../../../design/menu.tsx'
@@ -19,8 +22,10 @@ const specials = Object.entries({
 })
 
 export function Mappings({ panel, isBusy, type }: SettingsProps) {
+  // The server may reorder the mappings. `focusEvents` keeps their order while the user is typing in one
   const { entries, set, focusEvents } = useEntries(panel.field.mappings ?? [], isBusy, (mappings) => type({ mappings }))
   const add = (kind: MappingData['kind']): void => {
+    // A new mapping of a value begins with the lowest whole number that has none yet
     let unused = 0
     while (entries.some(({ match }) => match === String(unused))) unused++
     const match = { value: String(unused), range: '', regex: '.*', special: 'null' }[kind]

@@ -1,4 +1,7 @@
 // The row, place and size of a panel as fields, for keyboards and phones.
+//
+// A section is a row with its panels. `draft` is the unsaved dashboard: `apply` sends an edit to the server at once,
+// and `type` when the user pauses.
 import { gridColumns, gridHeightMax, type Place } from '../../../../../../protocols/http/dashboards/grid.ts'
 import type { Section } from '../../arrange.ts'
 import { ChoiceField, NumberField } from '../fields.tsx'
@@ -6,6 +9,7 @@ import { rowTitleOf, titledRows } from '../titles.ts'
 import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 
+/** The label and the maximum of each number of a `Place`, in its order: x, y, width and height. */
 const limits = Object.entries({ Column: gridColumns - 1, Line: 99_999, Width: gridColumns, Height: gridHeightMax })
 
 /** `place` is where the panel is drawn, which may differ from its position in the dashboard's JSON. */

@@ -5,6 +5,7 @@ import type { PanelResult } from '../../editor-slots.ts'
 import type { Draft } from '../draft.ts'
 
 export type SettingsProps = Readonly<{
+  /** The unsaved dashboard, to which the server applies edits. */
   draft: Draft
   /** The panel as the dashboard's JSON has it. */
   source: EditedPanel

@@ -1,4 +1,8 @@
 // The queries of a panel, each with its builder and its expression. Both always show the same query.
+//
+// A recipe is the choices in the builder. `draft` is the unsaved dashboard: `apply` sends an edit to the server at
+// once, and `type` when the user pauses. `derive` computes edits after all pending ones, and `settled` sends what is
+// pending. `source` is the panel as the dashboard's JSON has it, and `ref` is a query's letter.
 import { Plus } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Button } from '../../../design/button.tsx'
@@ -12,6 +16,7 @@ import { TextField } from '../fields.tsx'
 import { Card, Entry, Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 
+/** `metrics` is null while their names and types are loading. */
 type Props = SettingsProps & Readonly<{ metrics: Metrics | null }>
 
 export function Queries(props: Props) {
@@ -40,6 +45,7 @@ function Query({
 }: Props & Readonly<{ index: number }>) {
   const { ref, expr, legend } = queries[index]!
   const name = ref || String(index + 1)
+  /** The text of the expression editor. The editor takes it over only when `version` changes. */
   const [typed, setTyped] = useState({ text: expr, version: 0 })
   const latest = useRef(typed)
   latest.current = typed

@@ -1,4 +1,7 @@
 // Repeats a panel or a row for each value of a variable.
+//
+// These are settings in the dashboard editor. `draft` is the unsaved dashboard, and `draft.apply` sends an edit to the
+// server.
 import type { RepeatChange } from '../../../../../../protocols/http/dashboards/edits.ts'
 import type { Draft } from '../draft.ts'
 import { ChoiceField, SegmentsField } from '../fields.tsx'
@@ -8,6 +11,7 @@ import type { SettingsProps } from './props.ts'
 const directions = Object.entries({ h: 'Across', v: 'Down' })
 const countsPerLine = ['2', '3', '4', '6', '8', '12'].map((count) => [count, count] as const)
 
+/** Chooses the variable. `value` is its name, or '' if nothing is repeated. */
 export function RepeatChoice({
   draft,
   value,

@@ -1,4 +1,7 @@
 // The dashboard editor's settings for thresholds: the values at which a panel changes its colour.
+//
+// The first step is the base colour, and has no value. `apply` sends a change of the panel to the server at once, and
+// `type` when the user pauses. `useEntries` keeps the steps in their order while the user is typing in one.
 import { Plus, X } from 'lucide'
 import { Button } from '../../../design/button.tsx'
 import { NumberInput } from '../fields.tsx'
@@ -18,10 +21,12 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
   const isPercentage = thresholds?.isPercentage === true
   /** Appends a red threshold, one step above the last. The first one is at 80, or 0.8 for ratios. */
   const add = (): void => {
+    // Begins with a green base if there are no steps, or only a base in the colour of plain text
     const base = steps.every(({ color }, i) => i === 0 && color === 'text') ? [{ color: 'green', value: null }] : steps
     const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
     set([...base, { color: 'red', value: Number(((base.at(-1)!.value ?? 7 * step) + step).toPrecision(12)) }])
   }
+  // The thresholds have no effect, because the panel has another colour scheme or colours nothing
   const isUnused =
     panel.kind !== 'graph' && steps.length > 1 && (schemeOf(panel) !== 'thresholds' || coloringOf(panel) === 'none')
   const summary = steps.flatMap(({ value }, i) => (i === 0 ? [] : [`${value}${isPercentage ? ' %' : ''}`])).join(', ')

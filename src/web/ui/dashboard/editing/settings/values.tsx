@@ -1,4 +1,7 @@
 // How the numbers of a panel are calculated, formatted and scaled.
+//
+// This is a group of settings in the dashboard editor. `apply` sends a change of the panel to the server at once, and
+// `type` when the user pauses. Null selects the automatic setting.
 import { Pencil } from 'lucide'
 import { useState } from 'preact/hooks'
 import { Button } from '../../../design/button.tsx'
@@ -9,6 +12,7 @@ import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 import { unitGroups, unitNames } from './unit-names.ts'
 
+/** Grafana's functions that make one value from a series, with their labels. */
 export const reducers = Object.entries({ lastNotNull: 'Last', min: 'Min', max: 'Max', mean: 'Mean', sum: 'Total' })
 
 export function Values(props: SettingsProps) {
