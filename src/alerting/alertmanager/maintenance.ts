@@ -11,8 +11,13 @@ export class Maintenance {
   readonly #metrics: StateMetrics
   readonly #file: StateFile | null
   readonly #collect: () => void
+  /** Null after `close`, so that no further run is scheduled. */
   #timer: Timer | null = null
 
+  /**
+   * @param file null if the state is only in memory
+   * @param collect removes the expired entries from memory
+   */
   constructor(options: StateOptions, metrics: StateMetrics, file: StateFile | null, collect: () => void) {
     this.#options = options
     this.#metrics = metrics

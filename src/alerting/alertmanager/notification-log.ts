@@ -5,6 +5,9 @@
 // The wall times of an entry are converted to the monotonic clock when it arrives, so a later clock step changes
 // neither when a notification is repeated nor when the entry expires. A timestamp in the future counts as the time of
 // arrival.
+//
+// An amendment changes an entry although nothing was sent. It keeps the time of sending, plus a nanosecond so that it
+// wins on the peers.
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import {
   decodeNotification,
@@ -19,13 +22,16 @@ import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
 
+/** `bytes` is the encoded message with its length. `sentAtNs` is the wall time by which peers order entries. */
 type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; sentMonotonicMs: number; expiresMonotonicMs: number }>
 
 /** An entry that is dated further ahead than this comes from a wrong clock (see `#isFarAhead`). */
 const futureMsMax = 86_400_000
 
 export class NotificationStore implements NotificationLog, GossipedState {
+  /** The name of this state in messages between peers. */
   readonly key = 'nfl'
+  /** Sends a change to the other peers. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #options: StateOptions
   readonly #entries = new Map<string, Entry>()
@@ -68,6 +74,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const entry = this.#entries.get(notificationKey(groupKey, receiver))
     if (entry === undefined) return null
     let message = entry.bytes
+    // Removes the length from before the message
     splitDelimited(entry.bytes, (delimited) => (message = delimited.message))
     const { sentAtNs, expiresAtNs, ...notification } = decodeNotification(message)
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)
@@ -79,6 +86,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     }
   }
 
+  /** Records a notification that was just sent. The entry expires after `keepMs`. */
   record(notification: Notification, keepMs: number): Promise<void> {
     const { clock } = this.#options
     const last = this.#entries.get(notificationKey(notification.groupKey, notification.receiver))
@@ -118,6 +126,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     return Buffer.concat(parts)
   }
 
+  /** Takes entries from a peer. With `passOn`, those that are new to this store are broadcast to the other peers. */
   merge(data: Uint8Array, passOn: boolean): void {
     if (this.#closed) return
     const { logger } = this.#options
@@ -149,7 +158,10 @@ export class NotificationStore implements NotificationLog, GossipedState {
     return this.#isFarAhead(sentAtNs) === isKnownAhead ? sentAtNs > knownNs : isKnownAhead
   }
 
-  /** Stores an entry if it is newer than the known one and has not expired. @returns the stored bytes, or null */
+  /**
+   * Stores an entry if it is newer than the known one and has not expired. Returns the stored bytes, or null.
+   * @param whole the same message with its length before it
+   */
   #keep(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
     const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, { headOnly: true })
     const nowMs = this.#options.clock.nowMs()
@@ -161,6 +173,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
     // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
     const bytes = new Uint8Array(whole)
+    // An entry from a wrong clock counts as sent at the epoch, so that its repeat is due
     const ageMs = this.#isFarAhead(sentAtNs) ? nowMs : Math.max(0, nowMs - nsToMs(sentAtNs))
     // Equal milliseconds mean an amendment, which adds a nanosecond to the timestamp. A new notification adds at least
     // a millisecond.

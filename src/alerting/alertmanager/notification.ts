@@ -76,7 +76,10 @@ export const failureReasons = [
 ] as const
 export type FailureReason = (typeof failureReasons)[number]
 
-/** Label `reason` of promhive_alertmanager_notification_fallbacks_total. */
+/**
+ * Label `reason` of promhive_alertmanager_notification_fallbacks_total. A fallback is a plain text that is sent because
+ * the service has refused the configured message, or its template has failed.
+ */
 export const fallbackReasons = ['refused', 'templateError'] as const
 /** Why a plain text was sent instead of the configured message. `message` contains no secret. */
 export type Fallback = Readonly<{ reason: (typeof fallbackReasons)[number]; message: string }>

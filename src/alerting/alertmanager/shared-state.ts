@@ -74,13 +74,13 @@ export type LoggedNotification = Notification &
   }>
 
 export interface NotificationLog {
-  /** How long entries are kept, unless flushes are even less frequent: `--data.retention`. */
+  /** How long entries are kept: `--data.retention`. An entry is kept longer if its group is checked less often. */
   readonly retentionMs: number
   lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null
   /**
    * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is
    * durable. Never rejects: the notification has been sent, and disk errors are logged and counted.
-   * @param keepMs see logKeepMs
+   * @param keepMs how long the entry is kept, from now
    */
   record(notification: Notification, keepMs: number): Promise<void>
   /** Like `record`, but changes an entry although nothing was sent. An existing entry keeps its time of sending. */
@@ -106,7 +106,10 @@ export interface Peer {
   position(): number
   /** How many peer timeouts this peer waits before it notifies. Default: its position. */
   turns?(): number
-  /** Whether this node was drained or fenced. It then sends no notifications, and its hive ignores its state. */
+  /**
+   * Whether this node was drained (its work was moved to other nodes) or fenced (another process has taken its place).
+   * It then sends no notifications, and its hive ignores its state.
+   */
   readonly isOutsideHive?: boolean
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean

@@ -15,7 +15,7 @@ type Entry = Readonly<{
   lists: readonly (readonly [Map<string, Entry[]>, string])[]
 }>
 
-/** For `#chooseLists`, every this many entries in a list cost as much as one more list. */
+/** In the cost that `#chooseLists` minimizes, each list counts 1, plus 1 for every this many entries in it. */
 const longList = 8
 
 export class SilenceIndex {
@@ -26,6 +26,7 @@ export class SilenceIndex {
   /** Entries that require no exact value. Their only list has the key '', so that it is addressed like the others. */
   readonly #unindexed = new Map<string, Entry[]>([['', []]])
 
+  /** The number of silences. */
   get size(): number {
     return this.#entries.size
   }

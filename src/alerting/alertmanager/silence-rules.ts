@@ -46,6 +46,7 @@ export function mayChangeInPlace(before: Silence, draft: SilenceDraft, startsAtM
   if (!sameSets(before.matcherSets, draft.matcherSets)) return false
   // An occurrence of a schedule stays within its window, so a longer silence takes its place
   const isLonger = startsAtMs < Math.floor(before.startsAtMs / 1000) * 1000 || draft.endsAtMs > before.endsAtMs
+  // An id that parses is that of an occurrence: the silence for one period of a recurring silence
   if (isLonger && parseOccurrenceId(before.id) !== null) return false
   switch (silenceState(before, nowMs)) {
     case 'active':

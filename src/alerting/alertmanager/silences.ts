@@ -13,6 +13,8 @@
 //    returns after months may still have the older, active version, and is then sent the ended one.
 //
 // The records of schedules (schedules/scheduler.ts) are stored and shared like silences, but `Silences` omits them.
+//
+// A schedule is a recurring silence, and an occurrence is the ordinary silence that it creates for one of its periods.
 import {
   decodeSilence,
   encodeSilence,
@@ -389,6 +391,7 @@ export class SilenceStore implements Silences, GossipedState {
         const ended = this.#endedAgain(mesh)
         if (ended !== null) return this.#replace(ended)
         const kept = this.#storeIfNewer(mesh, whole, 'index')
+        // The peer's version is not newer than ours
         if (kept === null) return this.#resendEnd(mesh)
         this.#write(kept)
         if (!passOn) return
@@ -559,6 +562,7 @@ export class SilenceStore implements Silences, GossipedState {
     const nowMs = this.#options.clock.nowMs()
     for (const [id, { mesh, expiresAtMs }] of this.#versions) {
       if (expiresAtMs > nowMs) continue
+      // The silence came without a time to expire at
       if (expiresAtMs <= 0) this.#collectErrors.inc()
       this.#index.remove(id)
       if (nsToMs(mesh.rememberNs) <= nowMs) this.#versions.delete(id)

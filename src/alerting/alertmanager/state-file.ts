@@ -259,6 +259,7 @@ export class StateFile {
     return this.#end
   }
 
+  /** Reports that the file cannot be written, and starts the retries. Does not throw. */
   #fail(thrown: unknown): void {
     if (this.#isFailing) return
     this.#isFailing = true

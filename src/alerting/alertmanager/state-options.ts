@@ -21,7 +21,7 @@ export type StateOptions = Readonly<{
   maintenanceMs: number
 }>
 
-/** State that peers share, as cluster/gossip/ sees it. */
+/** State that Alertmanager peers share, such as the silences. cluster/gossip/ exchanges it through this interface. */
 export interface GossipedState {
   /** Names the state in messages. */
   readonly key: string

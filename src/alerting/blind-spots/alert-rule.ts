@@ -25,6 +25,7 @@ export const blindSpotRule = `      - alert: BlindSpot
           runbook_url: '{{ $externalURL }}/${manualLink('runbook-server#there-is-a-blind-spot')}'
 `
 
+/** A whole rule file with only that rule. */
 export const blindSpotRuleFile = `groups:
   - name: blind-spots
     rules:

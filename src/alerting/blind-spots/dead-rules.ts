@@ -2,6 +2,9 @@
 // has lost all its pairs. Each is listed as a blind spot (records.ts). src/alerting/rules/selectors/ finds these
 // causes, on the node that evaluates the rule. An entry ends only with evidence of a repair, so it outlasts the samples
 // that led to it.
+//
+// A blind spot is a fault that keeps alerts from firing. Its record is "reported" while it is listed or dismissed. The
+// owner of a rule is the labels of its tenant, which are empty without one. A pair is two series that a join matches.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import {
@@ -68,6 +71,7 @@ function ruleId({ owner = [] }: RuleGroup, { name, expr }: RuleOptions): string 
   return subjectId('dead-rule', [name, expr, ...owner])
 }
 
+/** Equal for recording rules that write the same metric with the same labels. */
 const outputKey = ({ name, labels }: RuleOptions): string => labelsKey([name, ...labels])
 
 function outputOf({ name, labels }: RuleOptions): Selector {
@@ -85,8 +89,9 @@ export class DeadRules {
   readonly #deps: DeadRuleDependencies
   /** The groups from which `#configuredIds` and `#own` were built. */
   #applied: readonly RuleGroup[] | null = null
+  /** The ids of the checked rules of all nodes. */
   #configuredIds = new Set<string>()
-  /** By id. */
+  /** The checked rules that this node evaluates, by id. */
   #own = new Map<string, OwnRule>()
 
   constructor(deps: DeadRuleDependencies) {
@@ -97,6 +102,7 @@ export class DeadRules {
     const { records, run, onFailure } = this.#deps
     if (rules.own !== this.#applied) await run(this.#apply(rules))
 
+    // An entry ends if its rule was changed or removed, or if one of the selectors in `repairedBy` has series again
     for (const record of records.subjects('dead-rule').filter(isReported)) {
       const { id, repairedBy } = record.report.rule!
       const own = this.#own.get(id)
@@ -113,6 +119,7 @@ export class DeadRules {
   /** Rebuilds the state for new rules. The joins of unchanged rules keep their state. */
   *#apply({ all, own }: CheckedRules): Steps<void> {
     const configuredIds = new Set<string>()
+    // The number of recording rules with each `outputKey`
     const recorders = new Map<string, number>()
     for (const group of all) {
       for (const rule of group.rules.filter(areSelectorsChecked)) {
@@ -151,7 +158,8 @@ export class DeadRules {
     const { cause, lost, text, repairedBy } = regression
     if (cause === 'vanished' && endingByDesign.test(lost.metric)) return
     const subject = deadRule(group, rule, lost)
-    // The finding may be some minutes old
+    // The finding may be some minutes old.
+    // "Waived" means that a user has dismissed or exempted the entry
     if (isReported(records.get(subject)) || records.isWaived(subject) || (await this.#hasSeries(group, repairedBy)))
       return
 

@@ -1,5 +1,7 @@
 // Finds scrape jobs that once had targets and now have none, and lists them as blind spots (records.ts). Each node of a
 // hive checks its own service discovery, and a job counts as empty only if no node finds targets for it.
+// A job's record is `expected` once the job has had targets for `expectAfterMs`, and `missing` when they are gone.
+// After a lookback without targets, it is opened: listed for users. An ended record counts as none.
 import { labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
@@ -20,6 +22,7 @@ export class EmptyJobs {
     this.#records = records
   }
 
+  /** No job counts as missing unless the round `isSteady`: after a start, discovery may not have caught up yet. */
   check({ withTargets, isConfigured }: ScrapeJobs, round: Round): void {
     const records = this.#records
     this.#notePresent(withTargets, round)
@@ -28,6 +31,7 @@ export class EmptyJobs {
     for (const record of records.subjects('empty-job')) {
       if (this.#presentSinceMs.has(record.id)) continue
       if (!isConfigured(record.labels)) {
+        // The nodes of a hive may have different jobs, so a record that another live node has observed is left to it
         if (round.mayForget(record)) records.end(record)
       } else if (names.has(labelValue(record.labels, 'job'))) {
         // Another file still has targets of this job
@@ -39,6 +43,7 @@ export class EmptyJobs {
     }
   }
 
+  /** Marks the jobs with targets as expected. That also ends the blind spot of a job whose targets have returned. */
   #notePresent(jobs: readonly Labels[], { nowMs, expectAfterMs }: Round): void {
     const before = this.#presentSinceMs
     this.#presentSinceMs = new Map()

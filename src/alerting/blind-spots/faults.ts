@@ -1,10 +1,12 @@
 // Lists as blind spots the faults that other parts already track: targets that no node scrapes, and failing receivers.
+// A blind spot is a fault that keeps alerts from firing or being delivered. Each is an entry in a list for users.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpotKind } from '../../../protocols/http/blind-spots.ts'
 import { labelsFromObject, quote, withLabel, type Labels } from '../../core/model/labels.ts'
 import { isReported, subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
 
+/** `labels` identify the fault, and `report` has the texts of its entry. */
 export type Fault = Readonly<{ labels: Labels; report: Report }>
 
 /** `reason` is a clause, and `advice` a sentence without its full stop. */
@@ -13,6 +15,7 @@ type UnscrapedTarget = Readonly<{
   instance: string
   reason: string
   advice: string
+  /** Whether the target gets samples of `up` with the value 0, so that an alert on `up` may already report it. */
   isRecordedDown: boolean
 }>
 /** `owner` is the tenant of a saved configuration. */
@@ -34,6 +37,7 @@ export function listFaults(
     ids.add(subject.id)
     records.open(subject, report)
   }
+  // `mayForget` is false if the entry may be about something that only another node knows
   for (const record of records.subjects(kind)) if (!ids.has(record.id) && round.mayForget(record)) records.end(record)
 }
 

@@ -16,6 +16,7 @@ export type ExistingAlerts = Readonly<
   Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined> & { byAbsentJob: ReadonlyMap<string, string> }
 >
 
+/** Matches `absent(up{job="…"})`, also with `== 1` inside, and captures the job. */
 const absentJob = /^\s*absent\(up\{job="([^"]+)"\}(\s*==\s*1)?\)\s*$/
 
 export function existingAlerts(groups: readonly RuleGroup[]): ExistingAlerts {
@@ -88,6 +89,7 @@ export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: Exi
   ]
 }
 
+/** The name of an existing alerting rule that already reports this entry; undefined if there is none. */
 function coveringAlert({ kind, labels, report }: ReportedRecord, alerts: ExistingAlerts): string | undefined {
   if (kind === 'empty-job') return alerts.byAbsentJob.get(labelValue(labels, 'job'))
   return report.alsoShownBy && alerts[report.alsoShownBy]

@@ -3,6 +3,8 @@
 //
 // A query such as `x offset 1h unless x` was rejected, because it forgets a dead machine after an hour, and resolves
 // its alert.
+//
+// An ended record only keeps older versions on other nodes from bringing the subject back, until it expires.
 import type {
   BlindSpotRecord,
   Report,
@@ -23,6 +25,7 @@ export type RecordsDependencies = Readonly<{
   node: number | null
   /** Stores a changed record, and sends it to the other nodes. */
   publish: (record: BlindSpotRecord) => void
+  /** Whether the user has exempted this subject, so that it is never listed. */
   isExempt: (subject: Subject) => boolean
 }>
 
@@ -37,6 +40,7 @@ export function subjectId(kind: BlindSpotKind, identity: readonly string[]): str
   return sha256Hex(kind + labelsKey(identity)).slice(0, 16)
 }
 
+/** Whether the subject has become a blind spot, which is either listed or dismissed. */
 export const isReported = (record: BlindSpotRecord | undefined): record is ReportedRecord =>
   record?.state === 'open' || record?.state === 'dismissed'
 
@@ -128,6 +132,7 @@ export class BlindSpotRecords {
     }
   }
 
+  /** A version is the wall time, but always higher than the known one. */
   #versionAfter(known: BlindSpotRecord | undefined): number {
     return Math.max(Math.floor(this.#deps.nowMs()), (known?.version ?? -Infinity) + 1)
   }

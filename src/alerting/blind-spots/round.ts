@@ -1,11 +1,15 @@
 import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 
-/** One round of the periodic checks for blind spots: its time, and the settings that all checks share. */
+/**
+ * One round of the periodic checks for blind spots: its time, and the settings that all checks share. A blind spot is a
+ * fault that keeps alerts from firing or being delivered. A subject is something that is watched, such as a job, and
+ * its record is what the nodes know about it.
+ */
 export type Round = Readonly<{
   nowMs: number
   /** --query.lookback-delta. What is missing for less than this is still visible to rules. */
   lookbackMs: number
-  /** --blind-spots.expect-after */
+  /** --blind-spots.expect-after: how long something must have been present before its absence counts as a fault. */
   expectAfterMs: number
   /**
    * False for a while after a start, a freeze or a partition, until senders and service discovery have caught up. The

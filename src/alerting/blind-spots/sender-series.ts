@@ -1,5 +1,6 @@
 // The series that show that a sender is alive: `up` for each target of an agent, and `target_info` for OTLP. The
 // instances of an OTLP service come and go, so all series of its job stand for one sender.
+// A sender that stops is listed as a blind spot of the kind `silent-sender`. A `Subject` identifies it in that list.
 import { decodeLabels, labelBytes, labelEnd } from '../../core/model/label-bytes.ts'
 import {
   labelValue,
@@ -29,6 +30,8 @@ export const isTarget = ({ labels }: Subject): boolean => labelValue(labels, 'in
 export function senderOf(series: Labels, tenantLabel: string): Subject | null {
   const isUp = metricName(series) === 'up'
   if (labelValue(series, isUp ? 'instance' : 'job') === '') return null
+  // An OTLP sender is named by its job and tenant. `instance` is left out even if it is the tenant label, because that
+  // would make the sender a target.
   const labels = isUp
     ? withoutLabels(series, ignoredLabels)
     : onlyLabels(series, new Set(['job', tenantLabel === 'instance' ? 'job' : tenantLabel]))
@@ -40,8 +43,10 @@ export function senderOf(series: Labels, tenantLabel: string): Subject | null {
  * created for the others, because a first request may have a million new series.
  */
 export function senderSeries(bytes: Uint8Array): Labels | null {
+  // Skips the tag that precedes the labels of a series from an HA pair
   const start = untagged(bytes, 0, bytes.length)
-  // Labels are sorted, and `__name__` precedes all names that begin with a lowercase letter
+  // Labels are sorted, and `__name__` precedes all names that begin with a lowercase letter.
+  // Each label begins with the length of its name, so `at + 1` is the name's first byte.
   for (let at = start; at < bytes.length && bytes[at + 1]! < lowercaseA; at = labelEnd(bytes, at))
     for (const name of encodedNames) if (hasAt(bytes, at, name)) return decodeLabels(bytes.subarray(start))
   return null

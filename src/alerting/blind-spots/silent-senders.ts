@@ -4,6 +4,10 @@
 // The receiving endpoints report which senders exist, when they open a series (`noteReceived`). Stored samples cannot
 // show that, because a federated `up`, or that of a target which was removed during a restart, also ends without a
 // marker. Everything else is read from the storage, by one node of a hive.
+//
+// A sender's record is `new` when it is first seen, and `expected` once it has sent for `expectAfterMs`. If it then
+// falls silent, the record is `open`: listed for users. It is "reported" while it is open or dismissed. A sender is
+// either a target of an agent, or an OTLP job. A successor is a similar new target that replaces one that has ended.
 import type { Report, SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { labelValue, metricNameLabel, quote, type Labels } from '../../core/model/labels.ts'
 import { equals } from '../../core/model/matcher.ts'
@@ -41,6 +45,7 @@ export const senderLimits = { recordsMax: 100_000, labelCharsMax: 2_000 } as con
 const aheadMs = 3_600_000
 /** How far back a last sample is searched, not counting downtimes. An older one was already judged long ago. */
 const searchedMs = 86_400_000
+/** After a downtime, a sender gets this share of its length to send its backlog, but at most `backlogMsMax`. */
 const backlogShareOfDowntime = 1 / 4
 const backlogMsMax = searchedMs / 2
 const instancesPerRead = 200
@@ -100,10 +105,12 @@ export class SilentSenders {
     }
     const alive = await this.#notePresent(allSenders, round)
     this.#readAllMs = round.nowMs
+    // Soon after a start, a freeze or a partition, senders may not have caught up, so none counts as silent
     if (!round.isSteady) return
 
     const targets = known.filter((record) => isTarget(record) && alive.has(record.id))
     const listed = known.filter(isReported).filter(({ id }) => !alive.has(id))
+    // Ends the entries of pods whose workload has come back under new names
     for (const record of returnedPods(listed, targets)) records.end(record)
 
     const missing = known.filter((record) => !isReported(record) && !alive.has(record.id))
@@ -112,6 +119,7 @@ export class SilentSenders {
       // Another node may have changed it meanwhile
       if (records.get(record) !== record) continue
       const last = lastSamples.get(record.id)
+      // A sender is forgotten if it has no recent sample at all, has ended with a staleness marker, or was short-lived
       if (last === undefined || last.isMarker || !isExpected(record, last.timeMs, round)) {
         this.#retire(record, last?.timeMs ?? round.nowMs, round)
         continue
@@ -173,6 +181,7 @@ export class SilentSenders {
     return nowMs - lastMs - downMs < Math.min(downMs * backlogShareOfDowntime, backlogMsMax)
   }
 
+  /** Stops watching a sender. A target is remembered for a while in `#retired`. */
   #retire(record: SubjectRecord, lastMs: number, round: Round): void {
     this.#deps.records.end(record)
     if (isTarget(record)) this.#retired.push(predecessorOf(record, lastMs, round))
@@ -207,12 +216,14 @@ function isExpected({ state, firstSeenMs }: SubjectRecord, lastMs: number, { exp
   return state === 'expected' || lastMs - firstSeenMs >= expectAfterMs
 }
 
+/** Describes an ended target. Only a target that was first seen from `replacedFromMs` on can have replaced it. */
 function predecessorOf({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {
   const rolloutMs = lastMs - rolloutLookbacks * round.lookbackMs
   // Targets that began together do not replace each other
   return { labels, replacedFromMs: Math.max(rolloutMs, (firstSeenMs + lastMs) / 2) }
 }
 
+/** Selectors for the `up` or `target_info` of these senders, by job. */
 function* selectorsOf(senders: readonly Subject[]): Iterable<Selector> {
   for (const [job, ofJob] of Map.groupBy(senders, ({ labels }) => labelValue(labels, 'job'))) {
     if (!ofJob.every(isTarget)) yield [equals(metricNameLabel, 'target_info'), equals('job', job)]

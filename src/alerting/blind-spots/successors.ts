@@ -63,6 +63,8 @@ export function replacedTargets(
   const older = successors.filter(({ firstSeenMs }) => firstSeenMs < fromMs)
   const recent = successors.filter(({ firstSeenMs }) => firstSeenMs >= fromMs)
   const sameTarget = ({ labels }: Target) => valuesKey(labels, ['job', 'instance', tenantLabel])
+  // The ways in which a new target can be similar to an ended one. They are tried in this order, and two targets are
+  // similar if their keys are equal.
   const comparisons = [
     { keyOf: sameWorkload, targets: ended },
     { keyOf: sameTarget, targets: ended },

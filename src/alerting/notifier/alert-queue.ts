@@ -41,6 +41,8 @@ export class AlertQueue {
   #addFairly(alerts: readonly OutgoingAlert[]): number {
     const all = this.take(Infinity).concat(alerts)
     const dropped = new Set<number>()
+    // Keeps `room` of these alerts. They are grouped by the first label, and each group gets an equal share of what the
+    // smaller groups have left. When no label remains, the oldest are dropped.
     const keep = (indexes: readonly number[], room: number, [label, ...others]: readonly string[]): void => {
       if (indexes.length <= room) return
       if (label === undefined) return indexes.slice(0, indexes.length - room).forEach((i) => dropped.add(i))
@@ -67,6 +69,7 @@ export class AlertQueue {
     return batch
   }
 
+  /** Frees the taken alerts once they are at least 64 and half of the array, or the queue is empty. */
   #compact(): void {
     if (this.#head < 64 || this.#head * 2 < this.#alerts.length) {
       if (this.#head === this.#alerts.length) {

@@ -14,6 +14,6 @@ export type OutgoingAlert = Readonly<{
    * External Alertmanagers have resolved the alert by timeout. They must not get it again until its rule confirms it.
    */
   hasExpired?: boolean
-  /** For the embedded Alertmanager. */
+  /** The state of the alert in its rule. Only the embedded Alertmanager, which runs inside this server, gets it. */
   origin?: AlertOrigin | undefined
 }>

@@ -26,6 +26,7 @@ export function alertmanagerTargets(
   const dropped: string[] = []
   const problems: string[] = []
   for (const group of groups) {
+    // The group's active and dropped URLs. They count only if none of its targets has a problem.
     const found: string[] = []
     const lost: string[] = []
     let problem: string | null = null

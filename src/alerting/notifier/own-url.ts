@@ -13,6 +13,7 @@ export function leadsToListener(url: string, listeners: readonly string[], machi
   const target = parseAddress(authority.toLowerCase(), scheme === 'https' ? 443 : 80)
   if (target === null) return false
 
+  // A connection to a wildcard address, such as 0.0.0.0, goes to the loopback interface
   const ips = target.host === 'localhost' || isWildcard(target.host) ? loopbackIps : [target.host]
   const isThisMachine = (): boolean => [...loopbackIps, ...machine()].some((host) => ips.includes(host.toLowerCase()))
 

@@ -8,10 +8,14 @@ import type { AlertAccount } from './alert-memory.ts'
 const reserve = { perTenant: 0.01, total: 0.1 }
 
 export class AlertAdmission {
+  /** The number of alerts that have been admitted. */
   count = 0
+  /** Their memory. */
   bytes = 0
   readonly #account: AlertAccount
+  /** The admitted bytes of each tenant. */
   readonly #byTenant = new Map<string, number>()
+  /** How much of the reserve is used. */
   #reservedBytes = 0
 
   constructor(account: AlertAccount) {
@@ -22,6 +26,7 @@ export class AlertAdmission {
     return this.bytes + bytes <= this.#account.roomBytes() || this.#fitsReserve(this.#account.tenantOf(labels), bytes)
   }
 
+  /** Counts an alert, without checking whether it fits. */
   add(labels: Labels, bytes: number): void {
     const tenant = this.#account.tenantOf(labels)
     if (this.#fitsReserve(tenant, bytes)) this.#reservedBytes += bytes

@@ -31,6 +31,7 @@ export interface AlertAccount {
 export class AlertMemory {
   readonly #totalBytes: number
   readonly #tenantLabel: () => string
+  /** The bytes that the rules of each tenant use. */
   readonly #byTenant = new Map<string, number>()
   #usedBytes = 0
 
@@ -39,7 +40,7 @@ export class AlertMemory {
     this.#totalBytes = totalBytes
   }
 
-  /** @param tenant '' for none. */
+  /** Opens the account of one rule. @param tenant '' for none. */
   open(tenant = ''): AlertAccount {
     let own = 0
     let isClosed = false
@@ -55,6 +56,7 @@ export class AlertMemory {
       totalBytes: this.#totalBytes,
       usedBytes: () => own,
       roomBytes: () => {
+        // The rules without a tenant are not limited to half
         const tenantRoom = (this.#totalBytes - this.#usedBytes + ofTenant()) / (tenant === '' ? 1 : 2)
         return Math.max(alertLimits.ruleBytesMin, (tenantRoom - ofTenant() + own) / 2)
       },

@@ -59,14 +59,17 @@ export class AlertTexts {
   readonly #vector: QueryVector
   readonly #evaluation: TextEvaluation
   readonly #limits: ExpandLimits
+  /** The most series ("rows") that the queries of one expansion may return. */
   readonly #rowsMax: number
   /** Cached results by query, because most templates run the same queries for every alert. */
   readonly #results = new Map<string, Promise<ListValue>>()
+  /** The size of `#results`: its rows, plus one for each query. The cache is cleared when this is too large. */
   #rows = 0
 
   /** @param queryBytesMax the memory for the results of the templates' queries. */
   constructor(alertName: string, vector: QueryVector, evaluation: TextEvaluation, queryBytesMax: number) {
     const { templateLimits: limits = defaultExpandLimits } = evaluation
+    // A step is one executed statement or command of a template. The rule's alerts share the limit.
     const steps = Math.max(alertLimits.stepsMin, alertLimits.stepsMax / vector.labels.length)
     this.#templateName = `__alert_${alertName}`
     this.#vector = vector
@@ -94,6 +97,7 @@ export class AlertTexts {
           externalUrl,
           templateValue(values[index]!, histograms?.[index] ?? null),
         )
+        // `expandNow` returns null if the template runs a query. Only then is the asynchronous `expand` needed.
         const limits = { ...this.#limits, outputWanted: charactersMax }
         const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
         result =
@@ -119,6 +123,7 @@ export class AlertTexts {
   shorten(text: string, charactersMax: number): string {
     if (text.length <= charactersMax) return text
     this.hasShortened = true
+    // The cut must not leave half of a surrogate pair
     const start = text.slice(0, charactersMax - shortenedMark.length).replace(/[\ud800-\udbff]$/, '')
     // Joining copies the characters. A slice alone would keep the whole text in memory
     return [start, shortenedMark].join('')
@@ -144,7 +149,8 @@ export class AlertTexts {
       this.#rows = 0
     }
     const { labels, values, histograms, lacks } = await query(expr, timeMs, signal)
-    // A text has no place for a warning, so an incomplete result is an error
+    // A text has no place for a warning, so an incomplete result is an error.
+    // `lacks` says which samples could not be read.
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
     this.#checkRows(labels.length)
     this.#rows += labels.length

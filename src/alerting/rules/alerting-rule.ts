@@ -60,7 +60,10 @@ export const resolvedRetentionMs = 15 * 60_000
 export type AlertEvaluation = TextEvaluation &
   Readonly<{
     queryOffsetMs: number
-    /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
+    /**
+     * Whether each element of a partial result would also be in the complete one (partial-data.ts). If not, a partial
+     * result begins and confirms no alerts.
+     */
     isSureWhereSeen: boolean
     /** During a warm-up: alerts that began before this time cannot end. */
     keepsBeforeMs?: number | undefined
@@ -75,7 +78,10 @@ export type AlertEvaluation = TextEvaluation &
     limit: number
   }>
 
-/** What an evaluation has left out for lack of memory. `shortenedTo` is a number of characters, or 0. */
+/**
+ * What an evaluation has left out for lack of memory. `dropped` is a number of new alerts. `shortenedTo` is the number
+ * of characters to which annotations were cut; 0 if none was.
+ */
 type Omissions = Readonly<{ dropped: number; shortenedTo: number }>
 const noOmissions: Omissions = { dropped: 0, shortenedTo: 0 }
 
@@ -87,7 +93,7 @@ export class AlertingRule {
   readonly active = new Map<string, Alert>()
   /** This rule's share of the memory for all alerts. */
   readonly memory: AlertAccount
-  /** Names a label that changes with the value; '' if there is none. */
+  /** A warning for users about a label that changes with the alert's value; '' if there is no such label. */
   readonly labelWarning: string
   /** What the last evaluation has left out for lack of memory. */
   omissions = noOmissions
@@ -129,13 +135,15 @@ export class AlertingRule {
       evaluation,
     )
     this.omissions = omissions
+    // The time by which this evaluation postpones unknown alerts
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
     this.slotMs = timeMs
     if (found.size + this.active.size === 0 && omissions.dropped === 0) return
 
     this.#refreshAlerts(found, evaluation)
 
-    // Advance each alert: it is present, unknown or absent
+    // Advance each alert: it is present, unknown or absent.
+    // The alerts that count against the limit
     let count = omissions.dropped
     for (const [key, alert] of this.active) {
       if (found.has(key)) {
@@ -238,6 +246,7 @@ export class AlertingRule {
     }
   }
 
+  /** Drops all alerts without resolving them. */
   forget(): void {
     this.active.clear()
     this.changes++
@@ -333,6 +342,7 @@ export class AlertingRule {
       const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, leastBytes))
       bytes += labelBytesOf(key) + annotationBytesOf(annotations)
       memory.use(Math.max(memory.usedBytes(), bytes))
+      // The alert of a histogram has the value 0
       const value = (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0
       found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
     }
@@ -359,7 +369,8 @@ export class AlertingRule {
     const admission = new AlertAdmission(this.memory)
     for (const [index, seriesLabels] of vector.labels.entries()) {
       const changes = await texts.expand(this.#labelTexts, index)
-      // type and unit describe the metric, not the alert, even if the rule itself sets these labels
+      // type and unit describe the metric, not the alert, even if the rule itself sets these labels.
+      // An empty value removes the label.
       for (const name of metadataLabels) changes.push(name, '')
       changes.push('alertname', this.options.name)
       const labels = overrideLabels(seriesLabels, mergePairs(changes))

@@ -10,6 +10,9 @@ import { selectorsOf } from './expression.ts'
 
 export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; expr: Expr }>
 
+/**
+ * The metrics that alerting rules write. It is a map only so that `lastMatch` can search it; the numbers do not matter.
+ */
 const alertMetrics = new Map(['ALERTS', 'ALERTS_FOR_STATE'].map((name, i) => [name, i]))
 
 /**
@@ -20,6 +23,7 @@ export function dependencyFinder(): (rule: DependentRule, index: number) => numb
   /** By name, the index of the last rule so far. */
   const earlier = { record: new Map<string, number>(), alert: new Map<string, number>() }
   const lastWriter = (selector: readonly Matcher[]): number => {
+    // The last alerting rule that the selector may read; −1 if it cannot select these metrics at all
     const alert =
       lastMatch(alertMetrics, selector, metricNameLabel) < 0 ? -1 : lastMatch(earlier.alert, selector, 'alertname')
     return Math.max(alert, lastMatch(earlier.record, selector, metricNameLabel))

@@ -24,8 +24,8 @@ import type { Uptime } from './uptime.ts'
 import type { WarmUp } from './warm-up.ts'
 
 /**
- * Receives the alerts of one rule that must be sent now. `expr` is the rule's expression, and `rule` is its name in
- * `AlertOrigin`.
+ * Receives the alerts of one rule that must be sent now. `expr` is the rule's expression, and `rule` names the rule in
+ * the same way on all nodes.
  */
 export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
 
@@ -42,7 +42,7 @@ export type EvaluatedRule = Readonly<{
   alerts: readonly Alert[]
 }>
 
-/** Records incidents. It returns at once, and never throws. */
+/** Records incidents, the periods in which alerts were active. It returns at once, and never throws. */
 export interface RuleRecorder {
   evaluated(rule: EvaluatedRule): void
 }
@@ -81,11 +81,15 @@ export type RuleEnvironment = Readonly<{
   query: QueryFunction
   /** Queries for recording rules. If samples cannot be read, such a query may wait until they can. Default: `query`. */
   wholeQuery?: QueryFunction
-  /** Default: each query runs alone. */
+  /** Runs several queries as one. Default: each query runs alone. */
   batch?: BatchFunction
+  /**
+   * Limits the estimated work, in series, of a group's batched results that wait to be used. Default: 0, no batches.
+   */
   batchCostMax?: number
   /** Sets a timer. Default: rules wait for their writes, however long these take. */
   after?: After
+  /** Reads the newest sample of each series in a range. */
   selectLast: SelectLastFunction
   appender: Appender
   notify: NotifyFunction
@@ -95,6 +99,7 @@ export type RuleEnvironment = Readonly<{
   warmUpAt?: ((timeMs: number) => WarmUp | null) | undefined
   /** The lookback of queries. Default: 0. */
   lookbackMs?: number | undefined
+  /** Absent without an embedded Alertmanager. */
   ownAlertmanager?: StoredAlerts | undefined
   /** Names a group in the same way on all nodes. Default: by its file and name. */
   nameOf?: (group: RuleGroup) => string
@@ -109,6 +114,7 @@ export type RuleEnvironment = Readonly<{
   /**
    * Whether another node may evaluate the group for the same slots.
    * Samples that the other node wrote first are then refused here, which is no failure.
+   * Absent outside of a hive.
    */
   isMoving?: (group: RuleGroup) => boolean
   /** The end of the pause of a group; 0 if it is not paused. Default: no group is. */
@@ -117,7 +123,7 @@ export type RuleEnvironment = Readonly<{
   places: EvaluationPlaces
   /** Default: no limit. */
   alertMemory?: AlertMemory
-  /** Makes the `pause` of one evaluation. Default: evaluations do not pause. */
+  /** Makes the function with which one evaluation lets other work use the thread. Default: evaluations do not pause. */
   slices?: () => AlertEvaluation['pause']
 }>
 export type RuleSettings = { externalLabels: MapValue; queryOffsetMs: number }

@@ -18,10 +18,13 @@ import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
 
-/** A result that leaves all alerts unknown. */
+/** A result that leaves all alerts unknown. It has `lacks`, which marks a result as incomplete even if it is empty. */
 export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
-/** Names a rule for the embedded Alertmanager, as release 0.4 does. */
+/**
+ * Names a rule for the embedded Alertmanager, as release 0.4 does.
+ * `namesakes` is the number of earlier rules in the group with the same name and labels.
+ */
 export function originOf(groupName: string, { options, labels, namesakes }: Rule): string {
   return `${groupName};${JSON.stringify([options.name, labels, namesakes])}`
 }
@@ -82,6 +85,7 @@ export class GroupAlerts {
     // A slot that the alerts have already seen is not applied twice, but they are still sent and their samples returned
     if (slotMs > doneMs) {
       const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
+      // `isKept`: an embedded Alertmanager has kept the firing alerts during the downtime
       const settings = {
         toleranceMs: flags.outageToleranceMs,
         graceMs: flags.forGracePeriodMs,
@@ -147,6 +151,7 @@ export class GroupAlerts {
     for (const rule of this.#group.rules) {
       // A heartbeat is left to expire if its latest evaluation lacked samples (`lackedMs` is the last such slot)
       const isDoubtfulHeartbeat = rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs
+      // A rule is broken if it has failed for another reason than missing samples
       if (rule.isBroken || isDoubtfulHeartbeat) continue
       this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? [])
     }

@@ -4,6 +4,9 @@
 // Early queries run as a batch, because for most of them the messages to other threads and nodes cost more than the
 // query. A batch succeeds only if no query has an error or a warning. Otherwise each query runs alone, to get its own
 // error or warning, and is left out of batches for as long as it has one.
+//
+// A rule's `cost` is the estimated work of its last query, in series, and `canBatch` says whether that query would have
+// succeeded in a batch. `lastDependency` is the index of the last earlier rule whose series it may read.
 import type { BatchedVector, QueryVector } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 
@@ -27,6 +30,7 @@ export class EvaluationPlaces {
 }
 
 type GroupQueriesDependencies = Readonly<{
+  /** Runs the query of one rule. */
   alone: (rule: Rule) => Promise<QueryVector>
   /** Resolves with no vectors if the batch has failed. */
   together: (rules: readonly Rule[]) => Promise<readonly BatchedVector[]>
@@ -41,6 +45,7 @@ type GroupQueriesDependencies = Readonly<{
 export class GroupQueries {
   readonly #rules: readonly Rule[]
   readonly #deps: GroupQueriesDependencies
+  /** The results of batches that have not been taken yet. */
   readonly #batched = new Map<Rule, BatchedVector>()
   /** Queries that were started early on their own. Each holds a place of the semaphore until its result is taken. */
   readonly #concurrent = new Map<Rule, Promise<QueryVector>>()
@@ -50,7 +55,10 @@ export class GroupQueries {
     this.#deps = deps
   }
 
-  /** Must be called before `take`. Returns the time that the rule's query has taken in a batch, or 0. Never rejects. */
+  /**
+   * Must be called before `take`. Returns the time that the rule's query has taken in a batch, or 0. Never rejects.
+   * Unless the rule's query has already begun, this waits for earlier writes, and runs a batch if it can form one.
+   */
   async prepare(rule: Rule): Promise<number> {
     if (!this.#hasBegun(rule)) {
       await this.#deps.settleWrites()
@@ -99,6 +107,7 @@ export class GroupQueries {
   }
 
   #batchOf(first: Rule): Rule[] {
+    // What `costMax` leaves after the results that still wait, and after `first`
     let room = this.#batched.values().reduce((left, { cost }) => left - cost, this.#deps.costMax) - first.cost
     const batch = [first]
     for (const rule of first.canBatch ? this.#readyAfter(first) : []) {
@@ -109,6 +118,7 @@ export class GroupQueries {
     return batch
   }
 
+  /** Starts the queries of later rules that are ready, for as long as the semaphore has places. */
   #beginOthers(first: Rule, places: EvaluationPlaces): void {
     for (const rule of this.#readyAfter(first)) {
       if (!places.take()) return

@@ -29,8 +29,11 @@ export const clockSetMs = 10_000
 /** Four default resend delays, after which Alertmanagers let an alert expire. */
 const outdatedMsMin = 240_000
 
-/** A record is written as a whole, so a large one is written less often, and a crash may lose its latest changes. */
+/**
+ * A record is written as a whole, so one of this size or more is written less often. A crash may lose its last changes.
+ */
 const largeBytes = 256 << 10
+/** The rate to which the writes of such a record are limited. */
 const bytesPerMsMax = 20
 
 /** What a rule has last loaded or written. */
@@ -77,6 +80,7 @@ export class GroupRecords {
     this.#refreshMs = Math.max(environment.flags.resendDelayMs, intervalMs)
   }
 
+  /** Whether the rule has loaded or written a record. */
   has(rule: Rule): boolean {
     return this.#saved.has(rule)
   }
@@ -204,7 +208,10 @@ export class GroupRecords {
     this.#isClosed = true
   }
 
-  /** To be called when the group has moved to another node. */
+  /**
+   * To be called when the group has moved to another node.
+   * Drops the records that were never shared with other nodes, because the new owner will not update them.
+   */
   release(): void {
     for (const { entry } of this.#saved.values()) this.#environment.store!.records.release(entry, entry.id)
   }
@@ -224,6 +231,7 @@ export class GroupRecords {
     )
   }
 
+  /** The id of the rule's record; null if it has none yet. */
   #idOf(rule: Rule): number | null {
     return this.#saved.get(rule)?.entry.id ?? null
   }

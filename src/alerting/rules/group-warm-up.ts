@@ -2,6 +2,9 @@
 // applies that period, the warm-up (warm-up.ts), to the rules of one group.
 //
 // A slot is the scheduled time of an evaluation. A rule's `lackedMs` is the last slot in which it lacked samples.
+//
+// A heartbeat is a rule such as `vector(1)`, which shows that alerting works. A warm-up's `untilMs` is its end, and is
+// Infinity until scraping has resumed.
 import type { AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { lastWrittenMs } from './last-slot.ts'

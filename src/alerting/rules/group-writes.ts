@@ -8,7 +8,7 @@ import type { Rule } from './rule-state.ts'
 
 export type After = (delayMs: number, task: () => void) => Readonly<{ cancel(): void }>
 
-/** `run` must not reject. */
+/** The write of one rule's result. `run` performs it, and must not reject. */
 type Write = Readonly<{ rule: Rule; hasHistograms: boolean; run: () => Promise<void> }>
 
 /** Limits the results of one rule that wait for the disk. */
@@ -20,6 +20,7 @@ export class GroupWrites {
   readonly #monotonicMs: () => number
   readonly #after: After | undefined
   readonly #queued: Write[] = []
+  /** The writes that have begun and not ended, with their rules. */
   readonly #running = new Map<Promise<void>, Rule>()
 
   /** @param after without it, all writes are awaited. */
@@ -37,7 +38,9 @@ export class GroupWrites {
     this.#queued.push(write)
   }
 
-  /** Starts the queued writes, and waits for them. */
+  /**
+   * Starts the queued writes, and waits for all running ones. Usually it gives up waiting when `patienceMs` is used up.
+   */
   async settle(): Promise<void> {
     for (const { rule, run } of this.#queued.splice(0)) {
       const done: Promise<void> = run().finally(() => this.#running.delete(done))
@@ -47,6 +50,7 @@ export class GroupWrites {
     const all = Promise.all(this.#running.keys())
     // Wait without a timeout if a rule has too many unsynced results, or if its last samples were refused. These would
     // probably be refused again, so queries must not see them.
+    // `written.unsynced` has one entry for each of the rule's unfinished writes.
     const mustWait = this.#running
       .values()
       .some(({ written }) => written.wasRefused || written.unsynced.size > unsyncedMax)

@@ -54,7 +54,7 @@ type Evaluation = Readonly<{
 
 type RuleResult = Readonly<{
   samples: RuleSamples
-  /** Why the result may lack series; undefined if it is complete. */
+  /** Why the result may lack series, in sentences; undefined if it is complete. */
   lacks: QueryVector['lacks']
   /** A recorded metric that the rule reads and that has missing samples; null if there is none. */
   input: IncompleteInput | null
@@ -150,6 +150,7 @@ export class GroupState {
     this.#records.load()
     // Recovers the alerts of an earlier program that wrote no records, such as Prometheus
     if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
+    // A paused group runs no queries, and only keeps its alerts as they are
     if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#alerts.keep(slotMs)
 
     metrics.iterations.labels(this.key).inc()
@@ -184,7 +185,10 @@ export class GroupState {
     this.#alerts.sendExpiring()
   }
 
-  /** Shifts the times of alerts if the wall clock was set, so that their durations stay the same. */
+  /**
+   * Shifts the times of alerts if the wall clock was set, so that their durations stay the same.
+   * @param leadMs by how much the wall clock is now ahead of the monotonic one.
+   */
   #followClock(leadMs: number): void {
     const byMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
     this.#clockLeadMs = leadMs
@@ -256,6 +260,7 @@ export class GroupState {
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
     // If samples were unavailable, the rules that read this rule's series must not take the gap for a real absence
     if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
+    // Counts the memory of the rule's alerts again, and forgets resolved ones if it is short
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
@@ -356,7 +361,8 @@ export class GroupState {
     // Series that are computed from an incomplete input are incomplete for just as long
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
 
-    // While the group moves between nodes, the other node may have written these samples first, which is no failure
+    // While the group moves between nodes, the other node may have written these samples first, which is no failure.
+    // `refused` is the storage's reason for refusing samples; '' if it took all.
     const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
     rule.health = isFailure ? 'err' : 'ok'
     rule.lastError = message
@@ -415,6 +421,7 @@ export class GroupState {
   /**
    * The load on the group's node; 0 until all rules have been evaluated. It grows more slowly than the cost of a query,
    * because other nodes read a part of the series.
+   * It is the sum of the square roots of the queries' costs, per second.
    */
   get cost(): number {
     if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
@@ -468,8 +475,8 @@ export class GroupState {
   }
 
   /**
-   * Replaces a group that has stopped, and takes over the handles of its series.
-   * Series of removed rules get staleness markers at the next evaluation.
+   * Replaces a group that has stopped, and takes over its open series, with the appender's handles for them. Series of
+   * removed rules get staleness markers at the next evaluation.
    */
   replace(from: GroupState): void {
     from.close()

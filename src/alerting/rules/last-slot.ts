@@ -24,8 +24,11 @@ export async function lastWrittenMs(
       range.untilMs,
       signal,
     )
+    // `lacks` says which samples could not be read
     if (times.length === 0 && lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
+    // A staleness marker is a special NaN, which only its bits tell from others
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
+    // The result is the oldest of the last samples, because all series have been written up to it
     times.forEach((timeMs, i) => {
       if (!isStaleAt(bits, i)) last = Math.min(last, timeMs)
     })

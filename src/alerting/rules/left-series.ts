@@ -31,6 +31,8 @@ export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'lab
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     const value = labels[i + 1]!
+    // The rule's own values of `__name__`, `__type__`, `__unit__` and an alert's `alertname` are not those that it
+    // writes
     if (!metadataLabels.has(name) && !(isAlert && (name === 'alertname' || value.includes('{{'))))
       matchers.push(equals(name, value))
   }
@@ -55,8 +57,11 @@ export async function endLeftSeries(
     const startMs = sampleMs - resolvedRetentionMs
     const endMs = sampleMs + resolvedRetentionMs
     const { labels, times, values, lacks } = await select(writtenMatchers(rule, metric), startMs, endMs, signal)
+    // Some samples could not be read
     if (lacks !== undefined) return new Set(left)
+    // A staleness marker is a special NaN, which only its bits tell from others
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
+    // The indexes of the series to end that have no marker yet
     const open = [...labels.keys()].filter((i) => !isStaleAt(bits, i) && left.has(hashOf(labels[i]!)))
     for (const [lastMs, indexes] of Map.groupBy(open, (i) => times[i]!)) {
       if (lastMs >= sampleMs) {
@@ -64,6 +69,7 @@ export async function endLeftSeries(
         continue
       }
       const series = indexes.map((i): WrittenSeries => ({ labels: labels[i]!, handle: appender.open(labels[i]!) }))
+      // The last argument lets the storage accept the markers out of order. A successful write releases the handles.
       await writeStale(series, Math.min(lastMs + intervalMs, sampleMs), appender, resolvedRetentionMs).catch(
         (thrown: unknown) => {
           for (const { handle } of series) appender.release(handle)

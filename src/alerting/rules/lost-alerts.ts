@@ -11,6 +11,7 @@ import { supersedes } from './alerting-rule.ts'
 export function withLostAlerts(winner: RuleRecord, loser: RuleRecord): RuleRecord | null {
   const alerts = new Map(winner.alerts.map((alert) => [labelsKey(alert.labels), alert]))
   const lost = loser.alerts.filter((alert) => {
+    // The alert has timed out in the Alertmanagers by the winner's last evaluation (`slotMs`), or was never sent
     const hasExpired = (alert.validUntilMs ?? -Infinity) <= winner.slotMs
     if (alert.state !== 'firing' || hasExpired) return false
 

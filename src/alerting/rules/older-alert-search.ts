@@ -60,10 +60,12 @@ export class OlderAlertSearch {
 
     for (const rule of rules) {
       if (this.#finishedRules.has(rule) || isStopped()) continue
+      // The rule's firing alerts that the embedded Alertmanager has stored
       const stored = ownAlertmanager?.firing(nameOf(rule)) ?? []
       try {
         const record = await olderRecord(rule, evaluationOf(rule, this.#firstSearchMs), stored, this.#environment)
-        // The time in which the earlier program evaluated the rule must not count as a downtime
+        // The time in which the earlier program evaluated the rule must not count as a downtime.
+        // `slotMs` is the earlier program's last evaluation of the rule; −Infinity if none was found.
         if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
         records.apply(rule, record)
         if (record.isComplete) this.#finishedRules.add(rule)

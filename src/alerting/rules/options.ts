@@ -56,14 +56,15 @@ export type RuleGroup = Readonly<{
   labels: RulePairs
   rules: readonly RuleOptions[]
   /**
-   * The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is
-   * unrestricted.
+   * The labels of the group's tenant. The group reads only series with these labels, and all its series and alerts get
+   * them (owner.ts). Absent: it is unrestricted.
    */
   owner?: Labels
   /** Whether series limits apply to the results of its rules. A tenant could otherwise use rules to exceed them. */
   isLimited?: boolean
-  /** Only for a group of a PrometheusRule: its namespace in Kubernetes, and when the resource was created. */
+  /** Only for a group of a PrometheusRule: its namespace in Kubernetes. */
   namespace?: string
+  /** When that resource was created. */
   createdAt?: string
   /** Only for a group that was saved by API. */
   saved?: RuleGroupStatus['saved']

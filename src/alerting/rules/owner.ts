@@ -6,11 +6,13 @@ import type { BatchFunction, QueryFunction, SelectLastFunction } from './queryin
 
 type Reads = Readonly<{
   query: QueryFunction
+  /** Like `query`, but may wait until all samples can be read. */
   wholeQuery?: QueryFunction
   batch?: BatchFunction
   selectLast: SelectLastFunction
 }>
 
+/** A copy of `reads` whose functions are restricted. Without an owner, it is `reads` itself. */
 export function restrictedTo<T extends Reads>(owner: Labels | undefined, reads: T): T {
   if (owner === undefined) return reads
   const scope = Array.from(labelPairs(owner), ([name, value]) => equals(name, value))

@@ -66,6 +66,7 @@ function ofBinary({ op, left, right, returnBool, matching }: Binary): Known {
   const one = knownOf(left)
   const other = knownOf(right)
   if (one === 'unsure' || other === 'unsure' || op === 'or' || op === 'unless') return 'unsure'
+  // A fill value would take the place of a missing series
   if (matching !== null && (matching.fillLeft !== null || matching.fillRight !== null)) return 'unsure'
   if (op === 'and') return one
   if (one === 'exact' && other === 'exact') return 'exact'
@@ -74,5 +75,6 @@ function ofBinary({ op, left, right, returnBool, matching }: Binary): Known {
   const isLess = one !== 'atLeast' && other !== 'atMost'
   const holds = op === '>' || op === '>=' ? isMore : (op === '<' || op === '<=') && isLess
   if (!holds) return 'unsure'
+  // With `bool`, a 0 may become 1. Without it, the result is taken to be as inexact as the side that is not exact.
   return returnBool ? 'atLeast' : one === 'exact' ? other : one
 }

@@ -20,7 +20,7 @@ export type QueryVector = Readonly<{
   lacks?: readonly string[]
   /** An estimate of the query's work, in series. Unlike its duration, it does not depend on the load or the network. */
   cost?: number
-  /** Whether the query would have succeeded in a batch. */
+  /** Whether the query would have succeeded in a batch (`BatchFunction`). */
   canBatch?: boolean
 }>
 /** `durationMs` is the query's share of the time of its batch. */

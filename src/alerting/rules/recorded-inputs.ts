@@ -50,6 +50,7 @@ export function incompleteInput(
   const ownIdentity = identityOf(group, rule.options)
   let found: IncompleteInput | null = null
   for (const entry of incomplete) {
+    // A rule's identity is its tenant's labels (`owner`), its kind, its name and its labels
     const { owner, name, labels } = parseIdentity(entry)
     // A tenant's failing rule must not keep the alerts of other owners from resolving
     if (entry.identity === ownIdentity || (owner.length > 0 && !labelsEqual(owner, group.owner ?? []))) continue

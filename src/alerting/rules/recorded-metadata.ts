@@ -53,6 +53,7 @@ function fits(type: MetricType, isHistogram: boolean): boolean {
   return isHistogram ? type === 'histogram' || type === 'gaugehistogram' : type !== 'unknown'
 }
 
+/** The metadata that a selected series shows in its labels or its name. */
 function storedMetadata(labels: Labels, isHistogram: boolean, isLabelled: boolean): Metadata {
   const labelled = isLabelled ? labelValue(labels, metricTypeLabel) : ''
   const type = isMetricType(labelled) ? labelled : 'unknown'

@@ -14,6 +14,7 @@ import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
  * Labels for type and unit describe the recorded series, not the series that it is calculated from.
  * Throws PromhiveError PROMQL_EXECUTION where two samples end up with the same labels,
  * or where there are more than `limit` (0 = any number).
+ * The returned `metadata` is that of the last sample; null if there is none.
  */
 export function recordSamples(
   name: string,
@@ -23,11 +24,13 @@ export function recordSamples(
   metadataRule: MetadataRule = plainMetadata,
 ): RuleSamples & Readonly<{ metadata: Metadata | null }> {
   const histograms: readonly (Histogram | null)[] | null = vector.histograms ?? null
+  // The changes to each sample's labels. An empty value removes a label, here the input's type and unit.
   const own = mergePairs(labels, [metricNameLabel, name, metricTypeLabel, '', metricUnitLabel, ''])
   const out: Labels[] = []
   let metadata: Metadata | null = null
   let changes = own
   for (let i = 0; i < vector.labels.length; i++) {
+    // Metadata can differ between samples only if it is derived from the expression (`keepsSeries` is not null)
     if (metadata === null || metadataRule.keepsSeries !== null) {
       const next = recordedMetadata(metadataRule, vector.labels[i]!, histograms?.[i] ?? null)
       if (metadataRule.isLabelled && (metadata?.type !== next.type || metadata.unit !== next.unit)) {

@@ -81,6 +81,7 @@ export function addressesOf(group: RuleGroup, name: string): readonly RuleAddres
   return finishSteps(addressSteps(group, name))
 }
 
+/** Like `addressesOf`, but yields after each rule, so that other work can run in between. */
 export function* addressSteps(group: RuleGroup, name: string): Steps<readonly RuleAddress[]> {
   const known = knownAddresses.get(group)
   if (known?.name === name) return known.addresses
@@ -174,6 +175,7 @@ export class RuleRecords {
    */
   find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
     const namesakes = this.#namesakes(rule)
+    // NaN is the id of no entry
     const entry = namesakes.entries.get(id ?? this.#ids(namesakes).get(rule.place) ?? NaN)
     return entry !== undefined && (this.#unpublished.has(entry) || this.#deps.allWriteRecords()) ? entry : undefined
   }
@@ -277,6 +279,7 @@ export class RuleRecords {
     }
   }
 
+  /** The rules and records with this identity. Creates an empty set of them if there is none. */
   #namesakes({ identity }: RuleAddress): Namesakes {
     let namesakes = this.#byIdentity.get(identity)
     if (namesakes === undefined)
@@ -288,6 +291,7 @@ export class RuleRecords {
   }
 
   #put({ entries }: Namesakes, entry: RecordEntry): void {
+    // Removes the entry that this one replaces from both sets
     this.#unpublished.delete(entries.get(entry.id) ?? entry)
     this.#incomplete.delete(entries.get(entry.id) ?? entry)
     entries.set(entry.id, entry)

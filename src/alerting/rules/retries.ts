@@ -7,6 +7,7 @@ import type { QueryFunction } from './querying.ts'
 type Clock = Readonly<{ sleep(delayMs: number): Promise<void>; monotonicMs(): number }>
 type RetryPolicy = Readonly<{
   isTransient: (thrown: unknown) => boolean
+  /** Whether a result with `lacks`, for which some samples could not be read, is retried too. */
   retriesPartial: boolean
   /** The pause before the next attempt; undefined to give up. */
   pauseMs: (attempt: number, waitedMs: number) => number | undefined
@@ -34,6 +35,7 @@ export const onUnavailable: RetryPolicy = {
 /** Like `onUnavailable`, but also retries after a partial result, which recording rules cannot use. */
 export const onIncomplete: RetryPolicy = { ...onUnavailable, retriesPartial: true }
 
+/** The two sets in `withRetries` are cleared when they reach this size. */
 const failingMax = 10_000
 
 export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Clock): QueryFunction {

@@ -82,6 +82,7 @@ export function* openRules(
       rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
+    // `counts` has the number of rules so far with each name and labels
     const namesakes = counts.get(identity) ?? 0
     counts.set(identity, namesakes + 1)
 

@@ -7,6 +7,7 @@ import { labelsHash } from '../../core/base/xxhash64.ts'
 /** The phase of a group in ms, 0 ≤ phase < intervalMs. */
 export function groupPhaseMs(file: string, name: string, intervalMs: number): number {
   const hash = labelsHash(['file', file, 'name', name])
+  // Prometheus takes the remainder in nanoseconds
   return Number((hash % (BigInt(intervalMs) * 1_000_000n)) / 1_000_000n)
 }
 

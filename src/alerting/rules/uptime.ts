@@ -87,6 +87,7 @@ export class Uptime {
     return downtime
   }
 
+  /** The state that this node stores, and sends to other nodes. */
   entry(isWorking: boolean): UptimeEntry {
     return { kind: 'uptime', periods: this.#periods, repeated: this.repeated, receivedMs: this.receivedMs, isWorking }
   }

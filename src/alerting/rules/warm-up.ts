@@ -12,6 +12,7 @@ import type { Downtime, Uptime } from './uptime.ts'
 
 /** A downtime and the warm-up after it. `untilMs` is Infinity until scraping has resumed. */
 export type WarmUp = Readonly<{ downtime: Downtime; lengthMs: number; untilMs: number }>
+/** The global `scrape_interval`, and that of each job. */
 export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly number[] }>
 
 /** The longest scrape interval that a warm-up waits for. */
@@ -37,6 +38,7 @@ export function warmUpAt(
   // Times that are repeated because the clock was set back count as downtimes
   for (const downtime of [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))]) {
     const { startMs, endMs } = downtime
+    // The time before the very first start (−Infinity) is followed by no warm-up
     if (startMs === -Infinity || timeMs <= startMs || timeMs >= endMs + warmUpMsMax) continue
 
     // The scrape intervals of senders are unknown, so they get the longest warm-up

@@ -1,5 +1,6 @@
 // Tracks the series that one rule wrote at its last evaluation, with their open handles. Series that are not written
 // again get a staleness marker. A handle is opened once per series, and released when the series ends.
+// A handle is the number by which the appender knows a series.
 import {
   Transaction,
   type AppendResult,
@@ -103,6 +104,7 @@ export class WrittenSeriesSet {
           refused ||= `new series are not written, because the rule has made ${this.#hour.opened} within an hour`
           continue
         }
+        // The second argument exempts the series from the series limits
         series = { labels, handle: appender.open(labels, this.#hour.opened++ < this.#exemptMax) }
         opened.push(key)
       }
@@ -127,8 +129,10 @@ export class WrittenSeriesSet {
       { ...markers, histograms: null, timeMs },
     ]
     this.unsynced.add(unsynced)
-    // Other rules must not see a new series before the marker of the one that it replaces
+    // Other rules must not see a new series before the marker of the one that it replaces.
+    // So both appends share a transaction, which queries see whole or not at all.
     const transaction = new Transaction()
+    // `times: null` gives all samples the time `timeMs`
     const floats = {
       length,
       handles: handles.subarray(0, length),
@@ -166,6 +170,7 @@ export class WrittenSeriesSet {
   }
 }
 
+/** Why the storage has not taken all `wanted` samples; '' if it has, or if its answer is still pending. */
 function refusal(result: AppendResult, wanted: number): string {
   if (result.pending || result.appended >= wanted) return ''
   // The text of the cause may quote series of other tenants

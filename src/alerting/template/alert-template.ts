@@ -26,8 +26,10 @@ export function isPlain(text: string): boolean {
   return !text.includes('{{')
 }
 
+/** The name of the data's Go type, which error messages contain. */
 const dataType =
   'struct { Labels map[string]string; ExternalLabels map[string]string; ExternalURL string; Value interface {} }'
+/** The fields that Go declares as `interface {}`. This matters only for error messages. */
 const interfaceFields = new Set(['Value'])
 
 /** The data of an alert template. `labels` are flat pairs; `value` comes from templateValue. */

@@ -26,6 +26,7 @@ export type Pipe = Readonly<{
   kind: 'pipe'
   from: number
   declared: readonly Variable[]
+  /** True for `=`, which assigns to existing variables, and false for `:=`. */
   isAssignment: boolean
   commands: readonly Command[]
 }>
@@ -33,6 +34,7 @@ export type Command = Readonly<{ kind: 'command'; from: number; args: readonly [
 /** `name` includes the dollar sign. */
 export type Variable = Readonly<{ kind: 'variable'; from: number; name: string; fields: readonly string[] }>
 
+/** `field` is `.A.B`, `chain` is `(pipeline).A.B`, and `identifier` is the name of a function. */
 export type Operand =
   | Pipe
   | Variable

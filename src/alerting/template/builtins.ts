@@ -1,5 +1,7 @@
 // The functions that all Go templates have. execute.ts evaluates `and`, `or` and `call`; for these, the table below
 // only declares the parameters.
+// Values stand for Go's (value.ts): undefined is no value, null is nil, a bigint is an integer, and a number is a
+// float64. A `NamedInteger`, such as a month, also counts as its name.
 import { escapeHtml, escapeQuery } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
 import { escapeJs, textOfArguments } from './escape-text.ts'
@@ -22,6 +24,10 @@ import {
   withoutInterface,
 } from './value.ts'
 
+/**
+ * Two Go types of parameters that accept every value. They differ in that a literal `nil` arrives as undefined for the
+ * first, and as null for the second.
+ */
 const any = 'reflect.Value'
 const empty = 'interface {}'
 
@@ -131,6 +137,7 @@ function basicKind(value: unknown): BasicKind {
 const isNameAndText = (a: unknown, b: unknown): boolean =>
   (a instanceof NamedInteger && typeof b === 'string') || (b instanceof NamedInteger && typeof a === 'string')
 
+/** The builtin `eq`. `withoutInterface` turns nil into no value, so that both compare alike. */
 function equalsAny(first: unknown, others: readonly unknown[]): boolean {
   if (others.length === 0) throw new FunctionError('missing argument for comparison')
   const a = withoutInterface(first)

@@ -10,6 +10,7 @@ import { sortedKeys } from './print.ts'
 import type { Methods } from './value.ts'
 import { ListValue, MapValue, StructValue } from './value.ts'
 
+/** Prepended to each page, to declare the variables that consoles have. */
 const definitions =
   '{{$rawParams := .RawParams }}{{$params := .Params}}{{$path := .Path}}{{$externalLabels := .ExternalLabels}}'
 
@@ -41,6 +42,7 @@ export function parseHtml(
   for (const library of libraries) {
     const parsed = parseTemplate(library.name, library.text, consoleFunctions, template)
     if (parsed.kind === 'failed') return parsed
+    // Adds the library's definitions, but the page stays the template that is executed
     template = { ...parsed.template, name }
   }
   const escaped = escapeTemplate(template)

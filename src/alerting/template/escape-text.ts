@@ -12,6 +12,7 @@ const jsForms: Readonly<Record<string, string>> = {
   '&': '\\u0026',
   '=': '\\u003D',
 }
+/** The characters that Go's unicode.IsPrint accepts. They need no escape. */
 const goPrintable = /[\p{L}\p{M}\p{N}\p{P}\p{S} ]/u
 
 export function escapeJs(text: string): string {

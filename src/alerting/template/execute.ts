@@ -4,6 +4,9 @@
 //
 // Rules, messages and terms are those of Go's text/template/exec.go: `dot` is the current data, and `final` is the
 // value that the previous command of a pipeline passes on.
+//
+// Values stand for Go's (value.ts): undefined is no value, null is nil, a bigint is an integer, and a number is a
+// float64. `E` is the environment that the caller passes to the template's functions.
 import { quote } from '../../core/model/labels.ts'
 import type {
   Command,
@@ -59,6 +62,7 @@ export class Unanswered extends Error {
   }
 }
 
+/** Ends an execution early, when it has written `outputWanted`. */
 class EnoughOutput extends Error {}
 
 export type ExecutionLimits = Readonly<{
@@ -82,9 +86,10 @@ export type Filters = ReadonlyMap<Statement, readonly ((value: unknown) => unkno
 
 /** Means that the command gets no value from the pipeline. */
 const missing = Symbol('missing')
-/** The arguments of a call that has none. */
+/** The operands of a call without arguments. Other lists of operands begin with the function itself. */
 const onlyItself: readonly Operand[] = []
 
+/** How a statement has ended: normally (`end`), or by `break` or `continue`. */
 type Ending = 'end' | 'break' | 'continue'
 
 export class Execution<E> {
@@ -197,6 +202,7 @@ export class Execution<E> {
     )
   }
 
+  /** Counts one step against the budget. The clock is read only every 1,024 steps. */
   #step(): void {
     if (--this.#budget.steps < 0) this.#fail('exceeded the number of steps an expansion may take')
     if ((this.#budget.steps & 1023) === 0 && this.#budget.late()) this.#fail('expansion took too long')
@@ -296,6 +302,7 @@ export class Execution<E> {
     const mark = this.#names.length
     const { declared, isAssignment } = statement.pipe
     const value = this.#pipe(dot, statement.pipe)
+    // The pipeline has pushed the loop's variables, so they are the last ones below this height of the stack
     const inside = this.#names.length
     /** Returns false to end the loop. */
     const iterate = (key: unknown, element: unknown): boolean => {
@@ -324,6 +331,7 @@ export class Execution<E> {
     } else if (value instanceof ListValue) {
       empty = value.items.length === 0
       let i = 0n
+      // Callers mark items as omitted to shorten the output without changing the length of the list
       for (const item of value.items) if (!(item instanceof OmittedValue) && !iterate(i++, item)) break
     } else if (value instanceof MapValue) {
       empty = value.entries.size === 0
@@ -541,6 +549,7 @@ export class Execution<E> {
       let value: unknown
       for (const arg of args) {
         value = this.#argument(dot, rest, arg)
+        // `or` stops at the first true argument, and `and` at the first false one
         if (isTrue(value) === (name === 'or')) return value
       }
       return final === missing ? value : this.#convert(final, rest)
@@ -549,6 +558,7 @@ export class Execution<E> {
     if (final !== missing) given.push(this.#convert(final, count - 1 < fixed ? params[count - 1]! : rest))
     let result: unknown
     try {
+      // `callOf` always throws, because the data of templates has no functions
       if (isBuiltin && name === 'call') callOf(args.length === 0 ? typeName(final) : printNode(args[0]!), given[0])
       result = fn.call(given, this.#context)
     } catch (thrown) {
@@ -626,6 +636,7 @@ function pointedTo(value: StructValue): StructValue {
   return value.pointer ? new StructValue(value.fields, value.goType, { methods: value.methods }) : value
 }
 
+/** The result for a question, such as that of a query. */
 export type Answer = Readonly<{ kind: 'ok'; value: unknown } | { kind: 'failed'; message: string }>
 
 function methodOf(value: unknown, name: string): Method<unknown> | null {

@@ -4,6 +4,8 @@
 // a "question", such as the query's expression. Once that is answered, the template is executed again from the start,
 // with all answers so far. It gets the same answers as before, so it reaches the same point and continues. Nearly all
 // templates ask no questions, and never wait.
+//
+// A body is one named template: a whole text, or a `define` in it. `E` is the environment that the functions get.
 import type { TemplateBody } from './ast.ts'
 import { builtins } from './builtins.ts'
 import type { Answer, Budget, ExecutionLimits, Filters } from './execute.ts'
@@ -18,6 +20,7 @@ export type Template<E> = Readonly<{
   name: string
   bodies: ReadonlyMap<string, TemplateBody>
   functions: FunctionTable<E>
+  /** For HTML templates: the escapers of each action. Empty for text templates. */
   filters: Filters
 }>
 

@@ -20,6 +20,7 @@ export function formatFloat(value: number, format: 'e' | 'f' | 'g', precision: n
   if (format === 'f') return sign + (precision < 0 ? printFixed(shortest(size)) : fixed(size, precision))
   const wanted = precision === 0 ? 1 : precision
   const digits = wanted < 0 ? shortest(size) : significant(size, wanted)
+  // 'g' uses the exponent form from this exponent on, and below −4
   const exponentFrom = wanted < 0 ? 6 : wanted
   const { exponent } = digits
   const text = keepZeros || wanted < 0 ? digits.text : digits.text.replace(/(.)0+$/, '$1')
@@ -67,6 +68,8 @@ function fixed(size: number, precision: number): string {
 function scaled(size: number, power: number): bigint {
   scratch.setFloat64(0, size)
   const bits = scratch.getBigUint64(0)
+  // Writes the double as an exact fraction: its 53-bit mantissa times a power of two. A biased exponent of 0 marks a
+  // subnormal number, which has no implicit leading 1.
   const biased = Number(bits >> 52n)
   let numerator = (bits & 0xfffffffffffffn) | (biased === 0 ? 0n : 1n << 52n)
   const exponent = (biased === 0 ? 1 : biased) - 1075

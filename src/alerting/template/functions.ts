@@ -1,4 +1,6 @@
 // The functions of alert templates and consoles. Source: prometheus template/template.go.
+// Strings such as `interface {}` are the names of Go types. `ListValue`, `MapValue` and `StructValue` model Go's
+// values.
 import { messageOf } from '../../core/base/errors.ts'
 import { escapeQuery } from '../../core/base/escapes.ts'
 import { parseSignedDuration } from '../../core/model/duration.ts'
@@ -130,6 +132,7 @@ function sortByLabel(name: string, result: unknown): ListValue {
   )
 }
 
+/** The function `args`: a map with the keys `arg0`, `arg1` and so on. A missing key gives nil. */
 function argsMap(args: readonly unknown[]): MapValue {
   return new MapValue(new Map(args.map((arg, i) => [`arg${i}`, arg ?? null])), 'map[string]interface {}', null)
 }
@@ -137,6 +140,7 @@ function argsMap(args: readonly unknown[]): MapValue {
 function replaceAll(pattern: string, replacement: string, text: string): string {
   try {
     const regex = compileRegex(pattern)
+    // Bounds the result before it is built: the pattern could match at every position
     const largest = (text.length + 1) * (replacement.length + 1)
     if (largest > textMax * 4)
       throw new FunctionError(
@@ -186,6 +190,7 @@ const digraphTitles: Readonly<Record<string, string>> = {
   ǳ: 'ǲ',
   Ǳ: 'ǲ',
 }
+/** A word: letters, digits and underscores, with single dots, colons or apostrophes between them. */
 const word = /[\p{L}\p{M}\p{N}\p{Pc}]+(?:[.'’:·․﹒'．](?=[\p{L}\p{M}\p{N}\p{Pc}])[\p{L}\p{M}\p{N}\p{Pc}]+)*/gu
 const casedLetter = /[\p{Lu}\p{Ll}\p{Lt}]/u
 

@@ -4,6 +4,10 @@
  * Source of the states and their transitions: Go's html/template (context.go, transition.go).
  */
 
+/**
+ * `rcdata` is the content of `<textarea>` and `<title>`. `dead` is never reached, because it follows a `break` or
+ * `continue` of the template.
+ */
 export type HtmlState =
   | 'text'
   | 'tag'
@@ -39,8 +43,11 @@ export type HtmlState =
 
 export type HtmlContext = Readonly<{
   state: HtmlState
-  /** What ends the current attribute value: '' = there is none. */
+  /** What ends the current attribute value: a quote, or ' ' for a value without quotes. '' outside of a value. */
   delim: '' | '"' | "'" | ' '
+  /**
+   * The position in a URL: at its start (`none`), before any `?` or `#`, or after one. `unknown` if branches differ.
+   */
   urlPart: 'none' | 'preQuery' | 'queryOrFragment' | 'unknown'
   /** Whether a `/` in JavaScript starts a regular expression or divides. */
   jsSlash: 'regexp' | 'divide' | 'unknown'
@@ -118,6 +125,7 @@ export function nudge(c: HtmlContext): HtmlContext {
   }
 }
 
+/** The state in which the value of each kind of attribute begins. */
 const valueStates: Readonly<Record<AttrKind, HtmlState>> = {
   none: 'attr',
   script: 'js',
@@ -159,6 +167,7 @@ export function contextAfter(c: HtmlContext, text: string): Step {
     }
     return { context, read: text.length }
   }
+  // A `<script>` whose `type` is not JavaScript has ordinary content
   const notScript =
     c.state === 'attr' && c.element === 'script' && c.attr === 'scriptType' && !isJsType(text.slice(0, end))
   const context: HtmlContext = { ...textContext, state: 'tag', element: notScript ? 'none' : c.element }
@@ -432,6 +441,7 @@ function afterJs(c: HtmlContext, text: string): Step {
       const braces = [...c.jsBraces]
       const context: HtmlContext = { ...now, jsSlash: 'regexp' }
       if (braces.length === 0) return { context, read: at + 1 }
+      // A `}` that makes the count negative closes the `${`, and returns to the template literal
       braces[braces.length - 1]! += text[at] === '{' ? 1 : -1
       if (braces.at(-1)! >= 0) return { context: { ...context, jsBraces: braces }, read: at + 1 }
       return { context: { ...now, state: 'jsTemplate', jsBraces: braces.slice(0, -1) }, read: at + 1 }
@@ -485,6 +495,7 @@ function afterJsLiteral(c: HtmlContext, text: string): Step {
     } else if (end === '/' && char === '[') inCharset = true
     else if (end === '/' && char === ']') inCharset = false
     else if (char === end && !inCharset) {
+      // The slash of `</script` does not end a regular expression
       if (end === '/' && /^<\/script/i.test(text.slice(Math.max(0, i - 1), i + 7))) continue
       return { context: { ...c, state: 'js', jsSlash: 'divide' }, read: i + 1 }
     }

@@ -9,7 +9,7 @@ import { printValue, stringForm } from './print.ts'
 import type { SafeKind } from './value.ts'
 import { SafeText, TimeValue } from './value.ts'
 
-/** Replaces a value that is not allowed at its position. */
+/** Replaces a value that is not allowed at its position. It is the word that Go uses for this. */
 const filtered = 'ZgotmplZ'
 
 export type EscaperName =
@@ -72,6 +72,7 @@ export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>>
   jsValEscaper: jsValue,
   jsStrEscaper: (value) => replace(textOf(value), kindOf(value) === 'JSStr' ? jsFormsNoBackslash : jsForms),
   jsTmplLitEscaper: (value) => replace(textOf(value), jsTemplateForms),
+  // An empty regular expression is written as `(?:)`, because `//` would begin a comment
   jsRegexpEscaper: (value) => replace(textOf(value), jsRegexpForms) || '(?:)',
   cssEscaper(value) {
     const text = textOf(value)
@@ -94,6 +95,7 @@ function percent(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
+/** The kind of content as which a value is marked safe, for example by `safeHtml`; null for an ordinary value. */
 function kindOf(value: unknown): SafeKind | null {
   return value instanceof SafeText ? value.kind : null
 }
@@ -107,6 +109,7 @@ function textOf(value: unknown): string {
 /** An escaping table: `chars` matches the characters to escape, and `form` gives the replacement of each. */
 type Forms = Readonly<{ chars: RegExp; form: (char: string) => string }>
 
+/** Builds an escaping table from fixed replacements. Characters that match `others` are replaced by `other`. */
 function forms(
   table: Readonly<Record<string, string>>,
   others: RegExp | null = null,
@@ -204,6 +207,7 @@ function stripTags(html: string): string {
     const { context, read } = contextAfter(c, html.slice(i))
     const end = i + read
     if (c.state === 'text' || c.state === 'rcdata') {
+      // If a tag or comment has begun, the text ends at its `<`
       const open = context.state === c.state ? -1 : html.lastIndexOf('<', end - 1)
       out += html.slice(i, open < i ? end : open)
     } else sawTag = true
@@ -241,6 +245,7 @@ function processUrl(text: string, { keepReserved }: Readonly<{ keepReserved: boo
   return out
 }
 
+/** Escapes one entry of a `srcset`: a URL, followed by a size such as `2x`. */
 function srcsetElement(text: string): string {
   const found = /^([\t\n\f\r ]*)([^\t\n\f\r ]*)([\t\n\f\r a-zA-Z0-9]*)$/.exec(text)
   if (found === null || !isSafeUrl(found[2]!)) return `#${filtered}`

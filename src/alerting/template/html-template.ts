@@ -2,6 +2,9 @@
 // comments are removed, and a `<` that begins no tag is escaped. A body (named template) that is called at different
 // kinds of positions is copied for each of them.
 // Source of the rules: Go's html/template/escape.go.
+//
+// A context is the kind of position in the document, such as text, a URL or a script (html-context.ts). An action is a
+// `{{ }}` that prints a value. The derived name of a body is the name of its copy for one context.
 import { quote } from '../../core/model/labels.ts'
 import type { List, Pipe, Statement, TemplateBody } from './ast.ts'
 import { lineOf, locate, printNode } from './ast.ts'
@@ -43,10 +46,13 @@ export function escapeTemplate<E>(
   return { kind: 'ok', template: { ...template, bodies: escaper.bodies(), filters: escaper.filters } }
 }
 
+/** The results of the escaping so far. An attempt works on a copy, which is dropped if it fails. */
 type Scope = {
   /** The context after each body, by its derived name. While a body is being escaped, this is an assumption. */
   readonly outputs: Map<string, HtmlContext>
+  /** The escaped bodies, by derived name. */
   readonly bodies: Map<string, TemplateBody>
+  /** The derived names that were called, which shows whether a body calls itself. */
   readonly called: Set<string>
 }
 /** `leaving` has the contexts at the `break` and `continue` statements of the current `range`. */
@@ -101,6 +107,7 @@ const escaperOf: Partial<Record<HtmlState, EscaperName>> = {
 }
 
 class TemplateEscaper {
+  /** The escapers that the execution applies to the value of each action. */
   readonly filters = new Map<Statement, readonly ((value: unknown) => unknown)[]>()
   readonly #originals: ReadonlyMap<string, TemplateBody>
   #scope: Scope = { outputs: new Map(), bodies: new Map(), called: new Set() }
@@ -131,6 +138,7 @@ class TemplateEscaper {
   /** Replaces a body by one that fails with this reason when it is called. */
   refuse(name: string, why: string): void {
     const original = this.#originals.get(name)!
+    // The new body is `{{ true }}`, with an escaper that throws
     const pipe: Pipe = {
       kind: 'pipe',
       from: 0,
@@ -229,6 +237,7 @@ class TemplateEscaper {
     )
   }
 
+  /** The context after two branches that end in `a` and `b`; an error if they are incompatible. */
   #join(a: HtmlContext, b: HtmlContext, statement: Statement, prefix = ''): HtmlContext {
     if (a.state === 'error') return a
     if (b.state === 'error') return b
@@ -237,6 +246,7 @@ class TemplateEscaper {
     if (sameContext(a, b)) return a
     if (sameContext({ ...a, urlPart: b.urlPart }, b)) return { ...a, urlPart: 'unknown' }
     if (sameContext({ ...a, jsSlash: b.jsSlash }, b)) return { ...a, jsSlash: 'unknown' }
+    // `nudge` gives the context in which a value would land, such as an attribute's name inside a tag
     const c = nudge(a)
     const d = nudge(b)
     if (!sameContext(c, a) || !sameContext(d, b)) {
@@ -281,6 +291,7 @@ class TemplateEscaper {
     return { context: context.context, name: derived }
   }
 
+  /** Escapes a body, assuming that its recursive calls end in `assumed`. Keeps the result only if that holds (`ok`). */
   #tryBody(
     start: HtmlContext,
     assumed: HtmlContext,
@@ -329,6 +340,7 @@ class TemplateEscaper {
     return { context, node: this.#withEscapers(statement, wanted) }
   }
 
+  /** The escapers for an action in this context, in their order; or an error context. */
   #escapersFor(c: HtmlContext, statement: Statement): EscaperName[] | HtmlContext {
     const own = escaperOf[c.state] ?? (isComment(c.state) ? 'commentEscaper' : null)
     const out: EscaperName[] = own === null ? [] : [own]
@@ -379,6 +391,7 @@ class TemplateEscaper {
     return node
   }
 
+  /** Follows the context through static text, and rewrites the text. `out` is the new text for all before `written`. */
   #text(start: HtmlContext, statement: Statement & { kind: 'text' }): Escaped<Statement> {
     const { text } = statement
     let c = start
@@ -397,6 +410,7 @@ class TemplateEscaper {
           written = j + 1
         }
       } else if (isComment(c.state) && c.delim === '') {
+        // Removes the comment. One with a line break leaves a line break, which can end a statement in JavaScript.
         if (c.state === 'jsBlockComment') out += /[\n\r\u2028\u2029]/.test(text.slice(written, end)) ? '\n' : ' '
         else if (c.state === 'cssBlockComment') out += ' '
         written = end

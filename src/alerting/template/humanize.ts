@@ -15,6 +15,7 @@ export function toFloat(value: unknown): number {
     if (parsed !== null) return parsed
     throw new FunctionError(goFloatProblem(value)!)
   }
+  // A duration gives seconds. A pointer to one, as `toDuration` returns it, cannot be converted.
   if (value instanceof DurationValue && !value.pointer) return Number(value.nanos) / 1e9
   throw new FunctionError(`can't convert ${value === null || value === undefined ? '<nil>' : typeName(value)} to float`)
 }

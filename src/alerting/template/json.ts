@@ -26,6 +26,7 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value)
   if (typeof value === 'number') {
     if (!Number.isFinite(value)) return { error: `json: unsupported value: ${printValue(value)}` }
+    // Go's JSON writes `1e-7`, without a leading zero in the exponent
     return formatSampleValue(value).replace(/e-0([1-9])$/, 'e-$1')
   }
   if (typeof value === 'string') return quoteJson(value)
@@ -38,6 +39,7 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
     return `"${btoa(value.items.map((byte) => String.fromCharCode(Number(byte))).join(''))}"`
   if (value instanceof PrintedValue) return quoteJson(value.text)
   if (value instanceof ListValue) {
+    // Callers mark items as omitted to shorten the output. If an item cannot be converted, its error is returned.
     const parts = value.items.filter((item) => !(item instanceof OmittedValue)).map((item) => goJson(item, depth + 1))
     return parts.find((part) => typeof part !== 'string') ?? `[${parts.join(',')}]`
   }

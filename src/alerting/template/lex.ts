@@ -4,6 +4,7 @@
  * see them in promtool and in alerts.
  */
 
+/** `char` is other punctuation, such as a comma, while `charConstant` is a quoted character such as `'a'`. */
 export type TokenKind =
   | 'error'
   | 'bool'
@@ -57,11 +58,13 @@ class Lexer {
   readonly #input: string
   readonly #tokens: Token[] = []
   #position = 0
+  /** Where the current token begins. */
   #start = 0
   /** Line of `#start`. */
   #line = 1
   /** Position of the first newline that has not been counted. */
   #newline: number
+  /** The number of open parentheses in the current action, which is the text between `{{` and `}}`. */
   #depth = 0
 
   constructor(input: string) {
@@ -133,6 +136,7 @@ class Lexer {
         this.#tokens.push({ kind: 'eof', from: this.#position, text: 'EOF', line: this.#line })
         return false
       }
+      // `{{- ` removes the white space before it
       const trim = this.#input[found + 2] === '-' && isSpace(this.#input[found + 3])
       let end = found
       if (trim) while (end > this.#start && isSpace(this.#input[end - 1])) end--
@@ -140,6 +144,7 @@ class Lexer {
       if (end > this.#start) this.#emit('text')
       this.#position = found
       this.#skip()
+      // The position after `{{` or `{{- `, where a comment may begin
       const comment = found + (trim ? 4 : 2)
       if (!this.#at('/*', comment)) {
         this.#position = found + 2
@@ -184,6 +189,7 @@ class Lexer {
     }
   }
 
+  /** Reads one token within an action. Returns false after an error. */
   #word(): boolean {
     const char = this.#peek()
     if (char === undefined) return this.#fail('unclosed action')
@@ -284,6 +290,7 @@ class Lexer {
     const bad = (): false =>
       this.#fail(`bad number syntax: ${quoteForMessage(this.#input.slice(this.#start, this.#position))}`)
     if (!this.#scanNumber()) return bad()
+    // A sign directly after a number begins the imaginary part of a complex one, such as `1+2i`
     const sign = this.#peek()
     if (sign !== '+' && sign !== '-') {
       this.#emit('number')
@@ -294,6 +301,7 @@ class Lexer {
     return true
   }
 
+  /** Advances over a hexadecimal, octal, binary or decimal number. Returns false if a letter or digit follows it. */
   #scanNumber(): boolean {
     const shape =
       /[+-]?(?:0[xX][0-9a-fA-F_]*(?:\.[0-9a-fA-F_]*)?(?:[pP][+-]?[0-9_]*)?|0[oO][0-7_]*(?:\.[0-7_]*)?|0[bB][01_]*(?:\.[01_]*)?|[0-9_]*(?:\.[0-9_]*)?(?:[eE][+-]?[0-9_]*)?)i?/y

@@ -3,6 +3,7 @@ import { failure, success, type Result } from '../../core/base/result.ts'
 import { parseGoFloat } from '../../core/model/number-text.ts'
 import type { NumberConstant } from './ast.ts'
 
+/** The bytes for which escapes of one character stand, such as `\n`. */
 const simple: Readonly<Record<string, number>> = {
   a: 7,
   b: 8,
@@ -67,7 +68,10 @@ const int64Min = -(1n << 63n)
 const int64Max = (1n << 63n) - 1n
 const uint64Max = (1n << 64n) - 1n
 
-/** Reads a number or a character. */
+/**
+ * Reads a number or a character. The result has `int` and `float` as far as the constant can have these types.
+ * @param from the offset of the text in its template
+ */
 export function readNumber(
   text: string,
   from: number,

@@ -1,4 +1,6 @@
 // Go's time.ParseInLocation for UTC: parses a text with a layout, which shows how the reference time is written.
+// The reference time is Mon Jan 2 15:04:05 MST 2006. So in a layout, `2006` stands for the year and `04` for the
+// minute.
 import { daysInMonth, daysOf } from '../../core/base/calendar.ts'
 import { utc } from '../../core/base/time-zone.ts'
 import { quote } from '../../core/model/labels.ts'
@@ -9,8 +11,10 @@ type Parts = {
   year: number
   month: number
   day: number
+  /** The day of the year, from 1; 0 if the text has none. */
   yearDay: number
   hour: number
+  /** Null if the text has neither AM nor PM. */
   afternoon: boolean | null
   minute: number
   second: number
@@ -21,6 +25,7 @@ type Parts = {
 }
 
 const fractionNanos = (digits: string): number => Number(digits.slice(0, 9).padEnd(9, '0'))
+/** The pattern for an offset such as `-07:00`: a sign, and as many pairs of digits as the layout has. */
 const offsetPattern = (word: string): string => {
   const colon = word.includes(':') ? ':' : ''
   const count = word.replace(/[^0-9]/g, '').length / 2
@@ -44,6 +49,7 @@ const halfReader = (pattern: string): Reader => [
   (parts, found) => (parts.afternoon = found[0]!.toLowerCase() === 'pm'),
 ]
 const short = (names: readonly string[]): string[] => names.map((name) => name.slice(0, 3))
+/** An hour above 12 becomes NaN, which `nanosOf` reports as out of range. */
 const upTo12 = (hour: number): number => (hour > 12 ? NaN : hour)
 
 const readers: Readonly<Record<string, Reader>> = {
@@ -77,6 +83,7 @@ function readerOf(word: string): Reader {
   const known = readers[word]
   if (known !== undefined) return known
   if (/^[.,]/.test(word)) {
+    // A fraction of a second: `.000` requires exactly these digits, and `.999` accepts any number of them, or none
     const digits = word.length - 1
     const pattern = word[1] === '0' ? `[.,](\\d{${digits}})` : '(?:[.,](\\d+))?'
     return [pattern, (parts, found) => (parts.nanos = fractionNanos(found[1] ?? ''))]

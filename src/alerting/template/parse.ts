@@ -1,5 +1,7 @@
 // Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first
 // one. Source of the language: Go's text/template/parse.
+// A body is one named template: the text itself, or a `define` or `block` in it. An action is the text in `{{ }}`. The
+// parameter `context` names the construct that is being parsed, for error messages.
 import { utf8Length } from '../../core/base/bytes.ts'
 import type { Result } from '../../core/base/result.ts'
 import { quote } from '../../core/model/labels.ts'
@@ -38,6 +40,7 @@ const templateLimits = {
 } as const
 
 /**
+ * @param functions whether a function with this name exists.
  * @returns the bodies that the text defines, beginning with the text itself under `source.name`; or a problem and no
  * bodies.
  */
@@ -69,12 +72,15 @@ class Parser {
   readonly #functions: (name: string) => boolean
   readonly #tokens: Token[]
   readonly #bodies = new Map<string, TemplateBody>()
+  /** The index of the next token. */
   #next = 0
   /** The last token that was looked at. Messages name its line. */
   #furthest = 0
+  /** The line on which the current action began; 0 outside of an action. */
   #actionLine = 0
   #rangeDepth = 0
   #nesting = 0
+  /** The variables that are in scope. */
   #variables: string[] = ['$']
 
   constructor(source: TemplateSource, functions: (name: string) => boolean) {
@@ -133,6 +139,7 @@ class Parser {
     while (this.#peek().kind === 'space') this.#take()
   }
 
+  /** Takes the next token that is not a space. */
   #takeWord(): Token {
     this.#skipSpace()
     return this.#take()
@@ -266,6 +273,7 @@ class Parser {
 
   #control(kind: 'if' | 'range' | 'with'): Statement {
     return this.#nest(() => {
+      // Variables that are declared from here on go out of scope at the `end`
       const mark = this.#variables.length
       const pipe = this.#pipe(kind, '}}')
       if (kind === 'range') this.#rangeDepth++
@@ -292,6 +300,7 @@ class Parser {
     const from = this.#peekWord().from
     const declared: Variable[] = []
     let isAssignment = false
+    // Reads declarations such as `$a, $b :=`. If a variable turns out to be an operand, the parser goes back to it.
     while (this.#peekWord().kind === 'variable') {
       const mark = this.#next
       const variable = this.#take()

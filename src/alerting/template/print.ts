@@ -1,4 +1,6 @@
 // Go's fmt.Sprint, Sprintln and Sprintf for template values.
+// A verb is the letter of a placeholder, such as the `d` of `%5d`. Values stand for Go's (value.ts): a bigint is an
+// integer, a number is a float64, and null and undefined print as nil.
 import { compareText, quote } from '../../core/model/labels.ts'
 import { formatFloat } from './float-text.ts'
 import { printDuration, printGoTime, printTime } from './time.ts'
@@ -20,6 +22,7 @@ import {
 
 /** As in Go, a larger width or precision is refused. */
 const widthMax = 1_000_000
+/** What is printed as the address of any pointer. */
 const addressOfEverything = '0xc000000000'
 
 /** `%v`. */
@@ -41,6 +44,9 @@ export function sprintln(args: readonly unknown[]): string {
   return `${args.map(printValue).join(' ')}\n`
 }
 
+/**
+ * The flags `+`, `-`, `#`, space and `0` of a placeholder, and its width and precision, which are null if not given.
+ */
 type Flags = Readonly<{
   plus: boolean
   minus: boolean
@@ -63,7 +69,9 @@ const plain: Flags = {
 /** fmt.Sprintf. Errors are part of the text, as in Go: `%!d(string=x)`, `%!d(MISSING)`, `%!(EXTRA …)`. */
 export function sprintf(format: string, args: readonly unknown[]): string {
   let out = ''
+  // The index of the next argument
   let next = 0
+  // Whether the format has chosen an argument by its index, as in `%[2]d`. Unused arguments are then no error.
   let reordered = false
   for (let i = 0; i < format.length;) {
     const percent = format.indexOf('%', i)
@@ -82,6 +90,7 @@ export function sprintf(format: string, args: readonly unknown[]): string {
     const signs = read(/[-+# 0]*/y)![0]!
     let minus = signs.includes('-')
     let badIndex = false
+    // Whether an index in brackets has just been read
     let afterIndex = false
     const readIndex = (): void => {
       const found = read(/\[([^\]]*)\]/y)
@@ -235,6 +244,7 @@ export function stringForm(value: object): string | null {
   return null
 }
 
+/** Go's text for a verb that does not fit the value: `%!d(string=x)`. */
 function bad(value: unknown, verb: string): string {
   if (value === null || value === undefined) return `%!${verb}(<nil>)`
   return `%!${verb}(${typeName(value)}=${printVerb(value, plain, 'v', 0)})`
@@ -297,6 +307,7 @@ function printFloat(value: number, flags: Flags, verb: string): string {
   const format = verb === 'v' ? 'g' : (verb.toLowerCase() as 'e' | 'f' | 'g')
   const keepsZeros = flags.sharp && format === 'g' && verb !== 'v'
   const shortest = formatFloat(value, 'g', -1)
+  // `%#g` pads to six digits with zeros, but prints a longer number whole. A precision of −1 gives the shortest form.
   const isLong = keepsZeros && flags.precision === null && shortest.replace(/[^0-9]/g, '').length > 6
   let text = isLong
     ? shortest

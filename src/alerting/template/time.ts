@@ -1,4 +1,6 @@
 // Go's time.Time and time.Duration: how they are printed, and their methods.
+// Times are nanoseconds since the epoch. A `TimeZone` is a function that gives the zone's offset (`seconds`) and name
+// at a time in milliseconds. A layout shows how Go's reference time, Mon Jan 2 15:04:05 MST 2006, is written.
 import { calendarDay, daysOf } from '../../core/base/calendar.ts'
 import { localZone, utc } from '../../core/base/time-zone.ts'
 import type { TimeZone } from '../../core/base/time-zone.ts'
@@ -23,6 +25,7 @@ export const months = [
   'December',
 ]
 export const weekdays = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday']
+/** Go's zero time: the start of the year 1. */
 export const zeroTimeNanos = -62_135_596_800n * secondNanos
 
 export type CalendarTime = Readonly<{
@@ -105,6 +108,7 @@ function printOffset(seconds: number, word: string): string {
   return `${seconds < 0 ? '-' : '+'}${parts.join(colon)}`
 }
 
+/** Matches the elements of a layout, the longer ones first. */
 export const layoutWord =
   /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g
 
@@ -147,6 +151,7 @@ export function formatTime(nanos: bigint, layout: string, zone: TimeZone = utc):
     if (print !== undefined) return print(time)
     if (word.startsWith('Z')) return clock.seconds === 0 ? 'Z' : printOffset(clock.seconds, word)
     if (word.startsWith('-')) return printOffset(clock.seconds, word)
+    // What remains is a fraction of a second: `.000` keeps zeros at the end, and `.999` drops them
     const digits = String(time.nanos)
       .padStart(9, '0')
       .slice(0, word.length - 1)
@@ -183,6 +188,7 @@ function zoneIn(value: unknown): TimeZone {
   if (value instanceof LocationValue) return value.zone
   throw new FunctionError('time: missing Location in call to Time.In')
 }
+/** Makes a method that returns one part of the local time as an integer. */
 const int = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint) => {
   return (time) => BigInt(pick(calendarOf(localNanos(time.nanos, time.zone))))
 }
@@ -294,6 +300,7 @@ export const durationMethods: Methods<DurationValue> = {
   },
 }
 
+/** The part of a duration that truncating it to a multiple of `by` removes. */
 function truncated(nanos: bigint, by: bigint): bigint {
   return by <= 0n ? 0n : nanos % by
 }

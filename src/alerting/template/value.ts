@@ -185,9 +185,12 @@ export type FunctionTable<E> = ReadonlyMap<string, TemplateFunction<E>>
 
 export type FunctionContext<E> = Readonly<{
   env: E
-  /** Returns the answer to a question, which expand.ts gets from outside. */
+  /**
+   * Returns data from outside, such as the result of the query `question`. If it is not there yet, this throws, and
+   * expand.ts runs the template again once it has fetched it.
+   */
   ask: (question: string) => unknown
-  /** Executes another body of the set, and returns its output. */
+  /** Executes another named template of the same set, and returns its output. */
   execute: (name: string, data: unknown) => string
 }>
 

@@ -16,6 +16,7 @@ export function encodeAlert({ identity, ...fields }: Alert): Uint8Array {
   const checksum = Buffer.alloc(checksumBytes)
   checksum.writeUInt32LE(crc32c(body))
   const whole = encodeDelimited(checksum, body)
+  // `whole` has its own copy, so the memory of a large body is released at once
   freePacked(body)
   return whole
 }
@@ -24,7 +25,11 @@ export function encodeAlert({ identity, ...fields }: Alert): Uint8Array {
 export const encodeAlerts = (alerts: readonly Alert[]): Uint8Array =>
   alerts.length === 1 ? encodeAlert(alerts[0]!) : Buffer.concat(alerts.map(encodeAlert))
 
-/** @param message without its length. Throws if it is damaged. */
+/**
+ * Throws if the message is damaged.
+ * @param message the checksum and the fields, without the length before them
+ * @param identityOf returns the object that holds these labels and their hashes, which versions of an alert share
+ */
 export function decodeAlert(message: Uint8Array, identityOf: (labels: Labels) => AlertIdentity): Alert {
   const body = message.subarray(checksumBytes)
   if (body.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(body))

@@ -47,14 +47,16 @@ function withKnownTexts({ annotations, generatorUrl }: Alert, next: Alert): Aler
 
 export class AlertStore {
   readonly #limits: AlertLimits
+  /** By `identity.key`, a string that is unique to the alert's labels. */
   readonly #alerts = new Map<string, Alert>()
-  /** The keys of the alerts of each name and tenant. */
+  /** The keys of the alerts of each name and tenant (`#nameOf`). */
   readonly #byName = new Map<string, Set<string>>()
-  /** The keys of the alerts of each of the server's rules. */
+  /** The keys of the alerts of each of the server's rules. Alerts that other senders have posted have no `origin`. */
   readonly #byRule = new Map<string, Set<string>>()
   readonly #bytesByTenant = new Map<string, number>()
   #tenantLabel = ''
   #bytes = 0
+  /** When resolved alerts were last removed. */
   #sweptMs = -Infinity
 
   constructor(limits: AlertLimits) {
@@ -118,6 +120,7 @@ export class AlertStore {
     return this.#tenantLabel === '' ? alert.identity.name : labelsKey([this.#tenantOf(alert), alert.identity.name])
   }
 
+  /** Adds `growth` bytes to the memory of all alerts, and to that of the alert's tenant. It may be negative. */
   #charge(alert: Alert, growth: number): void {
     const tenant = this.#tenantOf(alert)
     const bytes = (this.#bytesByTenant.get(tenant) ?? 0) + growth
@@ -127,6 +130,7 @@ export class AlertStore {
     this.#bytes += growth
   }
 
+  /** Whether there is memory for `growth` more bytes. The last part of it is reserved for tenants that use little. */
   #fits(alert: Alert, growth: number): boolean {
     const tenant = this.#tenantOf(alert)
     const tenantBytes = tenant === '' ? 0 : (this.#bytesByTenant.get(tenant) ?? 0) + growth
@@ -167,6 +171,7 @@ export class AlertStore {
     removeFrom(this.#byRule, alert.origin?.rule, key)
   }
 
+  /** Whether `perNameMax` allows another alert of this name. May remove resolved alerts to make room. */
   #hasRoomForName(name: string, nowMs: number): boolean {
     const { perNameMax } = this.#limits
     const same = this.#byName.get(name)

@@ -1,5 +1,7 @@
 // An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last
 // updates.
+// An incident is one period in which an alert fires. The embedded Alertmanager is the one that runs inside the server,
+// and gets the alerts of its rules directly.
 import { fnv1a } from '../../../core/model/label-bytes.ts'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { xxhash64 } from '../../../core/base/xxhash64.ts'
@@ -96,6 +98,8 @@ export function isResolved({ endsAt }: Alert, atMs: number): boolean {
  */
 export function confirmedUntilMs({ confirmedUntilMs: recordedMs, endsAt, updatedAtMs, origin }: Alert): number {
   if (recordedMs !== undefined) return Math.min(recordedMs, endsAt.ms)
+  // Each update of a rule's alert extends `endsAt`. Take off the time by which the update came after the last
+  // evaluation that confirmed the alert (`seenAtMs`).
   return origin === undefined ? endsAt.ms : endsAt.ms - Math.max(0, updatedAtMs - origin.seenAtMs)
 }
 
@@ -134,12 +138,15 @@ function compareMoments(a: Moment, b: Moment): number {
  * @see alertmanager provider/mem Put, alert.Merge
  */
 export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
+  // Whether a moment is between the start and the end of the known version
   const isWithin = (moment: Moment): boolean =>
     compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
   const latestMs = latestStartAfter(before, next, nowMs)
   if (!isWithin(next.endsAt) && !isWithin(next.startsAt))
     return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
   const startsAt = compareMoments(before.startsAt, next.startsAt) < 0 ? before.startsAt : next.startsAt
+  // A later end of the known version is kept if both versions are resolved. For a firing update, it is kept if a sender
+  // has set it.
   const oldEndHolds = isResolved(next, nowMs) ? isResolved(before, nowMs) : !before.endsByTimeout
   const endsAt = oldEndHolds && compareMoments(before.endsAt, next.endsAt) > 0 ? before.endsAt : next.endsAt
   return { ...next, startsAt, endsAt, latestStartMs: latestMs }
@@ -153,6 +160,7 @@ export function compareAlerts(a: Alert, b: Alert): number {
     const left = labelValue(x, name)
     const right = labelValue(y, name)
     if (left === right) continue
+    // An alert without the label comes last
     return left === '' ? 1 : right === '' ? -1 : compareText(left, right)
   }
   return compareLabelSets(x, y)

@@ -20,6 +20,7 @@ export const postedGraceMsMax = 3_600_000
  */
 export class ClockSteps {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  /** Wall time minus monotonic time at the last reading. A step of the wall clock changes it. */
   #offsetMs: number
 
   constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>) {
@@ -42,9 +43,11 @@ export class ClockSteps {
  * Its version and origin do not change.
  */
 export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Alert {
+  // `hasEnded`: the alert was already over at its last update
   const wasResolved = hasEnded(alert) || isResolved(alert, nowMs - stepMs)
   if (wasResolved && isResolved(alert, nowMs)) return alert
   const { startsAt, endsAt, updatedAtMs } = alert
+  // An alert without an `origin` was posted by another program, and is not from the server's own rules
   const hasSendersEnd = !wasResolved && alert.origin === undefined && !alert.endsByTimeout
   const endsAtMs = hasSendersEnd ? sendersEndMs(endsAt.ms, stepMs, nowMs) : endsAt.ms + stepMs
   return {

@@ -5,6 +5,9 @@
 // sender could not reach it, and the alert may still fire. Such an alert is renewed: its lifetime starts again. A
 // renewal is local and creates no new version. It does not count as a confirmation, so the alert is held (`isHeld` in
 // alert.ts) from the time at which it would have expired.
+//
+// Each update of an alert has a version, a timestamp by which all nodes order the updates. An alert "has ended"
+// (`hasEnded`) if an update has recorded it as over. One that has merely expired is resolved, but can still be renewed.
 import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { momentOf } from '../../../core/model/moment.ts'
@@ -32,7 +35,7 @@ export type AlertHolder = Readonly<{
 export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
   Readonly<{
     file: NonNullable<StateOptions['file']>
-    /** Alerts that were resolved until this time may be swept. */
+    /** Alerts that were resolved until this time may be swept: removed from memory. */
     sweepUntilMs: () => number
     /** Called with the new versions of alerts that this node has created. */
     onSave?: ((alerts: readonly Alert[]) => void) | undefined
@@ -44,7 +47,9 @@ export const resolvedKeptMs = 15 * 60_000
 const sufficientShare = 0.6
 
 export class DurableAlerts implements GossipedState {
+  /** The name of this state in messages between nodes. */
   readonly key = 'alr'
+  /** Sends a change to the other nodes. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #holder: AlertHolder
   readonly #sweepUntilMs: () => number
@@ -54,12 +59,14 @@ export class DurableAlerts implements GossipedState {
    * Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later.
    */
   readonly #loaded = new Map<string, Alert>()
+  /** False after `discard`: alerts that are read from the file later are ignored. */
   #isFileValid = true
 
   constructor(holder: AlertHolder, { clock, logger, file, sweepUntilMs, onSave }: DurableAlertsOptions) {
     this.#holder = holder
     this.#sweepUntilMs = sweepUntilMs
     this.#onSave = onSave
+    // The first function takes each message that is read, and the second lists all alerts for a rewrite of the file
     this.#file = new StateFile(
       { ...file, clock, logger },
       ({ message }) => {
@@ -92,6 +99,7 @@ export class DurableAlerts implements GossipedState {
     return encodeAlerts([...this.#holder.store.all()].filter((alert) => versionOf(alert) >= sinceMs))
   }
 
+  /** Stores the newer ones of the alerts that another node has sent, and appends them to the file. */
   merge(data: Uint8Array): void {
     const received = new Map<string, Alert>()
     splitDelimited(data, ({ message }) => this.#collect(message, received))
@@ -103,6 +111,7 @@ export class DurableAlerts implements GossipedState {
     if (stored.length > 0) void this.#file.append(encodeAlerts(stored))
   }
 
+  /** Decodes an alert, and puts it into `newest` unless that has a version which is at least as new. */
   #collect(message: Uint8Array, newest: Map<string, Alert>): void {
     const alert = decodeAlert(message, (labels: Labels) => this.#holder.store.identityOf(labels))
     const known = newest.get(alert.identity.key)
@@ -119,6 +128,7 @@ export class DurableAlerts implements GossipedState {
     for (const received of alerts) {
       const known = this.#holder.store.get(received.identity)
       if (known !== undefined && !isNewer(received, known)) continue
+      // An update from the future comes from a clock that is ahead, so its times are moved back
       const aheadMs = received.updatedAtMs - nowMs
       const alert = aheadMs < stepMsMin ? received : afterClockStep(received, -aheadMs, nowMs)
       if (!hasEnded(alert)) adopted.push(renewed(alert, nowMs) ?? alert)
@@ -169,6 +179,7 @@ export class DurableAlerts implements GossipedState {
 
 /** The alert with its lifetime starting now; null if enough of it is left. */
 function renewed(alert: Alert, nowMs: number): Alert | null {
+  // The lifetime of an alert that another program has posted (it has no `origin`) is capped
   const lifetimeMs = Math.min(
     alert.endsAt.ms - alert.updatedAtMs,
     alert.origin === undefined ? postedGraceMsMax : Infinity,

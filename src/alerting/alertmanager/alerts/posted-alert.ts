@@ -14,6 +14,7 @@ export type PostedAlert = Readonly<{
   startsAt: Moment | null
   endsAt: Moment | null
   generatorUrl: string
+  /** The state of the alert in its rule. Only for alerts of the server's own rules. */
   origin?: AlertOrigin | undefined
 }>
 
@@ -45,7 +46,10 @@ function given(moment: Moment | null): Moment | null {
   return moment === null || isZeroMoment(moment) ? null : moment
 }
 
-/** Returns why an alert is invalid, or null if it is valid. */
+/**
+ * Returns why an alert is invalid, or null if it is valid.
+ * @param mode decides whether names may be any UTF-8, or only of the legacy alphabet
+ */
 export function checkAlert(
   { identity: { labels }, annotations, startsAt, endsAt }: Alert,
   mode: MatcherMode,

@@ -1,6 +1,9 @@
 // Orders the updates of an alert, so that all nodes of a hive keep the same one in whichever order they arrive.
 // A version is the time at which the sender observed the alert's state, or one more than the previous version if that
 // is later.
+//
+// Only alerts of the server's own rules have an `origin`; its `seenAtMs` is the last evaluation that returned the
+// alert. `confirmedUntilMs` is the time until which an alert is known to fire. Its `endsAt` can be later.
 import { labelsEqual } from '../../../core/model/labels.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 
@@ -12,6 +15,7 @@ export const hasEnded = ({ endsAt, updatedAtMs }: Alert): boolean => endsAt.ms <
 
 export const versionOf = ({ version, updatedAtMs }: Alert): number => version ?? updatedAtMs
 
+/** When the sender saw the state that the alert reports. For an alert that was posted, that is when it arrived. */
 function observedAtMs(alert: Alert): number {
   if (alert.origin === undefined) return alert.updatedAtMs
   return hasEnded(alert) ? alert.endsAt.ms : alert.origin.seenAtMs
@@ -33,6 +37,7 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
     !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
   const confirmedMs = confirmedAfter(before, update)
   const isConfirmed = !hasEnded(update) && confirmedMs > confirmedUntilMs(before)
+  // An update that brings no new state, no confirmation and no first origin keeps the known version
   const isKnown = isRepeated && !isConfirmed && (update.origin === undefined || before.origin !== undefined)
   const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
   // Keep the origin with the newer observation. A node that extends an alert before it has evaluated the rule does not

@@ -27,6 +27,7 @@ export function timestamp(moment: Moment): string {
 
 /** Returns undefined for empty labels, so that the field is left out. */
 const labelMap = (labels: Labels): Json | undefined => (labels.length === 0 ? undefined : labelsToObject(labels))
+/** Converts a fingerprint to the decimal text of a 64-bit integer. */
 const unsigned = (hexadecimal: string): string => BigInt(`0x${hexadecimal}`).toString()
 
 function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved: boolean): Json {
@@ -42,6 +43,7 @@ function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved:
 }
 
 const reference = ({ fingerprint }: AlertIdentity): Json => ({ fingerprint: unsigned(fingerprint) })
+/** The message `GroupedAlert`: an alert's fingerprint and its details. */
 const grouped = (alert: Alert, atMs: number): Json => ({
   ...reference(alert.identity),
   details: alertJson(alert, isResolved(alert, atMs)),
@@ -134,7 +136,9 @@ export type SentNotification = Readonly<{
   /** Inhibited and silenced alerts. */
   quiet: readonly Alert[]
   reason: NotificationReason
+  /** The kind of integration, such as `slack`. */
   integration: string
+  /** Its position among the receiver's integrations of that kind. */
   index: number
   atMs: number
 }>

@@ -60,6 +60,7 @@ export const eventProtobuf = (json: object): Uint8Array => eventType.encode(mess
 function messageOf(json: unknown): unknown {
   if (Array.isArray(json)) return json.map(messageOf)
   if (typeof json !== 'object' || json === null) return json
+  // The key `@timestamp` is the field `timestamp`
   return Object.fromEntries(Object.entries(json).map(([name, value]) => [name.replace('@', ''), fieldOf(name, value)]))
 }
 

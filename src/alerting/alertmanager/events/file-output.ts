@@ -5,6 +5,7 @@ import type { LineFile, LinesLost, OpenLineFile } from '../../../core/ports/line
 import { messageOf } from '../../../core/base/errors.ts'
 import type { EventOutput } from './output.ts'
 
+/** After the file has been open for this long, the next event reopens it. */
 const openMsMax = 1_000
 /** The maximum number of events that are buffered while the file is being reopened. */
 const heldMax = 8_192
@@ -15,8 +16,11 @@ export class FileOutput implements EventOutput {
   readonly #clock: Clock
   readonly #open: OpenLineFile
   readonly #onLost: LinesLost
+  /** Null while the file is being reopened. */
   #file: LineFile | null
+  /** On the monotonic clock. */
   #openedMs: number
+  /** The events that wait for the file to be reopened. */
   #held: string[] = []
   #reopening = Promise.resolve()
 
@@ -31,6 +35,7 @@ export class FileOutput implements EventOutput {
     this.#openedMs = this.#clock.monotonicMs()
   }
 
+  /** Returns false if there is no room for the event. */
   write(event: string): boolean {
     if (this.#file !== null && this.#clock.monotonicMs() - this.#openedMs < openMsMax) {
       this.#file.write(event)
@@ -67,4 +72,5 @@ export class FileOutput implements EventOutput {
   }
 }
 
+/** Stands in for a file that could not be opened. It counts as due for reopening, so nothing is written to it. */
 const nowhere: LineFile = { write: () => {}, close: () => Promise.resolve() }

@@ -20,13 +20,14 @@ const retryMs = 250
 const retryMsMax = 5_000
 /** How long `close` waits for events that have not been delivered. */
 const closingMsMax = 10_000
-/** Events that Alertmanager's Kafka client buffers in addition to `buffer_size`. */
+/** The queue holds this many events in addition to `buffer_size`, because Alertmanager's Kafka client does too. */
 const heldMax = 10_000
 
 export type KafkaDependencies = Readonly<{
   clock: Clock
   logger: Logger
   openKafka: OpenKafkaProducer
+  /** The name of this Alertmanager. It is the key of every Kafka record. */
   instance: string
 }>
 type Listeners = Readonly<{
@@ -42,6 +43,7 @@ export class KafkaOutput implements EventOutput {
   readonly #listeners: Listeners
   readonly #waiting: KafkaRecord[] = []
   readonly #producer: KafkaProducer
+  /** The loop that sends the queue; null while the queue is empty. */
   #work: Promise<void> | null = null
   #isClosing = false
   /** `close` has waited for `closingMsMax`, so failed batches are no longer retried. */
@@ -89,6 +91,7 @@ export class KafkaOutput implements EventOutput {
   #next(): readonly KafkaRecord[] {
     let count = 0
     for (let bytes = 0; count < this.#waiting.length; count++) {
+      // 32 bytes are allowed for the framing of each record
       bytes += this.#waiting[count]!.value.length + this.#key.length + 32
       if (count > 0 && bytes > batchBytesMax) break
     }

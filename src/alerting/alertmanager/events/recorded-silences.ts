@@ -13,6 +13,7 @@ export function recordedSilences(silences: Silences, events: EventRecorder): Sil
     count: () => silences.count(),
     onChange: (listener) => silences.onChange(listener),
     async set(draft) {
+      // The id differs from the draft's if the silence is new, or replaces one that could not be changed in place
       const id = await silences.set(draft)
       const silence = silences.get(id)
       if (silence !== null) events.record(id === draft.id ? silenceUpdated(silence) : silenceCreated(silence))

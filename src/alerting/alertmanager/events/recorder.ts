@@ -53,6 +53,7 @@ export class EventRecorder {
   constructor(deps: RecorderDependencies) {
     const { metrics } = deps
     this.#deps = deps
+    // The fields without a declared type are these counters
     this.#recorded = metrics.counter('alertmanager_events_recorded_total', 'Events that were handed to an output.', [
       'event_type',
       'output',
@@ -102,6 +103,7 @@ export class EventRecorder {
         'The outputs of event_recorder cannot be opened; those in use stay',
       )
       this.#closeAll(opened)
+      // Only an error that may be temporary is retried
       if (isShortage(thrown)) this.#reopening = this.#deps.clock.after(reopenMs, () => this.apply(options))
       return
     }
@@ -122,6 +124,7 @@ export class EventRecorder {
       ...(place > 0 && { clusterPosition: place }),
     }
     const text = JSON.stringify(event)
+    // The only key of `data` names the kind of event, such as `alertCreated`
     const kind = snakeCase(Object.keys(data)[0]!)
     for (const output of this.#outputs) {
       const isTaken = output.write(text)
@@ -175,6 +178,7 @@ export class EventRecorder {
     }
   }
 
+  /** Counts events that an output has lost. */
   #lose(output: string, count: number, why: string): void {
     // one warning for a thousand lost events
     if (this.#lost.labels(output).value % 1000 === 0) this.#deps.logger.warn({ output, err: why }, 'Events are lost')

@@ -27,11 +27,15 @@ export class WebhookOutput implements EventOutput {
   readonly #deps: Dependencies
   readonly #client: HttpClient
   readonly #onLost: (name: string, count: number, why: string) => void
+  /** Aborts the running requests when `close` has waited for `closingMsMax`. */
   readonly #closeTimeout = new Cancel()
   #waiting: string[] = []
+  /** The number of requests that are running, or waiting for a retry. */
   #busy = 0
   #batchTimer: Timer | null = null
+  /** Whether a batch has waited long enough to be sent although it is not full. */
   #isBatchDue = false
+  /** Set by `close`, and called once nothing is left to send. */
   #closed: (() => void) | null = null
 
   /**
@@ -70,6 +74,7 @@ export class WebhookOutput implements EventOutput {
     await this.#client.close()
   }
 
+  /** Starts as many requests as the queue and the limit allow. */
   #next(): void {
     while (this.#busy < this.#options.workers) {
       const events = this.#take()
@@ -88,6 +93,7 @@ export class WebhookOutput implements EventOutput {
     const { batch } = this.#options
     if (batch === null) return this.#waiting.splice(0, 1)
     let count = 0
+    // The JSON array adds two brackets, and a comma for each event
     for (let bytes = 2; count < this.#waiting.length && count < batch.eventsMax; count++) {
       bytes += utf8Length(this.#waiting[count]!) + 1
       if (count > 0 && bytes > batch.bytesMax) break

@@ -41,7 +41,8 @@ function splitAtCommas(text: string): string[] {
   return last === '' ? parts : [...parts, last]
 }
 
-// The value is matched greedily, because a lazy match takes quadratic time for long runs of white space
+// The value is matched greedily, because a lazy match takes quadratic time for long runs of white space.
+// The three groups are the name, the operator and the value.
 const shape =
   /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*((?:[\s\S]*[^\t\n\f\r ])?)[\t\n\f\r ]*$/
 

@@ -6,11 +6,13 @@ import { compileRegex } from '../../../core/model/regex.ts'
 /** @throws PromhiveError BAD_REQUEST if the pattern is invalid. */
 export function compileAlertMatcher(matcher: Matcher): CompiledMatcher {
   const compiled = compileMatcher(matcher)
+  // A matcher with a finite list of values, such as `="a"` or `=~"a|b"`, has no `.` that could differ
   if (compiled.setMatches !== null) return compiled
   // Both dialects agree on values without a line break, so these keep the fast paths of PromQL's matchers.
   const matches = (value: string): boolean =>
     value.includes('\n')
       ? compileRegex(`^(?:${matcher.value})$`).test(value) !== compiled.isNegative
       : compiled.matches(value)
+  // Here not even `=~".*"` matches every value
   return { ...compiled, matches, isAllMatch: false }
 }

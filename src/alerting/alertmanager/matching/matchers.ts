@@ -58,6 +58,7 @@ type Choice = Readonly<{ parsed: ParsedMatchers; warning: string | null }>
 function compile({ parsed, warning }: Choice): ReadMatchers {
   if (parsed.matchers === null) return { matchers: null, problem: parsed.problem, warning: null }
   try {
+    // Throws if the regular expressions would need too much memory
     checkPatterns(parsed.matchers)
     return { matchers: parsed.matchers.map(compileAlertMatcher), problem: null, warning }
   } catch (thrown) {
@@ -67,6 +68,7 @@ function compile({ parsed, warning }: Choice): ReadMatchers {
 
 type Parse = (text: string) => ParsedMatchers
 
+/** Parses a text in the syntax that the mode selects. The mode `fallback` tries both; "modern" is the UTF-8 syntax. */
 function choose(text: string, mode: MatcherMode, parseClassic: Parse, parseModern: Parse): Choice {
   if (mode === 'classic') return { parsed: parseClassic(text), warning: null }
   const modern = parseModern(text)

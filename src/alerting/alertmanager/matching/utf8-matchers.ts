@@ -5,6 +5,7 @@ import type { Matcher, MatchKind } from '../../../core/model/matcher.ts'
 import { unquote } from '../../template/literals.ts'
 import type { ParsedMatchers } from './classic-matchers.ts'
 
+/** `bare` is a name or value without quotes. */
 type TokenKind = '{' | '}' | ',' | MatchKind | 'quoted' | 'bare' | 'end'
 /** `from` and `to` count characters from 0, and `to` is exclusive. */
 type Token = Readonly<{ kind: TokenKind; text: string; from: number; to: number }>
@@ -32,7 +33,10 @@ export function parseUtf8Matchers(text: string): ParsedMatchers {
   }
 }
 
-/** Yields tokens one by one, so that only the first mistake is reported. */
+/**
+ * Yields tokens one by one, so that only the first mistake is reported.
+ * After the text, it yields `end` for ever.
+ */
 function* tokensOf(text: string): Generator<Token, never> {
   const chars = Array.from(text)
   const part = (from: number, to: number): string => chars.slice(from, to).join('')

@@ -44,6 +44,7 @@ export function acknowledgementDraft(
 ): SilenceDraft {
   const { labels, fingerprint } = alert.identity
   return {
+    // The empty id makes it a new silence, and the null start means now
     id: '',
     matcherSets: [Array.from(labelPairs(labels), ([label, value]) => ({ name: label, kind: '=', value }))],
     startsAtMs: null,

@@ -63,6 +63,7 @@ class InhibitRule {
   #tenantOf(labels: Labels): string {
     return labelValue(labels, this.options.tenantLabel ?? '')
   }
+  /** The key in `#sources`. The tenant is '' for an alert without one. */
   #valuesOf(labels: Labels, tenant: string): string {
     return JSON.stringify(this.options.equal.map((name) => labelValue(labels, name))) + tenant
   }
@@ -79,7 +80,9 @@ type Roles = Readonly<{ source: readonly InhibitRule[]; target: readonly Inhibit
 
 export class Inhibitor {
   readonly #rules: readonly InhibitRule[]
+  /** Finds the rules whose source matchers match an alert's labels. */
   readonly #sourcesFor: (labels: Labels) => readonly InhibitRule[]
+  /** Finds the rules whose target matchers match them. */
   readonly #targetsFor: (labels: Labels) => readonly InhibitRule[]
   readonly #rolesOf = new WeakMap<AlertIdentity, Roles>()
   constructor(rules: readonly InhibitRuleOptions[]) {

@@ -12,6 +12,7 @@ export function ruleIndex<R>(
 ): (labels: Labels) => readonly R[] {
   /** Rules by the name and value of a label that they require. */
   const byLabel = new Map<string, Map<string, R[]>>()
+  /** The rules that require no exact value. */
   const others: R[] = []
   const order = new Map(rules.map((rule, i) => [rule, i]))
   // if a rule requires several labels, the one with the most different values narrows the search best

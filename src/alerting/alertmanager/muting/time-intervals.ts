@@ -54,6 +54,7 @@ export function isLocation(name: string): boolean {
 
 function localTime(atMs: number, location: string): LocalTime {
   const zone = (location === 'Local' ? localZone() : timeZone(location)) ?? utc
+  // `zone(atMs).seconds` is the zone's offset from UTC at that time
   const minutes = Math.floor((atMs + zone(atMs).seconds * 1000) / 60_000)
   const days = Math.floor(minutes / 1440)
   return { ...calendarDay(days), minute: minutes - days * 1440, weekday: weekdayOf(days) }

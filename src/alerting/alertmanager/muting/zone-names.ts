@@ -47,7 +47,9 @@ export function unknownZone(name: string): UnknownZone | null {
   const zoneInUse = runtimeZoneName(name)
   const lowerName = name.toLowerCase().replaceAll(' ', '_')
   const names = ['UTC', ...zoneFileNames(), ...Intl.supportedValuesOf('timeZone')]
+  // The zone's proper name, if the given one differs from it at most in case or by spaces
   const spelling = names.find((one) => one.toLowerCase() === lowerName)
+  // Without a file, a name is accepted if the runtime knows it, unless it is the runtime's own or is misspelled
   if (zoneInUse !== null && !runtimeOnlyName.test(name) && (spelling ?? name) === name) return null
 
   const city = names.find((one) => one.toLowerCase().endsWith(`/${lowerName}`))

@@ -4,6 +4,9 @@
 // the group, waits for the peers before it, and takes another. The shared log then shows what these peers have sent.
 //
 // An alert is "held" if it is not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
+//
+// Alerts are identified by hashes of their labels, as in the log. A snapshot's `notifiable` alerts are those that
+// nothing mutes. A user can acknowledge an alert, which silences it until it resolves.
 import { isHeld, isResolved } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
@@ -29,15 +32,15 @@ export type DecisionView = Readonly<{
   first: GroupSnapshot
   /** The current state of the group. */
   snapshot: GroupSnapshot
-  /** The receiver's last notification, from any peer. */
+  /** The receiver's last notification, from any peer; null if the log has none. */
   entry: LastNotification | null
   unsure: Unsure | undefined
   /** The firing alerts of this peer's last notification, if other peers may have lacked them because of a partition. */
   unshared?: ReadonlySet<bigint> | undefined
-  /** `Peer.incompleteMs`; undefined outside of a hive. */
+  /** When this node last lacked another node of its hive, on the monotonic clock; undefined outside of a hive. */
   incompleteMs?: number | undefined
   groupIntervalMs: number
-  /** The number of attempts in this flush. */
+  /** The number of attempts that this flush has already made. */
   attempts: number
   sendResolved: boolean
   repeatIntervalMs: number
@@ -74,6 +77,7 @@ export function decide(view: DecisionView): Decision {
   const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
   // Alerts from a partition may be known only to this peer, and may have ended by the next flush, so send them now
   const mustAddAlerts = snapshot.hasUnsharedAlerts && (reason === 'first notification' || reason === 'new alerts added')
+  // No attempt has to have failed for this outcome: `failed` keeps the resolved alerts for the next flush
   if (byOther && !mayAddAlerts && !mustAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
 

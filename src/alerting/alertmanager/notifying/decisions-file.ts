@@ -2,6 +2,9 @@
 // They only explain notifications: a crash may lose the last minutes, and an unreadable file is ignored.
 //
 //   {"alerts": [["alertname", "Down", …], …], "groups": [["{}:{…}", [{"kind": "sent", …, "alerts": [0, …]}, …]], …]}
+//
+// A decision records why alerts were or were not notified. The file lists the labels of each alert once, and decisions
+// refer to alerts by their index in that list. Groups are named by their keys.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
@@ -70,6 +73,7 @@ export class DecisionsFile {
     try {
       if (disk.exists(path)) decisions.restore(decodeDecisions(disk.read(path)))
     } catch (thrown) {
+      // An error that may be temporary, such as a lack of file descriptors, does not show that the file is damaged
       if (isShortage(thrown)) throw thrown
       logger.warn({ file: path, err: messageOf(thrown) }, 'Earlier decisions about alerts cannot be read')
     }

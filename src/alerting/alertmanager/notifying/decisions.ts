@@ -45,7 +45,9 @@ export function reasonWithoutError({ kind, why }: Decision): string {
   return at < 0 ? why : why.slice(0, at + fallbackMark.length)
 }
 
+/** Beyond this number of groups, the one whose last decision is the oldest is forgotten. */
 const groupsMax = 10_000
+/** The number of decisions that are kept for each group. */
 const decisionsMax = 32
 
 export class Decisions {
@@ -54,6 +56,9 @@ export class Decisions {
   /** Called with each decision of this peer. */
   onNote: (groupKey: string, decision: Decision) => void = () => {}
 
+  /**
+   * Records a decision of this peer. If it repeats the previous one of its kind, it only increases that one's count.
+   */
   note(
     groupKey: string,
     kind: DecisionKind,
@@ -90,6 +95,7 @@ export class Decisions {
     const at = decisions.findIndex(
       ({ kind, atMs, receiver }) => kind === decision.kind && atMs === decision.atMs && receiver === decision.receiver,
     )
+    // A new decision is inserted in the order of time, and a known one is replaced if it was repeated since
     if (at < 0) decisions.splice(decisions.findLastIndex(({ atMs }) => atMs <= decision.atMs) + 1, 0, decision)
     else if (decisions[at]!.lastAtMs < decision.lastAtMs) decisions[at] = decision
     if (decisions.length > decisionsMax) decisions.shift()

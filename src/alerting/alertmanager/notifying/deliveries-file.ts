@@ -18,7 +18,9 @@ const urgentDelayMs = 1_000
 export class DeliveriesFile {
   readonly #options: Options
   readonly #log: DeliveryLog
+  /** The scheduled write, with its time on the monotonic clock; null if there is none. */
   #pending: Readonly<{ timer: Timer; dueMs: number }> | null = null
+  /** Whether the last write has failed. */
   #hasFailed = false
 
   /** Restores the saved records into `log`. */
@@ -29,6 +31,7 @@ export class DeliveriesFile {
     try {
       if (disk.exists(path)) log.restore(decode(disk.read(path)))
     } catch (thrown) {
+      // An error that may be temporary, such as a lack of file descriptors, does not show that the file is damaged
       if (isShortage(thrown)) throw thrown
       logger.warn({ file: path, err: messageOf(thrown) }, 'Earlier deliveries of receivers cannot be read')
     }
@@ -73,5 +76,6 @@ export class DeliveriesFile {
 /** Throws if the bytes are not a list of records. */
 function decode(bytes: Uint8Array): [string, KeptDeliveries][] {
   const written = JSON.parse(new TextDecoder().decode(bytes)) as [string, KeptDeliveries][]
+  // Merging with an empty record fills in missing fields
   return written.map(([key, kept]) => [key, { ...kept, record: merged(emptyRecord, kept.record) }])
 }

@@ -3,6 +3,10 @@
 // The nodes of a hive share these records, because only one node sends each notification. A message is the JSON text
 // [[‹key›, ‹record›], …], preceded by its length. For peers that do not share records, successes are read from the
 // notification log (`sentByPeer`).
+//
+// In the code, a `Receiver` is one integration, such as `slack[0]`. The owner of a configuration is null for the
+// configuration file; for one that users have saved, it is the tenant, or '' without one. A record's `clearedOrder` is
+// the logical time of its last success or change of settings, and null if there was neither.
 import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import type { MetricFamily } from '../../../core/base/metrics.ts'
@@ -64,11 +68,14 @@ const unusedMax = 10_000
 const errorLengthMax = 1_000
 
 export class DeliveryLog implements GossipedState {
+  /** The name of this state in messages between nodes. */
   readonly key = 'dlv'
+  /** Sends a change to the other nodes. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   /** Called after each change. @param isUrgent whether a failure has begun, was given up, or has ended. */
   onChange: (isUrgent: boolean) => void = () => {}
   readonly #clock: Pick<Clock, 'nowMs'>
+  /** By the key of the integration (`keyOf`). */
   readonly #kept = new Map<string, KeptDeliveries>()
   readonly #byOwner = new Map<ConfigOwner, ReadonlyMap<string, Configured>>()
   /** Also has the integrations of replaced configurations, whose last requests may still be running. */
@@ -115,6 +122,7 @@ export class DeliveryLog implements GossipedState {
     })
   }
 
+  /** Forgets that this node's last attempts for these integrations have failed. The shared records stay. */
   endOwnFailures(integrations: readonly IntegrationName[]): void {
     for (const one of integrations) this.#ownFailures.end(keyOf(one))
   }
@@ -172,6 +180,7 @@ export class DeliveryLog implements GossipedState {
   #forgetUnused(): void {
     const used = new Set([...this.#byOwner.values()].flatMap((all) => [...all.keys()]))
     const unused = [...this.#kept.keys()].filter((key) => !used.has(key))
+    // Keeps the last `unusedMax` of them
     for (const key of unused.slice(0, -unusedMax)) this.#kept.delete(key)
   }
 
@@ -229,6 +238,7 @@ export class DeliveryLog implements GossipedState {
     return this.#kept.get(key)?.record ?? emptyRecord
   }
 
+  /** Stores a record, and sends it to the other nodes. */
   #publish(key: string, record: DeliveryRecord): void {
     this.#store(key, record)
     this.broadcast(encodeRecords([[key, record]]))

@@ -7,6 +7,7 @@
 // A success ends every failure that began before it, even one with later attempts. A node that was cut off, and failed
 // while the others delivered, therefore does not bring its failure into the hive.
 
+/** `isTest`: a user has tested the receiver, and no real alert was sent. */
 export type Success = Readonly<{ atMs: number; isTest: boolean }>
 
 /**
@@ -27,7 +28,10 @@ export type Failure = Readonly<{
 
 export type DeliveryRecord = Readonly<{
   success: (SharedSuccess & Readonly<{ order: number }>) | null
-  /** `digest` identifies the settings with which the last attempt was made. */
+  /**
+   * `firstOrder` is the logical time of the first failed attempt, and `order` that of the last. `digest` identifies the
+   * settings with which the last attempt was made.
+   */
   failure: (Failure & Readonly<{ firstOrder: number; order: number; digest: number | null }>) | null
   /** The `order` of the last success or change of settings. Failures that began until then are over. */
   clearedOrder: number | null
@@ -51,6 +55,7 @@ export function afterSuccess(record: DeliveryRecord, success: SharedSuccess): De
   return { success: { ...record.success, ...success, order }, failure: null, clearedOrder: order }
 }
 
+/** The record after the integration's settings have changed, or it was removed. */
 export function afterChange(record: DeliveryRecord, nowMs: number): DeliveryRecord {
   return { ...record, failure: null, clearedOrder: nextOrder(record, nowMs) }
 }

@@ -30,7 +30,10 @@ export type NotificationResult = Readonly<{
 export interface NotificationRecorder {
   /** @param alerts the alerts in the notification, with their state at `snapshotMs`. */
   notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void
-  /** Called once per flush, to record the inhibited, silenced and muted alerts of the snapshot. */
+  /**
+   * Called once per flush (one pass of a group through the pipeline), to record the inhibited, silenced and muted
+   * alerts of the snapshot.
+   */
   suppressed(group: AlertGroup, snapshot: GroupSnapshot): void
 }
 
@@ -70,10 +73,11 @@ export type PipelineDependencies = Readonly<{
   externalUrl: string
 }>
 
-/** The reason of the decision `held` while `peer.isRejoining`. */
+/** What users are told about a notification that waits because this node has just returned from a partition. */
 export const rejoiningReason = "this node was cut off, and first fetches the hive's silences"
 
 /** How long this peer leaves a notification to the peers before it. */
 export function turnMs({ peer, peerTimeoutMs }: PipelineDependencies): number {
+  // Unless the cluster says otherwise, a peer waits one timeout for each peer before it
   return (peer.turns?.() ?? peer.position()) * peerTimeoutMs
 }

@@ -4,6 +4,10 @@
 // new snapshot after each wait instead, because other peers have the same alerts and notify meanwhile. But other peers
 // do not have the alerts of a partitioned node. So if a flush overlaps a partition, the alerts that were due at its
 // start are treated as still firing, and only a silence can mute them. The next flush sends their resolution.
+//
+// A flush is one pass of a group through the pipeline, and a snapshot is the group's alerts at one moment. `isCutOff`
+// says that this node reaches no other node, and `isRejoining` that it has just returned and is fetching the hive's
+// state.
 import { momentOf } from '../../../core/model/moment.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
@@ -15,7 +19,9 @@ export class DueAlerts {
   readonly #group: AlertGroup
   /** The alerts that were firing and not muted, by the key of their identity. */
   readonly #firing: ReadonlyMap<string, Alert>
+  /** Whether this node was cut off or rejoining when the flush began. */
   readonly #wasPartitioned: boolean
+  /** The peer's value when the flush began. It changes whenever the node returns from a partition. */
   readonly #rejoinedMs: number | undefined
 
   constructor(group: AlertGroup, peer: PipelineDependencies['peer'], { notifiable, atMs }: GroupSnapshot) {
@@ -33,6 +39,7 @@ export class DueAlerts {
     const peer = this.#peer
     if (!this.#wasPartitioned && peer.isCutOff !== true && peer.rejoinedMs === this.#rejoinedMs) return alerts
 
+    // An alert that has resolved meanwhile gets an end in the future, so that it counts as firing
     const endsAt = momentOf(nowMs + this.#group.route.groupIntervalMs)
     for (const alert of this.#group.alerts()) {
       const { key } = alert.identity

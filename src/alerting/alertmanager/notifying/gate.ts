@@ -21,11 +21,13 @@ const closedMsMax = 300_000
 const closedMsFirst = 500
 const closedMsOwnMax = 30_000
 
+/** A notification that waits to enter since `sinceMs`. `decide` ends its wait, and is null afterwards. */
 type Waiting = { readonly sinceMs: number; decide: ((mayEnter: boolean) => void) | null }
 
 export class Gate {
   readonly #clock: Clock
   #inFlight = 0
+  /** The current limit. A pause lowers it, and each accepted notification raises it by one, up to the usual limit. */
   #inFlightMax = inFlightMax
   #closedUntilMs = -Infinity
   #isClosed = false
@@ -33,6 +35,7 @@ export class Gate {
   #passed = 0
   /** How often in a row the gate closed before a notification was accepted. */
   #consecutivePauses = 0
+  /** Whether the pipeline has stopped, so that nothing may enter any more. */
   #isOver: boolean
   /**
    * Waiting notifications, in order. Entries that timed out have no `decide`, and are dropped when it is their turn.
@@ -109,6 +112,7 @@ export class Gate {
     this.#isClosed = true
   }
 
+  /** Whether a notification that has waited since `sinceMs` may enter. Also reopens the gate if its pause is over. */
   #hasCapacity(nowMs: number, sinceMs: number): boolean {
     if (this.#isClosed) {
       if (nowMs < this.#closedUntilMs) return false

@@ -36,7 +36,10 @@ export type GroupSnapshot = Readonly<{
    * so that it does not change while notifications are sent.
    */
   notifiable: readonly Alert[]
-  /** Whether alerts were due in a partition (due-alerts.ts), so that other peers may never notify of them. */
+  /**
+   * Whether the group has alerts that were about to be sent while this node was partitioned (due-alerts.ts). Other
+   * peers may lack them, and so may never notify of them.
+   */
   hasUnsharedAlerts: boolean
   /**
    * Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see
@@ -45,7 +48,10 @@ export type GroupSnapshot = Readonly<{
   followed: readonly Alert[]
   /** The followed alerts that fire and are acknowledged. They keep the receiver's incident open. */
   acknowledged: readonly Alert[]
-  /** Ids of the acknowledgements whose incident is over. The pipeline expires these silences after it has notified. */
+  /**
+   * Ids of the acknowledgements whose alert has resolved since, or has begun to fire anew. The pipeline expires these
+   * silences after it has notified.
+   */
   endedAcknowledgements: readonly string[]
   /**
    * The latest time at which a notifiable alert fired again after its acknowledged incident had ended; 0 if none did.
@@ -58,8 +64,9 @@ export type GroupSnapshot = Readonly<{
   inhibited: readonly Readonly<{ alert: AlertIdentity; by: Inhibition }>[]
   /** `by` has the ids of the silences. */
   silenced: readonly Readonly<{ alert: AlertIdentity; by: readonly string[] }>[]
-  /** Alerts that the route's time intervals mute, and the names of these intervals. */
+  /** Alerts that the route's time intervals mute. */
   muted: readonly AlertIdentity[]
+  /** The names of these intervals. */
   mutedBy: readonly string[]
   /** Why they are muted: outside of all active intervals, or inside a mute interval. */
   muteReason: 'active_time_interval' | 'mute_time_interval'
@@ -72,7 +79,10 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
   ).sort()
 }
 
-/** @param due alerts that replace the group's, by the key of their identity (due-alerts.ts). */
+/**
+ * @param due the alerts that were about to be sent in a partition, by the key of their identity (due-alerts.ts). They
+ * replace the group's versions, and only a silence can mute them.
+ */
 export function snapshotOf(
   group: AlertGroup,
   { inhibitor, intervals, silences, sendsSilencedResolved = false }: Muting,

@@ -87,7 +87,9 @@ type Round = {
   /** The group's alerts for this receiver, as of the latest decision. */
   snapshot: GroupSnapshot
   attempts: number
-  /** The value of `peer.rejoinedMs` for which `snapshot` was taken. */
+  /**
+   * The value of `peer.rejoinedMs` for which `snapshot` was taken. It changes when the node returns from a partition.
+   */
   rejoinedMs: number | undefined
   /** Average wait before the next attempt. */
   retryMs: number
@@ -105,7 +107,10 @@ export class IntegrationNotifier {
    * whose last requests may still be running.
    */
   readonly #unsure: Map<string, Unsure>
-  /** `DecisionView.unshared`, by `sendKey`. Also shared with the notifiers of earlier configurations. */
+  /**
+   * By `sendKey`: the firing alerts of the last notification, if other peers may have lacked them because of a
+   * partition. Also shared with the notifiers of earlier configurations.
+   */
   readonly #unshared: Map<string, ReadonlySet<bigint>>
 
   constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
@@ -342,10 +347,12 @@ export class IntegrationNotifier {
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
+    // The delivery log tells users whether an integration is failing
     const delivery = this.#deps.deliveries.begin(receiver)
     const request = this.#send(receiver, notification, endMs)
     // After a whole turn of failed attempts, this peer takes no more leases, so that the next peer can try
     const hasTurn = startedMs - round.startedMs < peerTimeoutMs
+    // `announce` holds a lease for as long as the request runs. `sends` is absent without peers.
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
     if (result.kind === 'sent') delivery.succeeded()
@@ -604,6 +611,7 @@ function labelOf({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
 
+/** Identifies the notifications of one group to one integration. */
 function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${labelOf(name)} ${key}`
 }

@@ -1,4 +1,6 @@
 // Metrics of notifications, named as Alertmanager's. Source: alertmanager notify/metrics.go.
+// A `Receiver` is one integration, such as `slack[0]`; `receiverName` is the name in the configuration. Calling
+// `labels()` without using the result creates the series with the value 0.
 import type { MetricsRegistry } from '../../../core/base/metrics.ts'
 import { failureReasons, fallbackReasons, type Fallback, type FailureReason, type Receiver } from '../notification.ts'
 
@@ -78,15 +80,18 @@ export class NotificationMetrics {
   suppressed(reason: SuppressionReason, alerts: number): void {
     if (alerts > 0) this.#suppressed.labels(reason).inc(alerts)
   }
+  /** Counts a notification once, however many requests it takes. */
   attempted({ integration }: Receiver, receiverName: string): void {
     this.#notifications.labels(...this.#labels(integration, receiverName)).inc()
   }
+  /** Counts a notification that was given up. */
   failed({ integration }: Receiver, receiverName: string, reason: FailureReason): void {
     this.#failed.labels(...this.#labels(integration, receiverName), reason).inc()
   }
   fellBack({ integration }: Receiver, receiverName: string, { reason }: Fallback): void {
     this.#fallbacks.labels(...this.#labels(integration, receiverName), reason).inc()
   }
+  /** Counts one request, which may be a retry. */
   requested({ integration }: Receiver, receiverName: string, seconds: number, failed: boolean): void {
     const labels = this.#labels(integration, receiverName)
     this.#requests.labels(...labels).inc()

@@ -34,6 +34,7 @@ export class OwnFailures {
    * @param before the shared record before this attempt. If it has a failure before this node's first, a peer failed.
    */
   noteFailure(key: string, atMs: number, before: DeliveryRecord): void {
+    // A known failure keeps its `sinceMs` and `hasPeerFailed`, and only `atMs` advances
     this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: before.failure !== null, ...this.#failures.get(key), atMs })
     this.#onChange()
   }
@@ -41,6 +42,7 @@ export class OwnFailures {
   /**
    * If another node has failed too and then succeeds, the receiver itself was down, and the failure ends. The success
    * of a node that has not failed is no such evidence: the receiver may accept only that node.
+   * A record's `recoveredMs` is when a node last succeeded after its own attempt had failed.
    */
   notePeerRecord(key: string, { failure, success }: DeliveryRecord): void {
     const own = this.#failures.get(key)

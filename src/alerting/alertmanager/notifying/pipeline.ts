@@ -70,6 +70,7 @@ export class Pipeline {
   /**
    * A group uses its legacy key while the notification log has firing alerts under it. Receivers identify an incident
    * by the group's key, so it must be resolved under the key that opened it.
+   * The legacy key is the key in the format of release 0.3 and earlier; null if that is the same as today's.
    */
   chooseKey(group: AlertGroup): void {
     const { legacyKey } = group
@@ -117,7 +118,10 @@ export class Pipeline {
   async #flush(group: AlertGroup): Promise<void> {
     const { clock, peer, decisions, events } = this.#deps
     group.flushes++
+    // During a partition, `due` holds the alerts that were about to be sent. They count as firing for the whole flush,
+    // because the other peers may never see them.
     let due: DueAlerts | undefined
+    // The node has just returned from a partition, and waits until it has fetched the hive's silences
     if (peer.isRejoining === true) {
       due = this.#dueAlerts(group)
       const identities = Array.from(group.alerts(), ({ identity }) => identity)
@@ -199,6 +203,7 @@ export class Pipeline {
     if (resumedMs === undefined) return false
 
     const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
+    // For each integration, the hashes of the alerts that it was paged for
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
@@ -305,6 +310,7 @@ export class Pipeline {
       ...snapshot.silenced.map(({ alert }) => alert),
       ...snapshot.muted,
     ]
+    // The group keeps this for the metrics, and for `untilUnmutedMs`
     group.processed(new Set(quiet), snapshot.mutedBy)
     return snapshot
   }

@@ -1,4 +1,6 @@
 // Tests a receiver of a running configuration, and records the results as deliveries.
+// A delivery is the result of an attempt, from which users see whether an integration is failing. In the code, a
+// `Receiver` is one integration, such as `slack[0]`.
 import type { TestResult } from '../../../../protocols/http/deliveries.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 import type { Receiver } from '../notification.ts'

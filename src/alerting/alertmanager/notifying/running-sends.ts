@@ -16,6 +16,7 @@ import type { GossipedState } from '../state-options.ts'
 const announceEveryMs = 1_000
 /** A request is announced only after it has run this long, so that quick requests cause no messages. */
 const slowMs = 500
+/** How long other peers wait after the last announcement. */
 const leaseMs = 4 * announceEveryMs
 /**
  * A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced, nor waited for.
@@ -29,11 +30,15 @@ type Send = Readonly<{ key: string; sinceMs: number }>
 const hashOf = (key: string): string => xxhash64(utf8Bytes(key)).toString(36)
 
 export class RunningSends implements GossipedState {
+  /** The name of this state in messages between peers. */
   readonly key = 'snd'
+  /** The state consists only of announcements, so exchanges of all states leave it out, and `encode` is empty. */
   readonly isTransient = true
+  /** Sends a message to the other peers. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #clock: Clock
   readonly #peerName: () => string
+  /** The running requests of this peer. */
   readonly #own = new Set<Send>()
   /** When each lease ends on the monotonic clock, by hash and peer. Hashes are ordered by their latest announcement. */
   readonly #leases = new Map<string, Map<string, number>>()
@@ -78,6 +83,7 @@ export class RunningSends implements GossipedState {
     return new Uint8Array()
   }
 
+  /** Takes the announcements of another peer, and removes old leases. */
   merge(data: Uint8Array): void {
     const nowMs = this.#clock.monotonicMs()
     splitDelimited(data, ({ message }) => {

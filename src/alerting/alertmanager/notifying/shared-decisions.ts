@@ -1,5 +1,6 @@
 // Shares the `sent` and `failed` decisions between the nodes of a hive, so that every node can explain a notification,
 // even if the node that sent it is gone. Each node makes all other kinds of decisions itself.
+// A decision records why the alerts of a group were or were not notified.
 import { encodeDelimited, splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { AlertStore } from '../alerts/alert-store.ts'
 import type { GossipedState } from '../state-options.ts'
@@ -14,6 +15,7 @@ const encode = (groups: ReturnType<Decisions['groups']>): Uint8Array =>
   encodeDelimited(encodeDecisions({ groups: () => groups }))
 
 /**
+ * Returns the state for the cluster, which sets its `broadcast`. Also subscribes to the new decisions of this node.
  * @param store lets decoded decisions share the labels of stored alerts. Otherwise every notification of a large group
  * would hold its own copy of them.
  */

@@ -9,12 +9,16 @@ import { isResolved, type Alert } from '../alerts/alert.ts'
 import type { Route } from '../routing/route.ts'
 import { timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 
-/** The longest wait: the maximum warm-up of rules plus one default interval. Then an unconfirmed alert pages. */
+/**
+ * The longest wait, after which an unconfirmed alert pages. It is one default evaluation interval more than the longest
+ * warm-up: the time after a downtime in which rules still lack recent samples.
+ */
 export const confirmationMsMax = 200_000
 
 /**
  * The alerts that the group waits for. Empty if the group has another alert to page for, which must not be delayed.
  * @param resumedMs when the server started, or resumed after a freeze.
+ * @param isNotified whether all of the group's integrations have already been paged for an alert.
  */
 export function awaitedAlerts(
   { notifiable, atMs }: GroupSnapshot,

@@ -19,6 +19,7 @@ type Entry = AnyEntry & Readonly<Partial<Record<UrlKey, string | Secret> & Recor
 /** Returns '' if the file cannot be read. */
 type ReadText = (path: string) => string
 
+/** The entries of all `‹name›_configs` of a receiver. */
 export function entriesOf(receiver: ReceiverOptions): Entry[] {
   return namedIntegrations.flatMap(([name]) => entriesNamed(receiver, name))
 }
@@ -29,7 +30,10 @@ function entriesNamed(receiver: ReceiverOptions, name: string): readonly Entry[]
 
 type Routing = Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptions[] }>
 
-/** A route, and the integration that uses it. `integration` is a name such as `slack[0]`. */
+/**
+ * A route, and the integration that uses it. `integration` is a name such as `slack[0]`.
+ * `owner` is null for the configuration file. For a saved configuration it is the tenant, or '' without one.
+ */
 export type ReceiverRoute = Readonly<{ owner: ConfigOwner; receiver: string; integration: string; route: ServerRoute }>
 
 /**
@@ -46,6 +50,7 @@ export function receiverRoutes(
   // Saved receivers may read no files, and may connect only to the allowed destinations
   const ofSaved = [...saved].flatMap(([owner, one]) => serverRoutesOf(owner, one, () => ''))
   const isAllowed = ({ server, proxy: { proxyUrl } }: ServerRoute): boolean => {
+    // An empty list if there is no proxy, so that only the server is checked
     const proxy = routeOfUrl(proxyUrl ?? '', {})?.server ?? []
     return [server, proxy].flat().every((address) => destinations.allowsServer(printAddress(address)))
   }
@@ -68,6 +73,7 @@ function serverRoutesOf(owner: ConfigOwner, { route: tree, receivers }: Routing,
 /** The routes of each entry in a receiver's `‹name›_configs`. */
 function routesByEntry(receiver: ReceiverOptions, name: string, readText: ReadText): ServerRoute[][] {
   if (name === 'email')
+    // One route, or none if the address is invalid
     return receiver.email_configs.map(({ smarthost }) => [parseAddress(smarthost) ?? []].flat().map(directRoute))
 
   // Pushover's `url` is a link in its message
@@ -85,6 +91,7 @@ function routesOfEntry({ http_config }: AnyEntry, urls: readonly string[]): Serv
   return toProxy === null ? [] : [toProxy]
 }
 
+/** The receivers of a node of the routing tree and of all nodes below it. Null stands for an inherited one. */
 function receiversOf({ receiver, routes }: RouteOptions): (string | null)[] {
   return [receiver, ...routes.flatMap(receiversOf)]
 }

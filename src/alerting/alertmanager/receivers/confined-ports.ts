@@ -9,6 +9,7 @@ import type { Destinations } from './destinations.ts'
 type Ports = Pick<ReceiverDependencies, 'http' | 'mail' | 'files' | 'environment'>
 
 export function confinedPorts({ http, mail }: Ports, destinations: Destinations): Ports {
+  // Throws if there is a reason to refuse a destination; null means that it is allowed
   const demand = (refusal: string | null): void => {
     if (refusal !== null) throw new PromhiveError('FORBIDDEN', refusal)
   }

@@ -16,9 +16,11 @@ type Entry = Readonly<{
   /** Identifies the mail that the other recipients have. */
   mailId: string
   deferred: readonly string[]
-  /** Monotonic times: when the group's mail was first deferred, when the others got this mail, and the last attempt. */
+  /** When the group's mail was first deferred. All three times are on the monotonic clock. */
   sinceMs: number
+  /** When the other recipients got this mail. */
   deliveredMs: number
+  /** When the last attempt began. */
   attemptMs: number
 }>
 
@@ -33,7 +35,11 @@ export class DeferredRecipients {
   /** By group key, in the order of their last attempts. */
   readonly #entries = new Map<string, Entry>()
 
-  /** @param to all recipients @param nowMs on the monotonic clock */
+  /**
+   * To be called before each attempt to send a mail. Also drops the entries that have been idle for too long.
+   * @param to all recipients
+   * @param nowMs on the monotonic clock
+   */
   begin({ groupKey, alerts, repeatIntervalMs }: Notification, to: string, nowMs: number): MailAttempt {
     for (const [key, { attemptMs }] of this.#entries) {
       if (nowMs - attemptMs < idleMsMax) break
@@ -62,6 +68,7 @@ export class DeferredRecipients {
     }
   }
 
+  /** Also moves the entry to the end of the map. */
   #store(groupKey: string, entry: Entry): void {
     this.#entries.delete(groupKey)
     this.#entries.set(groupKey, entry)

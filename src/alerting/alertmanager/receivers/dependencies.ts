@@ -32,6 +32,7 @@ export type IntegrationDependencies = ReceiverDependencies & Readonly<{ client: 
 
 export type Attempt = Readonly<{
   notification: Notification
+  /** Expands the configured templates with the data of this notification. */
   texts: Texts
   /**
    * Null in the first try. If the full message was refused or a template failed, this holds the fallback texts. The
@@ -57,5 +58,6 @@ export type Integration<O> = Readonly<{
   markup?: Markup
   /** False disables the fallback to plain text, because programs read the requests and expect their usual format. */
   hasPlainForm?: false
+  /** Called once for each configured entry. The result sends all its notifications. */
   open: (options: O, deps: IntegrationDependencies) => Send
 }>

@@ -22,6 +22,7 @@ export class Destinations {
     this.patterns = patterns
     this.#allowed = patterns.map((pattern) => {
       // Paths cannot be restricted reliably, because servers differ in how they decode them.
+      // So a pattern is only a scheme, a host that may begin with `*.`, and an optional port.
       const url = /^\w+:\/\/(\*\.)?[^*/\\?#@,\s]+\/?$/.test(pattern) ? parseHttpUrl(pattern) : null
       if (url !== null && url.protocol in defaultPorts) return url
       const expected =

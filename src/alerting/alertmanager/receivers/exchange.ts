@@ -68,6 +68,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
     if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN')
       throw new SendFailure(why, { retry: false, reason: 'configError' })
+    // The error has a status if the response had begun. The status is then returned, and reading the body throws.
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
     if (typeof status === 'number') {
       const failure = new SendFailure(`cannot read the answer: ${why}`, {
@@ -77,8 +78,10 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       })
       return new ReceiverResponse(post.url, status, {}, failure)
     }
+    // Unless no connection was established, the notification may have arrived
     const isUnsure = !isUnsent(thrown)
     if (signal.aborted) throw new SendFailure(why, { retry: true, reason: 'contextCanceled', unsure: isUnsure })
+    // The HTTP client reports its timeouts with the code QUERY_TIMEOUT
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
     throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, {
       retry: true,
@@ -143,7 +146,10 @@ export function reasonOf(status: number): FailureReason {
   return status >= 400 && status < 500 ? 'clientError' : status >= 500 && status < 600 ? 'serverError' : 'other'
 }
 
-/** How long the service asks to wait. A date is compared with the service's own clock. */
+/**
+ * How long the service asks to wait. A date is compared with the service's own clock.
+ * 0 if the service does not say.
+ */
 export function requestedWaitMs({ headers }: ReceiverResponse): number {
   return retryAfterMs(headers['retry-after'] ?? '', Date.parse(headers['date'] ?? '')) || 0
 }
@@ -183,7 +189,10 @@ export async function post(
   return response
 }
 
-/** A secret from the configuration, or the current content of its file. */
+/**
+ * A secret from the configuration, or the current content of its file.
+ * @param name the key of the file in the configuration, for the error message
+ */
 export function secretOf(
   value: Secret | string,
   file: string,
@@ -207,6 +216,7 @@ export function webhookUrlOf(
   return secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
 }
 
+/** Options of the HTTP client that send a bearer token, which is given directly or in a file. */
 export const bearer = (credentials: string, credentialsFile: string) => ({
   authorization: { type: 'Bearer', credentials, credentialsFile },
 })

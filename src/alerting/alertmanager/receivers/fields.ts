@@ -31,6 +31,7 @@ export function secretUrl(options: { templates?: boolean } = {}): Schema<Secret>
     read(node, reader, path) {
       const value = inner.read(node, reader, path)
       const address = value?.reveal() ?? ''
+      // A key without a value counts as not set. A quoted empty string is checked like any other URL.
       if (address === '' && node.kind === 'scalar' && node.plain) return value
       if (address === '<secret>' || (options.templates === true && address.includes('{{'))) return value
       const why = webUrlProblem(address)
@@ -103,7 +104,10 @@ export const webhookGiven = {
     oneOfBoth(value, report, 'webhook_url', 'webhook_url_file'),
 }
 
-/** A row in a table of a message, in Slack's format, which other services have adopted. */
+/**
+ * A row in a table of a message, in Slack's format, which other services have adopted.
+ * `slack.plain` is the name of the Go type, which error messages contain.
+ */
 export const attachmentField = (service: string) =>
   struct(
     'slack.plain',

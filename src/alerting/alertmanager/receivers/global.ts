@@ -90,4 +90,5 @@ export function orPair<N extends string, F extends string>(
 export const need = (report: Report, found: readonly unknown[], message: string): void => {
   if (!found.some(isGiven)) report(null, message)
 }
+/** Adds a slash to the end of a URL's path, before any query or fragment, unless it has one. */
 export const withTrailingSlash = (url: string): string => url.replace(/^([^?#]*[^/?#])(?=[?#]|$)/, '$1/')

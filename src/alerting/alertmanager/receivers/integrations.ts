@@ -49,6 +49,7 @@ export const integrations = {
 
 /** The keys that entries of all kinds have in common. Mail has no `http_config`. */
 export type AnyEntry = Readonly<{ send_resolved: boolean; http_config?: HttpClientValue | null }>
+/** The same as a list of pairs, typed only by the keys that all entries have in common. */
 export const namedIntegrations = Object.entries(integrations) as unknown as readonly (readonly [
   string,
   Integration<AnyEntry>,

@@ -1,6 +1,8 @@
 // Keeps labels and annotations from becoming the markup of a chat service. Their values often come from outside.
 // This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup
 // may be intended.
+//
+// The plain form is the message without templates that replaces one which a service has refused.
 
 export type Markup = Readonly<{
   /**

@@ -2,6 +2,9 @@
 // message.
 //
 //   full message ──content refused, or a template fails──▶ plain form ──refused too──▶ the first failure
+//
+// The plain form is a short text of the alerts that uses no templates. A `Receiver` is one integration, such as
+// `slack[0]`.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { crc32c } from '../../../core/base/crc32c.ts'
 import { messageOf } from '../../../core/base/errors.ts'
@@ -66,6 +69,7 @@ function openOne(
 /** A checksum of an integration's settings. It includes secrets, because a new token often repairs a receiver. */
 function digestOf(options: AnyEntry): number {
   const text = JSON.stringify(options, function (this: Record<string, unknown>, key, value: unknown) {
+    // `value` is already the result of `toJSON`, so the secret is read from its parent
     const original = this[key]
     if (original instanceof Secret) return original.reveal()
     return typeof value === 'bigint' ? String(value) : value
@@ -85,6 +89,7 @@ async function sendOrFallBack(send: Send, attempt: Attempt, markup: Markup): Pro
         throw second instanceof SendFailure && second.isContent ? thrown : second
       },
     )
+    // Logs the fallback, and sets `texts.fallback`
     attempt.texts.fallBack({ reason: thrown.isContent ? 'refused' : 'templateError', message: thrown.message })
     return sent(data, attempt.texts.fallback)
   }

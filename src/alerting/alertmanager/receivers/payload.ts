@@ -38,6 +38,7 @@ function typed(text: string): unknown {
   // most structured outputs are JSON, which may be long and is parsed faster than YAML
   if (/^\s*[[{]/.test(text)) {
     try {
+      // The reviver is slow, and only an integer of 16 digits or more can be too large for a double
       return withSortedKeys(/\d{16}/.test(text) ? JSON.parse(text, exactIntegers) : JSON.parse(text))
     } catch {
       // not JSON, but a list or map in YAML's own syntax
@@ -70,6 +71,7 @@ function isText(node: YamlNode): boolean {
   return node.kind === 'scalar' && ['!!str', '!!timestamp'].includes(resolveScalar(node).tag)
 }
 
+/** Converts a YAML node to a value for JSON.stringify. */
 function plain(node: YamlNode): unknown {
   if (node.kind === 'list') return node.items.map(plain)
   // JSON allows only strings as keys

@@ -8,6 +8,7 @@ import type { SendFailure } from './failure.ts'
 import type { Markup } from './markup.ts'
 import { bytes, cutToFit, mostThatFit, truncate } from './size-limit.ts'
 
+/** The most alerts that a plain text lists. */
 export const plainAlertsMax = 20
 /** Short enough for every service, also if the size was the reason for the refusal. */
 const textLimit = bytes(4000)
@@ -96,7 +97,8 @@ export class PlainForm {
     const textOf = (count: number): string => [...linesOf(count), ending].join(lineBreak)
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed > 0) return textOf(listed)
-    // the title comes first, because the cut may remove the label `alertname`
+    // the title comes first, because the cut may remove the label `alertname`.
+    // Not even one alert fits, so its text is cut. The title replaces the status line.
     return cutToFit([plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak), limit, {
       note: ending,
     })

@@ -10,7 +10,10 @@ type Table = typeof integrations
 type Entry<N extends keyof Table> = ValueOf<Table[N]['section']>
 type Lists = { readonly [N in keyof Table as `${N}_configs`]: readonly Entry<N>[] }
 
-/** An entry: `name` and `labels`, then a list for each kind of integration. */
+/**
+ * An entry: `name` and `labels`, then a list for each kind of integration.
+ * `config.plain` and `[]*….Config` are the names of Go types, which error messages contain.
+ */
 export const receiverConfig = struct(
   'config.plain',
   {
@@ -49,9 +52,11 @@ export function inheritReceiver(receiver: ReceiverOptions, global: ReceiverGloba
     if (written.length === 0) continue
     made[key] = Object.freeze(
       written.map((entry) => {
+        // An entry that could not be read already has its problem reported
         if (reader.isBroken(entry)) return entry
         const report: Report = (where, message) => reader.problemIn(entry, where, message)
         const shared = entry.http_config === null ? { http_config: global.http_config } : {}
+        // `moved` gives the copy the original's position in the file, for later error messages
         return reader.moved(entry, Object.freeze({ ...entry, ...shared, ...inherit?.(entry, global, report) }))
       }),
     )

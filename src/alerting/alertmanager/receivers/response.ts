@@ -11,6 +11,7 @@ export class ReceiverResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly #url: string
+  /** The body, or the error that kept it from being read completely. */
   readonly #body: Uint8Array | SendFailure
 
   constructor(url: string, status: number, headers: Readonly<Record<string, string>>, body: Uint8Array | SendFailure) {

@@ -51,6 +51,7 @@ export function cutToFit(
   const all = Array.from(isHtml ? text.replace(/<[^<>]*>/g, '') : text)
   const first = (count: number): string => {
     const start = all.slice(0, count).join('')
+    // HTML must not end in the middle of a character reference such as `&amp;`
     const cut = count === all.length ? start : `${isHtml ? start.replace(/&#?\w*$/, '') : start}…`
     return note === '' ? cut : addParagraph(cut, note)
   }

@@ -13,13 +13,15 @@ import { utf8Length } from '../../../core/base/bytes.ts'
  * both integrations, because either may have the URL of a workflow.
  */
 const messageBytesMax = 20_000
+/** The room for the text is never reduced below this. */
 const textBytesMin = 2_000
 
 /** Labels need no protection against mentions, because text alone cannot mention anybody in Teams. */
 export const teamsMarkup: Markup = { ...markdown, label: withoutNamedLinks }
 
 /**
- * Throws SendFailure unless the message was delivered. If the attempt has a `plain` form, that replaces the template.
+ * Throws SendFailure unless the message was delivered. The attempt's `plain` is a text without templates. It is set
+ * after the full message was refused or could not be built, and then replaces the template.
  * @param template the template of the message's text
  * @param message puts the text into the JSON of a card
  */
@@ -43,6 +45,7 @@ export async function sendToTeams(
     max = sizeOf(text) >>> 1
     if ((response.status === 413 || statusInBody === '413') && max >= textBytesMin && plain === null) continue
 
+    // Throws unless the status is a 2xx
     accept(response)
     if (statusInBody === '429')
       throw new SendFailure('Microsoft Teams takes no more messages for now', { retry: true, reason: 'rateLimited' })

@@ -1,4 +1,5 @@
 // The notification of an invented alert with which a receiver is tested, by a server or by `amtool receiver test`.
+// In the code, a `Receiver` is one integration of a configured receiver, such as `slack[0]`.
 import { Cancel } from '../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsFromObject } from '../../../core/model/labels.ts'
@@ -22,6 +23,7 @@ export function integrationsToTest(name: string, all: readonly Receiver[], wante
   throw new PromhiveError('NOT_FOUND', `receiver ${name} has ${lack}`)
 }
 
+/** The group key contains the time, so that services do not take a test for a repeat of an earlier one. */
 export function testNotification(receiver: string, alert: TestAlert, externalUrl: string, nowMs: number): Notification {
   const labels = { alertname: 'TestNotification', ...alert.labels }
   const annotations = { summary: 'This is a test of the receiver. Nothing is wrong.', ...alert.annotations }

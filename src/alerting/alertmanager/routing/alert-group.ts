@@ -9,6 +9,7 @@ export class AlertGroup {
   readonly #key: string
   /** The group key in the format of release 0.3 and earlier (`Route.legacyKey`); null if both formats are equal. */
   readonly legacyKey: string | null
+  /** Set by the pipeline while receivers have an open incident under the legacy key. */
   usesLegacyKey = false
   readonly #alerts = new Map<string, Alert>()
   /** When the next flush (check for notifications) is due, on the monotonic clock. Infinity until it is scheduled. */
@@ -17,7 +18,9 @@ export class AlertGroup {
   flushes = 0
   /** Time intervals that muted the group at its last flush. */
   mutedBy: readonly string[] = []
+  /** The alerts that were inhibited, silenced or muted at the last flush. */
   #suppressed: ReadonlySet<AlertIdentity> = new Set()
+  /** The alerts that have joined since the last flush. */
   readonly #unprocessed = new Set<AlertIdentity>()
 
   constructor(route: Route, labels: Labels) {

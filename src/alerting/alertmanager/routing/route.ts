@@ -46,7 +46,10 @@ export class Route {
    * key.
    */
   readonly key: string
-  /** Up to release 0.3, keys lacked the anchors of `match_re`. */
+  /**
+   * Up to release 0.3, keys lacked the anchors of `match_re`.
+   * This is `key` in that format.
+   */
   readonly legacyKey: string
   /** Like `key`, but with the index of each node among its siblings, so that it is unique. */
   readonly id: string
@@ -96,6 +99,7 @@ export class Route {
     for (const child of this.routes) yield* child.all()
   }
 
+  /** Those of an alert's labels that `group_by` names. */
   groupLabels(labels: Labels): Labels {
     const { groupBy } = this
     if (groupBy === 'all') return labels

@@ -1,5 +1,7 @@
 // Adapts routes and inhibition rules to tenants, so that the alerts of one tenant do not change the notifications of
 // another.
+// Besides the configuration file, which all tenants share, there are configurations that users have saved. Each has its
+// own routing tree.
 import { equals, type Matcher } from '../../../core/model/matcher.ts'
 import { compileAlertMatcher } from '../matching/compile.ts'
 import type { InhibitRuleOptions } from '../muting/inhibition.ts'
@@ -19,6 +21,7 @@ export const noTenancy: Tenancy = { label: '', separatesGroups: false }
  */
 export type ConfigOwner = string | null
 
+/** Begins the keys of all routes in a saved configuration, so that they differ from those of the file. */
 const savedPrefix = 'saved'
 export const isSavedRoute = ({ key }: Route): boolean => key.startsWith(savedPrefix)
 
@@ -28,6 +31,7 @@ export function effectiveRouting(
   owner: ConfigOwner,
   { label, separatesGroups }: Tenancy,
 ): Readonly<{ tree: Route; inhibitRules: readonly InhibitRuleOptions[] }> {
+  // The matcher that restricts a tenant's configuration to that tenant's alerts
   const own = owner === null || owner === '' ? [] : [compileAlertMatcher(equals(label, owner))]
   const root = { ...route, matchers: own, keyPrefix: owner === null ? '' : savedPrefix }
   return {
@@ -71,5 +75,6 @@ function groupedByTenant(
   }
 }
 
+/** Whether the matchers require one particular tenant. */
 const namesTenant = (matchers: readonly Matcher[], label: string): boolean =>
   matchers.some(({ name, kind }) => name === label && kind === '=')

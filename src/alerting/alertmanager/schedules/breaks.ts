@@ -1,5 +1,6 @@
 // Checks that the breaks between the windows of a recurring silence are long enough for the routes. A group is flushed
 // once per `group_interval`, so it can miss every break that is not longer than that. An outage then never pages.
+// A schedule is such a recurring silence, and a window is one period in which it mutes.
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
@@ -47,13 +48,18 @@ function reachedRoutes(route: Route, matchers: readonly Matcher[], isParentSelec
   const isSelected = isParentSelected && !tests.includes('unknown')
 
   const takesAll = (child: Route): boolean => testRoute(child, matchers).every((test) => test === 'always')
+  // No alert gets past a child that takes all of them and has no `continue`
   const lastIndex = route.routes.findIndex((child) => !child.continue && takesAll(child))
   const children = lastIndex < 0 ? route.routes : route.routes.slice(0, lastIndex + 1)
   const below = children.flatMap((child) => reachedRoutes(child, matchers, isSelected))
+  // This route itself is reached unless a child takes all alerts
   return children.some(takesAll) ? below : [...below, { intervalMs: route.groupIntervalMs, isSelected }]
 }
 
-/** For each matcher of a route, whether the alerts of the schedule pass it. */
+/**
+ * For each matcher of a route, whether the alerts of the schedule pass it.
+ * `unknown`: the schedule's matchers do not restrict that label to a list of values.
+ */
 function testRoute(route: Route, matchers: readonly Matcher[]): ('always' | 'sometimes' | 'never' | 'unknown')[] {
   return route.matchers.map((own) => {
     if (matchers.some(({ name, kind, value }) => name === own.name && kind === own.kind && value === own.value))

@@ -105,6 +105,7 @@ export class Calendar {
       refuse(`its windows would overlap: the duration may be at most ${printDuration(shortestMs)}`)
   }
 
+  /** The windows that start at this time or later. */
   #windowsFrom(startMs: number): Generator<Window> {
     return this.windows(startMs + this.#timing.durationMs - 1)
   }
@@ -114,6 +115,7 @@ export class Calendar {
     const zone = this.#zone
     // If the clocks are about to go back, earlier wall times will come again
     let wallMs: number | null = afterMs + Math.min(offsetMs(zone, afterMs), offsetMs(zone, afterMs + shiftMsMax))
+    // The earliest start found so far that falls into the second pass of a repeated hour
     let repeatedMs = Infinity
     while ((wallMs = this.cron.after(wallMs)) !== null) {
       const [firstMs, secondMs] = this.cron.hasFixedTimes ? [firstMomentAt(wallMs, zone)] : momentsAt(wallMs, zone)
@@ -126,6 +128,7 @@ export class Calendar {
   }
 }
 
+/** The search for a start gives up here. */
 const lastWallMs = Date.UTC(2250, 0, 1)
 
 function refuseZone(name: string): never {
@@ -145,6 +148,7 @@ const offsetMs = (zone: TimeZone, ms: number): number => zone(ms).seconds * 1000
 
 /** When the clocks of a zone show a wall time, in order: never in the missing hour, and twice in the repeated one. */
 function momentsAt(wallMs: number, zone: TimeZone): number[] {
+  // Try the zone's offsets of the day before and the day after, and keep the moments at which they really apply
   const candidates = new Set([-dayMs, dayMs].map((awayMs) => wallMs - offsetMs(zone, wallMs + awayMs)))
   return [...candidates].filter((ms) => ms + offsetMs(zone, ms) === wallMs)
 }

@@ -1,10 +1,12 @@
 // Rewrites cron spellings that other schedulers accept, so that an error message can suggest the supported form. They
 // are not simply accepted, because peers of earlier releases could not read such a schedule.
 
+/** A field of a cron expression: its lowest and highest value, and the names of its values in order. */
 type Field = Readonly<{ first: number; last: number; names: readonly string[] }>
 
 const months = 'january february march april may june july august september october november december'.split(' ')
 const weekdays = 'sunday monday tuesday wednesday thursday friday saturday'.split(' ')
+/** Minute, hour, day of the month, month and weekday. */
 const fields: readonly Field[] = [
   { first: 0, last: 59, names: [] },
   { first: 0, last: 23, names: [] },

@@ -43,11 +43,13 @@ export class CronExpression {
   /** The shortest and longest gap between starts. The result depends neither on today's date nor on summer time. */
   distances(): Distances {
     const { hour: hours, minute: minutes } = this.#pattern
+    // The starts within a day, as times since midnight. The pattern has a 1 for each hour and minute that matches.
     const timesMs = Array.from({ length: 24 * 60 }, (_, i) => i)
       .filter((i) => hours[Math.floor(i / 60)] === 1 && minutes[i % 60] === 1)
       .map((i) => i * minuteMs)
     const firstToLastMs = timesMs.at(-1)! - timesMs[0]!
     const { shortestMs, longestMs } = dayDistances(this.#dayFields.join(' '))
+    // The gaps within a day, and those from the last start of a day to the first start of the next day that matches
     const allMs = [...differences(timesMs), shortestMs - firstToLastMs, longestMs - firstToLastMs]
     return { shortestMs: smallest(allMs), longestMs: largest(allMs) }
   }
@@ -57,6 +59,7 @@ export class CronExpression {
     const [day = '', , weekday = ''] = this.#dayFields
     if ([day, weekday].some((field) => /^[*?+]/.test(field))) return null
 
+    // The week of the month that the days describe, from 1; 0 if they are no such week
     const week = ['1-7', '8-14', '15-21', '22-28'].indexOf(day) + 1
     const advice =
       week > 0 && /^\w+$/.test(weekday)
@@ -98,7 +101,10 @@ const sample = { startMs: Date.UTC(2028, 0, 1) - dayMs, days: 400 } as const
 const knownDayDistances = new Map<string, Distances>()
 const knownMax = 1_000
 
-/** @param dayFields day of the month, month and weekday. */
+/**
+ * The distances between the days that match; Infinity if fewer than two do.
+ * @param dayFields day of the month, month and weekday.
+ */
 function dayDistances(dayFields: string): Distances {
   const known = knownDayDistances.get(dayFields)
   if (known !== undefined) return known

@@ -3,13 +3,18 @@
 //
 // All peers create the same occurrence, with the same id and update time, so they need no leader. That time is older
 // than the schedule, so any change by a user wins over it, also against a peer that creates the occurrence later.
+//
+// A window is one period in which a schedule mutes. Peers keep the version of a silence with the latest update time.
 import { markerOf, type Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import type { MeshSilence, Silence } from '../../../../protocols/alertmanager/silence.ts'
 import { msToNs, nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
 import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import type { Window } from './calendar.ts'
 
-/** @param keptUntilMs when all Alertmanagers delete it. */
+/**
+ * Wraps a new silence for storing. It has no older versions to remember, and no fields of newer releases (`unknown`).
+ * @param keptUntilMs when all Alertmanagers delete it.
+ */
 export function meshOf(silence: Silence, keptUntilMs: number): MeshSilence {
   return {
     silence,
@@ -52,6 +57,7 @@ export function expired(mesh: MeshSilence, nowMs: number): MeshSilence {
 export function cancelled(mesh: MeshSilence, nowMs: number): MeshSilence {
   const next = expired(mesh, nowMs)
   if (mesh.silence.startsAtMs <= nowMs) return next
+  // A short matcher that no alert passes
   const marker = markerOf(parseOccurrenceId(mesh.silence.id)!.scheduleId)
   return { ...next, silence: { ...next.silence, matcherSets: [[marker]], annotations: {} } }
 }

@@ -1,4 +1,5 @@
 // What users see of a schedule, and choose from: its next windows, its skips and its warnings.
+// A schedule is a recurring silence, and a window is one period in which it mutes. Users can skip a window.
 import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -26,11 +27,13 @@ export type Plan = Readonly<{
   dueMs: number
 }>
 
+/** The number of upcoming windows in a plan. */
 export const plannedWindows = 3
 const movedWindow =
   'a window also has a silence at another time, because time zone data has changed or differs between peers. ' +
   'Give all peers the same tzdata'
 
+/** @param trees the roots of all routing trees, whose `group_interval` the breaks between windows must exceed. */
 export function planOf(schedule: Schedule, timetable: Timetable, trees: readonly Route[], nowMs: number): Plan {
   const windows = timetable.windows().take(plannedWindows).toArray()
   const boundariesMs = windows.flatMap((window) => [
@@ -55,7 +58,10 @@ export function planOf(schedule: Schedule, timetable: Timetable, trees: readonly
   }
 }
 
-/** @throws PromhiveError BAD_REQUEST if there is no such window. */
+/**
+ * The windows that a user wants to skip: the next one, the one with a given start, or all that start on a day.
+ * @throws PromhiveError BAD_REQUEST if there is no such window.
+ */
 export function chosenWindows(timetable: Timetable, choice: WindowChoice): Window[] {
   const { skippableWindows } = scheduleLimits
   const windows = timetable.windows().take(skippableWindows)

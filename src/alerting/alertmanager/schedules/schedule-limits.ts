@@ -7,6 +7,7 @@ import { tenantsKey } from '../silence-tenants.ts'
 import { versionOf, type Version } from '../silences.ts'
 
 export const scheduleLimits = {
+  /** The number of schedules that have not ended. */
   runningMax: 500,
   /** Includes ended schedules. Their records stay, so that an outdated peer cannot bring them back. */
   recordsMax: 10_000,
@@ -30,6 +31,7 @@ export type CountedRecord = Version & Readonly<{ isRunning: boolean }>
 
 /** Counts each running schedule with its current, next and kept expired occurrences, each as large as its record. */
 function memoryOf(records: readonly CountedRecord[]): number {
+  // The 3 are the record, the current occurrence and the next one
   const runningFactor = 3 + scheduleLimits.keptWindows
   return records.reduce((sum, { memoryBytes, isRunning }) => sum + (isRunning ? runningFactor : 1) * memoryBytes, 0)
 }
@@ -37,6 +39,7 @@ function memoryOf(records: readonly CountedRecord[]): number {
 const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 /**
+ * Throws if the record `added` would exceed a limit, either of the Alertmanager or of its tenant.
  * @param memoryBytesMax for all silences.
  * @throws PromhiveError BAD_REQUEST
  */
@@ -74,6 +77,7 @@ export function checkRoom(
 
   const tenantsOf = ({ silence }: MeshSilence): string => tenantsKey(silence.matcherSets, tenantLabel)
   const tenants = tenantsOf(added)
+  // The schedule is not restricted to any tenants
   if (tenants === '') return
   const ofTenants = all.filter(({ mesh }) => tenantsOf(mesh) === tenants)
   check(ofTenants, tenantShare, 'a tenant')

@@ -11,6 +11,9 @@
 //
 // A schedule never changes, except that it ends. The ended record is kept for a year, so that a peer or a backup with
 // the running one does not bring the schedule back.
+//
+// A window is one period in which a schedule mutes. A plan is a schedule's next windows and its warnings. A
+// `MeshSilence` is one version of a silence, as peers store and exchange it.
 import {
   endedRecordOf,
   readRecord,
@@ -81,7 +84,9 @@ export class Scheduler implements Schedules {
   /** The last error of each schedule whose update has failed. It is logged once, and the update is retried. */
   readonly #problems = new Map<string, string>()
   readonly #unsubscribe: () => void
+  /** Runs updates and users' changes one at a time. */
   readonly #tasks = new Serial()
+  /** Logs new warnings, and shows the serious ones in the web application. */
   readonly #report: ReturnType<typeof warningReport>
   #routes: () => readonly Route[] = () => []
   /** The roots of the routes with which the plans were made. */
@@ -141,6 +146,7 @@ export class Scheduler implements Schedules {
       const { clock, random, tenantLabel, memoryBytesMax = Infinity } = this.#options
       const schedule = { ...draft, id: scheduleIdFrom(randomId(random)), createdAtMs: clock.nowMs() }
       const [first] = (await this.#checked(draft, null)).windows(schedule.createdAtMs)
+      // Throws if the first occurrence would be invalid or exceed a limit. The empty id checks it as a new silence.
       this.#store.check({ ...occurrenceOf(schedule, first!), id: '' })
       // The routes can be searched only now that the matchers are known to be valid
       await this.#checked(draft, draft.matchers)
@@ -193,7 +199,10 @@ export class Scheduler implements Schedules {
     this.#timer?.cancel()
   }
 
-  /** The calendar of a new schedule. @param matchers null if they are unknown. */
+  /**
+   * The calendar of a new schedule. Throws if the timing is invalid, or its breaks are too short for the routes.
+   * @param matchers null if they are unknown.
+   */
   async #checked(timing: Timing, matchers: readonly Matcher[] | null): Promise<Calendar> {
     const calendar = await this.#calendarOf(timing)
     calendar.check(this.#options.clock.nowMs())
@@ -209,6 +218,7 @@ export class Scheduler implements Schedules {
     return { warnings: areDurable.includes(false) ? [notSaved] : [] }
   }
 
+  /** The version of a record that ends its schedule. */
   #ended(record: MeshSilence): MeshSilence {
     const { clock, tenantLabel } = this.#options
     const ended = endedRecordOf(record.silence, clock.nowMs(), tenantLabel?.() ?? '')
@@ -221,6 +231,7 @@ export class Scheduler implements Schedules {
     const nowMs = clock.nowMs()
     const due = new Set([...this.#changed, ...this.#problems.keys()])
     this.#changed.clear()
+    // A plan is outdated when a window has started or ended, or the clock was set back
     for (const [id, { madeMs, dueMs }] of this.#plans) if (nowMs >= dueMs || nowMs < madeMs) due.add(id)
 
     const trees = this.#currentTrees()
@@ -289,6 +300,7 @@ export class Scheduler implements Schedules {
     const calendar = await this.#calendarOf(schedule)
     const nowMs = this.#options.clock.nowMs()
     const timetable = new Timetable(schedule, calendar, this.#silencesOf(occurrenceIds), nowMs)
+    // Time zone data can give a window two occurrences. The later one is overdue if it would mute much of the break.
     const overdueIds = timetable.overdue().map(({ id }) => id)
     const changed = this.#unexpired(occurrenceIds).flatMap((mesh) =>
       overdueIds.includes(mesh.silence.id) ? expired(mesh, nowMs) : (this.#confined(mesh, schedule, nowMs) ?? []),
@@ -397,6 +409,7 @@ export class Scheduler implements Schedules {
     return this.#routes().filter(({ parent }) => parent === null)
   }
 
+  /** A schedule as the API lists it. @param silences those that may still mute its skipped windows. */
   #planned(schedule: Schedule, silences: readonly Silence[]): PlannedSchedule {
     const { next = [], skipped = [], warnings = [] } = this.#plans.get(schedule.id) ?? {}
     const problem = this.#problems.get(schedule.id)

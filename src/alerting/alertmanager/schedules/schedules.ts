@@ -1,4 +1,5 @@
 // The interface through which the API manages schedules (recurring silences). scheduler.ts implements it.
+// A window is one period in which a schedule mutes. Users can skip a window, so that it does not mute.
 import type { Schedule, Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { Window } from './calendar.ts'
@@ -31,7 +32,10 @@ export interface Schedules {
   preview(timing: Timing): Promise<Warnings & Readonly<{ next: readonly Window[] }>>
   /** Mutes at once if a window is open. */
   add(draft: ScheduleDraft): Promise<PlannedSchedule>
-  /** Returns at least one window. */
+  /**
+   * Returns at least one window.
+   * They are the windows that were skipped.
+   */
   skip(id: string, choice: WindowChoice): Promise<Warnings & Readonly<{ windows: readonly ListedWindow[] }>>
   /** Also ends the current window. */
   end(id: string): Promise<Warnings>

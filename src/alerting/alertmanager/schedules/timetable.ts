@@ -4,6 +4,9 @@
 // since the occurrence was created. Both then mute, because no peer can tell whose data is right, and because a peer
 // would mistake an expired occurrence for a user's skip. Release 0.9 does expire the occurrences of other peers, and
 // creates its own. So a window counts as skipped only if all its occurrences have expired.
+//
+// A schedule is a recurring silence, and a window is one period in which it mutes. A user skips a window by expiring
+// its occurrence early.
 import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { silenceState, type Silence } from '../shared-state.ts'
@@ -32,6 +35,7 @@ export class Timetable {
     this.#nowMs = nowMs
     for (const occurrence of occurrences) {
       const { startMs, endMs } = windowOfOccurrence(occurrence.id, schedule)
+      // Occurrences that ended more than a day ago are ignored
       const window = endMs < nowMs - dayMs ? null : calendar.windowNear(startMs)
       if (window !== null) this.#byStart.set(window.startMs, [...this.occurrences(window), occurrence])
     }
@@ -60,6 +64,7 @@ export class Timetable {
     return this.occurrences(window).filter((one) => silenceState(one, this.#nowMs) !== 'expired')
   }
 
+  /** The state of a window, and the id of its silence. The id that this peer calculates is preferred. */
   planned(window: Window): PlannedWindow {
     const ownId = occurrenceId(this.#schedule.id, window.startMs)
     for (const state of ['active', 'pending'] as const) {
@@ -96,6 +101,7 @@ export class Timetable {
     return endsAtMs <= this.#nowMs && endsAtMs >= windowOfOccurrence(id, this.#schedule).endMs
   }
 
+  /** The windows that have an occurrence, in order. */
   #knownWindows(): Window[] {
     const startsMs = [...this.#byStart.keys()].sort((a, b) => a - b)
     return startsMs.map((startMs) => ({ startMs, endMs: startMs + this.#schedule.durationMs }))

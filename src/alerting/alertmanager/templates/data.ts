@@ -1,4 +1,6 @@
 // The data of a notification for templates and webhooks. Source: alertmanager template.Data.
+// `ListValue`, `MapValue` and `StructValue` model Go's values for the template engine. Strings such as `template.KV`
+// are the names of their Go types, and `Methods` are what templates can call on them.
 import { fixedZone } from '../../../core/base/time-zone.ts'
 import { labelPairs, labelValue, labelsToObject } from '../../../core/model/labels.ts'
 import type { Labels } from '../../../core/model/labels.ts'
@@ -21,6 +23,7 @@ const stringsMethods: Methods<ListValue> = {
   Join: { params: ['string'], call: (list, [by]) => list.items.join(by as string) },
 }
 
+/** The names or the values of a list of pairs. */
 const column = (pairs: ListValue, name: string): ListValue =>
   strings(pairs.items.map((pair) => (pair as StructValue).fields.get(name) as string))
 const pairsMethods: Methods<ListValue> = {
@@ -58,6 +61,7 @@ const keyValueMethods: Methods<MapValue> = {
 }
 
 function keyValues(pairs: Iterable<readonly [string, string]>): MapValue {
+  // A missing key gives ''
   return new MapValue(new Map(pairs), 'template.KV', '', keyValueMethods)
 }
 
@@ -71,6 +75,7 @@ const alertsMethods: Methods<ListValue> = {
   Resolved: { params: noParams, call: (alerts) => ofStatus(alerts, 'resolved') },
 }
 
+/** The keys that the fields have in the output of `toJson`. */
 const alertJson = {
   Status: 'status',
   Labels: 'labels',
@@ -122,6 +127,7 @@ export function commonLabels(sets: readonly Labels[]): Labels {
     // usually all common labels stay, and nothing is copied
     let kept = 0
     while (kept < common.length && isCommon(kept)) kept += 2
+    // Names and values alternate, so both are tested by the index of the name
     if (kept < common.length) common = common.filter((_, at) => isCommon(at - (at % 2)))
   }
   return common
@@ -172,6 +178,7 @@ export function templateData(input: TemplateInput, written?: WrittenFields): Str
 export function listingOnly(data: StructValue, count: number): StructValue {
   const all = data.fields.get('Alerts') as ListValue
   const listed = new Set([...ofStatus(all, 'firing').items, ...ofStatus(all, 'resolved').items].slice(0, count))
+  // `range` skips an `OmittedValue`, but `len` counts it
   const alerts = (all.items as readonly StructValue[]).map((one) =>
     listed.has(one) ? one : new OmittedValue(one.fields, one.goType, one),
   )

@@ -36,7 +36,12 @@ Source: {{ __annotation .GeneratorURL }}
 const states = ['Firing', 'Resolved']
 const annotations = '{{ .CommonAnnotations.Values.Join " " | __annotation }}'
 
-/** Firing alerts, then resolved ones, with empty lines around each part. */
+/**
+ * Firing alerts, then resolved ones, with empty lines around each part.
+ * @param first the first line
+ * @param heading the markup before each part's heading
+ * @param list the name of the template that lists the alerts
+ */
 const spaced = (first: string, heading: string, list: string): string =>
   `${first}\n${states.map((state) => `{{ with .Alerts.${state} }}\n${heading}Alerts ${state}:\n{{ template "${list}" . }}\n{{ end }}\n`).join('')}`
 
@@ -84,6 +89,7 @@ const empty = [
   'rocketchat.default.iconurl', 'rocketchat.default.text',
 ] // prettier-ignore
 
+/** Templates that belong to a single integration. */
 const own = `
 {{ define "slack.default.fallback" }}{{ template "slack.default.title" . }} | {{ template "slack.default.titlelink" . }}{{ end }}
 {{ define "slack.default.color" }}{{ if eq .Status "firing" }}danger{{ else }}good{{ end }}{{ end }}

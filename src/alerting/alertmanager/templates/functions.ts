@@ -33,6 +33,7 @@ export type NotificationEnv = Readonly<{
   localZone: TimeZone
   /** A route's label by name, its own templates executed. */
   routeLabel: (name: string) => string
+  /** Null if labels and annotations are written unchanged. */
   escapes: DefaultEscapes | null
 }>
 
@@ -45,6 +46,7 @@ const variadic = (params: readonly GoType[], call: Call): TemplateFunction<Notif
   variadic: true,
   call,
 })
+/** Declares a template function with one string parameter. */
 const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> =>
   fixed(['string'], ([text]) => change(text as string))
 const escaping = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
@@ -117,6 +119,7 @@ function addDuration(text: string, { nanos }: TimeValue): bigint {
   const durationMs = readGoDuration(text)
   if (typeof durationMs !== 'number') throw new FunctionError(durationMs.problem)
   const sum = nanos + BigInt(Math.round(durationMs * 1e6))
+  // Rounds down to whole milliseconds, also before 1970, and overflows like Go's int64
   return BigInt.asIntN(64, sum - (((sum % 1_000_000n) + 1_000_000n) % 1_000_000n)) / 1_000_000n
 }
 
@@ -162,12 +165,14 @@ function unescapeQuery(text: string): string {
 
 function decodeBase64(text: string): string {
   const packed = text.replace(/[\r\n]/g, '')
+  // A character outside of the URL-safe alphabet, or padding that is too long or not at the end
   const bad = packed.search(/[^A-Za-z0-9_=-]|=(?=[^=]|==)/)
   if (bad >= 0 || packed.length % 4 !== 0)
     throw new FunctionError(`illegal base64 data at input byte ${bad >= 0 ? bad : packed.length - (packed.length % 4)}`)
   return decode(Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0)))
 }
 
+/** One character for each byte, as `btoa` needs. */
 const binary = (bytes: Uint8Array): string => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const decode = (bytes: Uint8Array): string => decoder.decode(bytes)

@@ -60,8 +60,10 @@ export function openTemplates(
     if (parsed.kind === 'failed') return { kind: 'failed', path, message: parsed.message }
     defined = parsed.template
   }
+  // The texts of the configuration can call all that the default templates and the files have defined
   const onto = defined
   const parse = (text: string): Parsed => parseTemplate('', text, notificationFunctions, onto)
+  // Two caches of parsed templates: `texts` for plain text, and `pages` for HTML
   const texts = remembered(parse)
   const pages = remembered((text): Parsed => {
     const parsed = parse(text)
@@ -116,6 +118,9 @@ function remembered(parse: (text: string) => Parsed): (text: string) => Parsed {
   }
 }
 
+/**
+ * Executes each label's template once. A template reads another label through `routeLabel`, which executes it first.
+ */
 function renderRouteLabels(
   written: Labels,
   run: (text: string, routeLabel: NotificationEnv['routeLabel']) => Expansion,
@@ -123,6 +128,7 @@ function renderRouteLabels(
   const texts = new Map<string, string>()
   for (let i = 0; i < written.length; i += 2) texts.set(written[i]!, written[i + 1]!)
   const done = new Map<string, Expansion>()
+  // The labels whose templates are being executed, to detect a cycle
   const underWay: string[] = []
   const render = (name: string): Expansion => {
     const known = done.get(name)

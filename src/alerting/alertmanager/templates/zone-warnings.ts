@@ -14,6 +14,7 @@ export function templateZoneWarnings({ path, text }: Readonly<{ path: string; te
   return [...names].slice(0, namesMax).flatMap((name) => {
     const unknown = name === 'Local' ? null : unknownZone(name)
     if (unknown === null) return []
+    // `zoneNameWarning` covers names that only the runtime knows, and may take for an unexpected place
     const warning = zoneNameWarning(name) ?? `unknown time zone ${name}, so the template fails: ${unknown.advice}`
     return `${path}: tz: ${warning}`
   })

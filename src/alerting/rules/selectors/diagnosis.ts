@@ -16,6 +16,7 @@ import { precisionMs, type Selector, type StoredSeries } from './stored-series.t
 import { expectedSources, type ExpectedSource } from './vanishing.ts'
 
 export type Diagnosis = Readonly<{
+  /** `unknown`: no sample is stored; `ended`: its series have ended; `labels`: the current series have other labels. */
   reason: EmptySelector['reason']
   message: string
   /** Null if no sample is stored. */

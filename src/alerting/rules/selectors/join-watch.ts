@@ -21,6 +21,7 @@ export type JoinCheck = Readonly<{
   isKnown: boolean
 }>
 
+/** For each side, the distinct label sets by which its series are matched. */
 type Keys = readonly [left: readonly Labels[], right: readonly Labels[]]
 /** Whether no, some or all series had a partner before the pairs ended. `never` includes pairs that came and went. */
 type Past = 'never' | 'partly' | 'fully'
@@ -28,7 +29,9 @@ type Past = 'never' | 'partly' | 'fully'
 /** How far back the last pair is searched. It covers a server that was down for a weekend. */
 const searchedMs = 4 * 86_400_000
 const periodMsMax = 1_800_000
+/** The precision of the search for the last pair. */
 const precisionMs = 1_000
+/** At this many times before the last pair, the join is tested for whether it had pairs throughout. */
 const steadinessProbes = 4
 const unknown: JoinVerdict = { kind: 'unknown' }
 

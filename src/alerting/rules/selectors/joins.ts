@@ -21,6 +21,7 @@ export type Join = Readonly<{
 const textLengthMax = 200
 const comparisons = new Set(['==', '!=', '>', '<', '>=', '<='])
 const selectingAggregates = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
+/** The position in the text that generated nodes get. They are only printed, so it does not matter. */
 const span = { from: 0, to: 0 }
 
 export function neededJoins(expr: Expr): Join[] {
@@ -34,6 +35,7 @@ export function neededJoins(expr: Expr): Join[] {
   const left = unfiltered(expr.left)
   const right = unfiltered(expr.right)
   const inner = [...neededJoins(expr.left), ...neededJoins(expr.right)]
+  // With `on()`, any two series match, so there is nothing to check
   const hasLabels = !expr.matching.on || expr.matching.labels.length > 0
   return hasLabels && !nodesOf(left).some(comesAndGoes) && !nodesOf(right).some(comesAndGoes)
     ? [...inner, joinOf(expr, left, right)]
@@ -47,6 +49,7 @@ function isFilter({ op, returnBool }: Binary): boolean {
   return op === 'and' || op === 'unless' || (comparisons.has(op) && !returnBool)
 }
 
+/** Whether a node may have series only now and then, although nothing is broken. */
 function comesAndGoes(expr: Expr): boolean {
   if (expr.kind === 'selector') return usuallyEmpty.has(exactName(expr.matchers))
   if (expr.kind === 'aggregate') return selectingAggregates.has(expr.op) || expr.op === 'count_values'
@@ -64,6 +67,7 @@ function joinOf(join: Binary, left: Expr, right: Expr): Join {
   const { on, labels } = join.matching!
   const aggregate = (op: 'count' | 'group', expr: Expr, grouping: readonly string[], without: boolean): string =>
     printExpr({ kind: 'aggregate', span, op, param: null, expr, grouping, without })
+  // `and` with the same matching finds the pairs, and cannot fail because of duplicates
   const pairs: Binary = {
     ...join,
     op: 'and',

@@ -24,6 +24,7 @@ export const usuallyEmpty: ReadonlySet<string> = new Set([
   vanishedMetricsName,
   blindSpotMetricName,
 ])
+/** The need of an expression that can have a result without any series. */
 const nothing: SeriesNeed = { kind: 'all', parts: [] }
 
 /**

@@ -1,6 +1,9 @@
 // Finds regressions: reasons why a selector that once had series has none now. vanishing.ts finds vanished metrics.
 // This file finds two more causes, also from stored samples: the metric has lost a label, or a sender without `up` has
 // renamed it.
+//
+// `expectAfterMs` is how long something must have existed for its loss to count. A selector "is current" if it has a
+// sample within the lookback.
 import { suggestionOf } from '../../../../protocols/http/similar-names.ts'
 import { labelPairs, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { equals, type Matcher } from '../../../core/model/matcher.ts'
@@ -22,7 +25,9 @@ export type Regression = Readonly<{
 }>
 export type RuleRegression = Readonly<{ group: RuleGroup; rule: RuleOptions; regression: Regression }>
 
+/** The number of series that are examined. */
 const seriesMax = 200
+/** The number of times at which `wasSteady` looks for series. */
 const steadinessProbes = 4
 
 const named = (metric: string): Matcher => equals(metricNameLabel, metric)
@@ -48,8 +53,10 @@ export async function findRegression(
   { reason, lastSampleMs }: Diagnosis,
   expectAfterMs: number,
 ): Promise<Regression | null> {
+  // The selector must name one metric, and the storage must have had samples of it
   if (exactName(selector) === '' || reason === 'unknown') return null
 
+  // The matchers that fail if their label is missing
   const required = compileMatchers(selector).filter(
     ({ name, isEmptyMatch }) => name !== metricNameLabel && !isEmptyMatch,
   )
@@ -129,6 +136,7 @@ async function renamedBySender(
   const stem = `${metric.replace(/_total$/, '')}_`
   const newNames: string[] = []
   for (const name of await stored.values(metricNameLabel, [jobs])) {
+    // A new name such as `…_errors` is no evidence, because such metrics are often created with the first failure
     if (!name.startsWith(stem) || countsFailures.test(name.slice(stem.length))) continue
     const series = [named(name), jobs]
     const isOlder = await stored.hasSamples(series, 0, lastMs - expectAfterMs)
@@ -151,6 +159,7 @@ async function wasSteady(
   for (let i = 1; i <= steadinessProbes; i++) {
     const timeMs = Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes)
     if (await stored.existsAt(selector, timeMs)) continue
+    // If other series existed at that time, the server was running, and the break is real
     for (const witness of [metric, [named('up')], [named('target_info')]])
       if (await stored.existsAt(witness, timeMs)) return false
   }

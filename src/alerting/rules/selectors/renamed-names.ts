@@ -14,6 +14,7 @@ export function renamedNames(name: string, all: readonly string[]): string[] {
   const names = all.filter(({ length }) => length <= nameLengthMax)
 
   const words = wordsOf(name)
+  // Only names that contain the longest word are compared word by word
   const longest = [...words].reduce((a, b) => (b.length > a.length ? b : a), '')
   const reworded = names.filter((other) => {
     if (other === name || !other.includes(longest)) return false

@@ -1,4 +1,6 @@
 // Monitors whether one selector has series, and schedules its next check. Any number of rules may share the selector.
+// A diagnosis says why the selector is empty. A regression is evidence that it worked once and is now broken, for
+// example because its metric has lost a label.
 import type { EmptySelector } from '../../../../protocols/bus/status.ts'
 import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
 import { findRegression, vanishedMetric, type Regression } from './regression.ts'
@@ -28,6 +30,7 @@ export class SelectorWatch {
   dueMs = 0
   /** Null while the selector has series, and before the first check. */
   #empty: Emptiness | null = null
+  /** Since when the storage has failed for this selector, on the monotonic clock; null if the last check worked. */
   #failingSinceMs: number | null = null
 
   /** @param expectAfterMs for how long a label must have existed, for its loss to count. */
@@ -52,6 +55,7 @@ export class SelectorWatch {
       throw thrown
     }
     this.#failingSinceMs = null
+    // A selector with series waits for the whole `periodMs`
     this.dueMs = dueAfter(this.#empty?.sinceMs ?? -Infinity)
     return this.#empty !== null && this.#empty.diagnosis !== before
   }

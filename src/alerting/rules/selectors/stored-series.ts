@@ -40,7 +40,7 @@ export const precisionMs = 1_000
 /** Reads reach this far into the future, because senders with a fast clock date their samples ahead. */
 const aheadMs = 3_600_000
 
-/** The series that the rules of one owner can read, at one moment. */
+/** The series that the rules of one tenant (`owner`), or those without a tenant, can read at one moment. */
 export class StoredSeries {
   readonly nowMs: number
   readonly lookbackMs: number
@@ -49,6 +49,7 @@ export class StoredSeries {
   readonly #reads: SeriesReads
   readonly #scope: Selector
   readonly #nativeAsClassic: boolean
+  /** Returns the names of the current metrics. They are read once, at the first call. */
   readonly metricNames = onFirstUse(() => this.values(metricNameLabel, []))
   /** The names of the labels that come from targets rather than from their metrics. */
   readonly targetLabels = onFirstUse(async () => {
@@ -77,6 +78,7 @@ export class StoredSeries {
     return (await this.values(metricNameLabel, selector)).length > 0
   }
 
+  /** Without `endMs`, the range has no end except `aheadMs` from now. A start of 0 searches the whole storage. */
   async hasSamples(selector: Selector, startMs: number, endMs?: number): Promise<boolean> {
     return (await this.#reads.series({ ...this.#selection(selector, startMs, endMs), limit: 1 })).length > 0
   }

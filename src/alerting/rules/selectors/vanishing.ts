@@ -43,7 +43,10 @@ const ofTargets = (job: string, instances: readonly string[]): Selector => [
 ]
 const instanceOf = ({ labels }: InstantSample): string => labelValue(labels, 'instance')
 
-/** @param lastMs when the selector's last series ended. */
+/**
+ * The targets that should still expose the metric of a selector whose series have ended.
+ * @param lastMs when the selector's last series ended.
+ */
 export async function expectedSources(
   stored: StoredSeries,
   selector: Selector,
@@ -68,6 +71,7 @@ export async function expectedSources(
   return sources
 }
 
+/** A metric whose series on some targets of a job ended at `lastMs`. */
 type Ending = Readonly<{ metric: string; job: string; instances: readonly string[]; lastMs: number }>
 
 async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<ExpectedSource[]> {
@@ -76,6 +80,7 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   const series = [...named(metric), ...targets]
   // The metric still has samples on these targets, so only some of its label values have ended
   if (await stored.hasSamples(series, lastMs + precisionMs)) return []
+  // `lastMs` may be the time of the staleness markers, so the last samples are read just before it
   const last = await stored.samplesAt(series, lastMs - 1, examinedMax.series)
   const scrapes = await stored.samplesAt([...named('up'), ...targets], lastMs - 1)
   // Without `up`, the samples were pushed, and there is no target to check
@@ -85,6 +90,7 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   // Samples with their own timestamps may just be late, so wait an hour before judging them missing
   const isScrapeTime = last.some(({ timeMs }) => scrapes.some((scrape) => scrape.timeMs === timeMs))
   const sinceMs = lastMs + (isScrapeTime ? precisionMs : hourMs)
+  // The first scrape of these targets in the week before
   const firstMs = await stored.firstSampleMs([...named('up'), ...targets], lastMs - weekMs, lastMs)
   const newNames = await newNamesOf(stored, ending)
   const renaming = newNames.length === 0 ? [] : await renamingInstances(stored, ending, newNames, firstMs)

@@ -1,5 +1,6 @@
 // Sends notifications to DingTalk. This integration is an extension of Promhive.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import { hmacSha256 } from '../../../../core/base/digests.ts'
 import { alwaysPrinted, bool, field, list, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
@@ -10,6 +11,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { markdown, unchanged } from '../markup.ts'
 import { titleMax, truncate } from '../size-limit.ts'
 
+/** An entry of `dingtalk_configs`. `dingtalk.plain` is its type's name in error messages. */
 const section = struct(
   'dingtalk.plain',
   {
@@ -34,6 +36,7 @@ export const dingtalk: Integration<DingTalkOptions> = { section, markup: { ...ma
 
 /** Error codes for the rate limit of 20 messages per minute. */
 const limitCodes = [130_101, 410_100]
+/** The error code with which DingTalk says that it is busy. */
 const busyCode = -1
 /** Error codes for refused content: a missing parameter, an unsafe link, an unsuitable text, picture or other. */
 const contentCodes = [40_035, 430_101, 430_102, 430_103, 430_104]
@@ -49,6 +52,7 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
       url.searchParams.set('timestamp', timestamp)
       url.searchParams.set('sign', btoa(Array.from(signature, (byte) => String.fromCharCode(byte)).join('')))
     }
+    // The people to mention. The simpler message leaves out those whose template fails.
     const namesOf = (templates: readonly string[]): string[] =>
       plain === null
         ? templates.map((one) => texts.required(one))
@@ -60,6 +64,7 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
     const fullMessage = (): object => {
       const title = truncate(texts.title(options.title), titleMax)
       const bodyOf = (text: string): object => ({ msgtype: 'markdown', markdown: { title, text: text + named }, at })
+      // DingTalk's limit of 20,000 bytes applies to the whole request
       return bodyOf(texts.body(options.message, bodyBytes(20_000, bodyOf)))
     }
     const json =

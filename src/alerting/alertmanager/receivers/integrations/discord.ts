@@ -1,5 +1,6 @@
 // Sends notifications to Discord. Source: alertmanager notify/discord.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates, and gives the alerts as plain text if one fails.
 import { address, field, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { omitEmpty, webhookUrlOf, post } from '../exchange.ts'
@@ -8,6 +9,7 @@ import type { Attempt, Integration, IntegrationDependencies, Send } from '../dep
 import { markdown } from '../markup.ts'
 import { characters, truncate } from '../size-limit.ts'
 
+/** An entry of `discord_configs`. `discord.plain` is its type's name in error messages. */
 const section = struct(
   'discord.plain',
   {
@@ -26,6 +28,7 @@ export const discord: Integration<DiscordOptions> = { section, markup: markdown,
 
 const contentLimit = characters(2000)
 
+/** The lengths are Discord's limits. The colour is red while an alert fires, and green otherwise. */
 function fullMessage(options: DiscordOptions, { notification, texts }: Attempt): object {
   return {
     content: texts.body(options.content, contentLimit),

@@ -1,5 +1,6 @@
 // Sends notifications by mail. Source: alertmanager notify/email.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import { parseAddress } from '../../../../core/model/net/address.ts'
 import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../../core/schema/http-client.ts'
@@ -27,6 +28,7 @@ import type { Attempt, Integration, IntegrationDependencies, Send } from '../dep
 
 const threading = struct('email.ThreadingConfig', { enabled: field(bool()), thread_by_date: field(text()) })
 
+/** An entry of `email_configs`. `email.plain` is its type's name in error messages. */
 const section = struct(
   'email.plain',
   {
@@ -55,7 +57,8 @@ const section = struct(
       const headers = new Map<string, string>()
       for (const [written, content] of Object.entries(value.headers)) {
         const name = canonicalHeader(written)
-        // such a name would end the headers, or start another one
+        // such a name would end the headers, or start another one.
+        // A valid name has only printable ASCII characters, without spaces and colons.
         if (!/^[\x21-\x39\x3b-\x7e]+$/.test(name))
           report(['headers', written], `${quote(written)} is not a valid header name`)
         if (headers.has(name)) report(['headers', written], `duplicate header ${quote(name)} in email config`)
@@ -122,6 +125,7 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
 /**
  * Headers that make all mails of a group, or of a group and day, replies to the same non-existent mail,
  * so that mail programs show them as one thread.
+ * `2006-01-02` is Go's layout for a date.
  */
 function threadHeaders({ threading }: EmailOptions, notification: Notification): [string, string][] {
   if (!threading.enabled) return []
@@ -186,6 +190,7 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { recipients, isContent = false } = thrown.detail as MailFailure
+      // The server has accepted no recipient. In a retry that is no failure of the whole mail, which the others have.
       if (remaining !== null && recipients !== undefined) return recipients
       // Errors in the configuration are permanent; all others may be temporary
       const retry = !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code)
@@ -196,6 +201,8 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, logger } = attempt
     const mail = mailOf(options, attempt, deps.clock.nowMs())
+    // A server may defer some recipients (4xx) and accept the others. A retry then goes only to the `remaining` ones.
+    // `defer` records them, and returns whether they are still to be retried.
     const { remaining, defer } = deferredRecipients.begin(notification, mail.to, deps.clock.monotonicMs())
     const { refused, deferred } = await deliver(mail, remaining, attempt)
     if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')

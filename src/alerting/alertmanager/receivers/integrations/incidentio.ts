@@ -1,5 +1,6 @@
 // Sends notifications to incident.io. Source: alertmanager notify/incidentio.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `optional` gives '', and `title` and `body` give the alerts as plain text.
 import {
   alwaysPrinted,
   field,
@@ -20,6 +21,7 @@ import { mostThatFit } from '../size-limit.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
 
+/** An entry of `incidentio_configs`. `incidentio.plain` is its type's name in error messages. */
 const section = struct(
   'incidentio.plain',
   {
@@ -63,6 +65,7 @@ export const incidentio: Integration<IncidentIoOptions> = {
 
 const incidentBytesMax = 512 * 1024
 
+/** The reasons in the body of an error response, for the error message. */
 function incidentDetails(_: number, body: string): string {
   const { message, error, errors } = jsonObject(body)
   const textOf = (one: unknown): string => String((one as Readonly<{ message?: unknown }> | null)?.message ?? one)
@@ -73,6 +76,7 @@ function incidentDetails(_: number, body: string): string {
 
 function open(options: IncidentIoOptions, { client, files, logger }: IntegrationDependencies): Send {
   return async ({ notification, texts: all, plain, signal }) => {
+    // `max_alerts: 0` means all alerts. `truncatedAlerts` is the number of those that are left out.
     const { notification: truncated, truncatedAlerts } =
       plain === null
         ? firstAlerts(notification, options.max_alerts)
@@ -86,6 +90,7 @@ function open(options: IncidentIoOptions, { client, files, logger }: Integration
       written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
     let body = webhookMessage({ notification: truncated, version: '1', truncatedAlerts, moreKeys: metadata })
     if (utf8Length(body) > incidentBytesMax) {
+      // The body is too large, so it lists only as many alerts as fit: firing ones first, and at least one
       const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
       const listing = (count: number): string =>
         webhookMessage({

@@ -241,6 +241,7 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts } = attempt
     const firing = statusOf(notification.alerts) === 'firing'
+    // The label by which the group's issue is found again
     const label = `ALERT{${groupHash(notification)}}`
     const project = texts.required(options.project)
     const search = { fields: ['status'], jql: query(options, project, label, firing), maxResults: 2 }

@@ -1,5 +1,6 @@
 // Sends notifications to Mattermost. Source: alertmanager notify/mattermost.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import {
   address,
   bool,
@@ -41,6 +42,7 @@ const attachment = struct('mattermost.MattermostAttachment', {
 
 type MattermostAttachment = ValueOf<typeof attachment>
 
+/** An entry of `mattermost_configs`. `mattermost.plain` is its type's name in error messages. */
 const section = struct(
   'mattermost.plain',
   {
@@ -137,6 +139,7 @@ function mattermostPriority(
 }
 
 function fullMessage(options: MattermostOptions, texts: Texts, channel: string): Record<string, unknown> {
+  /** The attachments that the user has configured */
   const own = options.attachments.map((one) => mattermostAttachment(one, texts))
   return {
     // without configured attachments, the text goes into the default attachment

@@ -1,5 +1,6 @@
 // Sends notifications to Microsoft Teams through a connector. Source: alertmanager notify/msteams.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates, and gives the alerts as plain text if one fails.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { webhookUrlOf } from '../exchange.ts'
@@ -8,6 +9,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
 import { titleMax, truncate } from '../size-limit.ts'
 
+/** An entry of `msteams_configs`. `msteams.plain` is its type's name in error messages. */
 const section = struct(
   'msteams.plain',
   {
@@ -25,6 +27,7 @@ export const msteams: Integration<MsTeamsOptions> = { section, markup: teamsMark
 function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts, plain } = attempt
+    // `sendToTeams` fills in the text. The colour is red while an alert fires, and green otherwise.
     const card = (text: string): object => ({
       '@context': 'http://schema.org/extensions',
       type: 'MessageCard',

@@ -1,5 +1,6 @@
 // Sends notifications to Microsoft Teams through a workflow. Source: alertmanager notify/msteamsv2.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates, and gives the alerts as plain text if one fails.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { webhookUrlOf } from '../exchange.ts'
@@ -9,6 +10,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
 import { titleMax, truncate } from '../size-limit.ts'
 
+/** An entry of `msteamsv2_configs`. `msteamsv2.plain` is its type's name in error messages. */
 const section = struct(
   'msteamsv2.plain',
   { ...webhookFields, title: templated('msteamsv2.default.title'), text: templated('msteamsv2.default.text') },
@@ -42,6 +44,7 @@ function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
       ],
       msteams: { width: 'full' },
     })
+    // `sendToTeams` fills in the text, shortened so that the whole message fits
     const message = (text: string): object => ({
       type: 'message',
       attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: card(text) }],

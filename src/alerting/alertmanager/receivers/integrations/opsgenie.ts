@@ -1,5 +1,6 @@
 // Creates, updates and closes alerts in Opsgenie. Source: alertmanager notify/opsgenie.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and `title` gives plain text.
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
@@ -32,6 +33,7 @@ const responder = struct(
   },
 )
 
+/** An entry of `opsgenie_configs`. `opsgenie.plain` is its type's name in error messages. */
 const section = struct(
   'opsgenie.plain',
   {
@@ -115,7 +117,10 @@ function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unkno
   }
 }
 
-/** The fallback alert. It keeps the valid parts of the fields by which Opsgenie routes an alert. */
+/**
+ * The fallback alert. It keeps the valid parts of the fields by which Opsgenie routes an alert. The numbers are
+ * Opsgenie's limits: 8,000 characters of details, and 20 tags of 50 characters each.
+ */
 function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): Record<string, unknown> {
   const isValid = ({ id, name, username, type }: Responder): boolean =>
     responderTypes.includes(type.toLowerCase()) && (id ?? name ?? username) !== undefined
@@ -137,6 +142,7 @@ function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): R
 
 function open(options: OpsGenieOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal }) => {
+    // Opsgenie identifies the group's alert by this alias
     const alias = groupHash(notification)
     const key = texts.required(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
     const send = (method: 'POST' | 'PUT', path: string, json: object): Promise<unknown> =>

@@ -1,5 +1,6 @@
 // Triggers and resolves incidents in PagerDuty. Source: alertmanager notify/pagerduty.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and `title` gives plain text.
 import {
   address,
   alwaysPrinted,
@@ -33,6 +34,7 @@ const defaultDetails = {
   num_resolved: '{{ .Alerts.Resolved | len }}',
 }
 
+/** An entry of `pagerduty_configs`. `pagerduty.plain` is its type's name in error messages. */
 const section = struct(
   'pagerduty.plain',
   {
@@ -106,8 +108,10 @@ const severities = ['critical', 'error', 'warning', 'info']
 
 /** The fields that versions 1 and 2 of the Events API have in common. */
 type Event = Readonly<{
+  /** The service key or the routing key. */
   key: string
   action: 'trigger' | 'resolve'
+  /** A hash of the group's key, by which PagerDuty identifies the incident. */
   hash: string
   summary: string
   client: string
@@ -140,6 +144,7 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
       plain === null
         ? fittingBody(message, options, texts, notification.alerts.length)
         : jsonText(message({ alerts: plain.text() }))
+    // Version 1 reports its rate limit with status 403
     const statusRules = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
     await post(client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
   }

@@ -1,5 +1,6 @@
 // Sends notifications to Pushover. Source: alertmanager notify/pushover.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and `title` gives plain text.
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
@@ -12,6 +13,7 @@ import type { Texts } from '../texts.ts'
 
 export const pushoverUrl = 'https://api.pushover.net/1/messages.json'
 
+/** An entry of `pushover_configs`. `pushover.plain` is its type's name in error messages. */
 const section = struct(
   'pushover.plain',
   {
@@ -67,6 +69,7 @@ function fullParameters(options: PushoverOptions, texts: Texts): Record<string, 
 /** The fallback message. It keeps the devices and the priority, with values that Pushover accepts. */
 function plainParameters(options: PushoverOptions, texts: Texts, plain: PlainForm): Record<string, string> {
   const devices = texts.optional(options.device).split(',')
+  // 2 is an emergency, which Pushover repeats every `retry` until it is acknowledged or `expire` is over. 0 is normal.
   const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? '2' : '0'
   return {
     device: devices.filter((name) => /^[\w-]{1,25}$/.test(name)).join(','),

@@ -1,5 +1,6 @@
 // Sends notifications to Rocket.Chat. Source: alertmanager notify/rocketchat.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import {
   address,
   alwaysPrinted,
@@ -41,6 +42,7 @@ const rocketchatAction = struct('rocketchat.RocketchatAttachmentAction', {
   msgprocessingtype: field(text()),
 })
 
+/** An entry of `rocketchat_configs`. `rocketchat.plain` is its type's name in error messages. */
 const section = struct(
   'rocketchat.plain',
   {
@@ -123,11 +125,13 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     }
     const url = `${options.api_url.replace(/\/+$/, '')}/api/v1/chat.postMessage`
     const prefix = `channel "${channel}": `
+    // `limit` recognizes Rocket.Chat's rate limit by the body of the response
     const response = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
     const reply = jsonObject(response.text)
     if (reply['success'] === true) return
     const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'
     const why = isRefusal ? `error response from Rocketchat: ${String(reply['error'])}` : 'the answer is not JSON'
+    // After a refusal, `isContent` makes the caller try the simpler message
     throw new SendFailure(prefix + why, { retry: !isRefusal, reason: 'clientError', isContent: isRefusal })
   }
 }

@@ -1,5 +1,6 @@
 // Sends notifications to Slack. Source: alertmanager notify/slack.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import { Secret } from '../../../../core/base/secret.ts'
 import {
   address,
@@ -66,6 +67,7 @@ const slackAction = struct(
   },
 )
 
+/** An entry of `slack_configs`. `slack.plain` is its type's name in error messages. */
 const section = struct(
   'slack.plain',
   {
@@ -227,6 +229,7 @@ const lostMessageErrors = [
   'restricted_action_non_threadable_channel',
 ] // prettier-ignore
 
+/** A refusal with one of the `lostMessageErrors`. */
 class LostMessage extends SendFailure {}
 
 /**
@@ -235,6 +238,8 @@ class LostMessage extends SendFailure {}
  */
 function open(options: SlackOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal, logger }) => {
+    // What the group's last notification has stored in the notification log: the timestamp and channel that identify
+    // its first Slack message, and that message's form
     const { threadTs, channelId, form } = notification.data
     // chat.update keeps the old text or attachments unless it gets empty ones. So the notification log records in
     // `form` whether the message is in plain form, and a full message that replaces a plain one clears its text.
@@ -242,6 +247,7 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       plain === null
         ? { ...(form === 'plain' && { text: '' }), ...fullMessage(options, texts) }
         : { text: plain.text(), mrkdwn: false, attachments: [] }
+    // The `form` to store; false if nothing needs to be recorded
     const newForm = options.update_message &&
       (plain !== null || form === 'plain') && { form: plain === null ? 'full' : 'plain' }
     const address = secretOf(options.api_url, options.api_url_file, files, 'api_url_file')
@@ -255,6 +261,8 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       accept(response, { prefix })
       return sentMessage(response, prefix)
     }
+    // Whether later notifications refer to the first message. The data that is returned below goes into the
+    // notification log; undefined leaves the log's data unchanged.
     const isFollowed = options.update_message || options.post_updates_to_thread
     if (
       isFollowed &&

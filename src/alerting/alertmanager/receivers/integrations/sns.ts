@@ -1,5 +1,6 @@
 // Sends notifications to Amazon SNS, as signed calls of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import { messageOf } from '../../../../core/base/errors.ts'
 import { hexOf, sha256 } from '../../../../core/base/digests.ts'
 import { escapeQuery } from '../../../../core/base/escapes.ts'
@@ -17,6 +18,7 @@ import type { Texts } from '../texts.ts'
 import { bytes } from '../size-limit.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
 
+/** An entry of `sns_configs`. `sns.plain` is its type's name in error messages. */
 const section = struct(
   'sns.plain',
   {
@@ -34,6 +36,7 @@ const section = struct(
   {
     check(value, report) {
       const given = [value.topic_arn, value.phone_number, value.target_arn].filter((to) => to !== '').length
+      // All three together pass this check, as they do in Alertmanager
       if (given === 0 || given === 2)
         report(null, 'must provide either a Target ARN, Topic ARN, or Phone Number for SNS config')
     },
@@ -49,6 +52,7 @@ function form(values: Readonly<Record<string, unknown>>): string {
   return names.map((name) => `${escapeQuery(name)}=${escapeQuery(String(values[name]))}`).join('&')
 }
 
+/** The text of the first XML element with this name; '' if there is none. */
 const tag = (xml: string, name: string): string => new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? ''
 /** Timeout of requests for AWS credentials. */
 const loginTimeoutMs = 30_000
@@ -65,6 +69,7 @@ export function snsClient(
 ): HttpClientOptions {
   const bundle = environment['AWS_CA_BUNDLE'] ?? ''
   if (!options.use_aws_http_client && bundle === '') return http
+  // Drops all credentials and extra headers
   const { basicAuth: _, authorization: __, oauth2: ___, httpHeaders: ____, ...rest } = orEnvironmentProxy(http)
   const tls = rest.tls ?? defaultTlsOptions
   const isBundleUsed = bundle !== '' && tls.ca === '' && tls.caFile === ''
@@ -110,6 +115,7 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
       plain === null
         ? Object.entries(options.attributes).map(([name, value]) => [texts.required(name), texts.body(value)])
         : validAttributes(options, texts)
+    // The attributes of a message that had to be shortened
     const marked = [...attributes, ['truncated', 'true'] as const]
     // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
     const attributeBytes = utf8Length(marked.map(([name, value]) => `${name}String${value}`).join(''))
@@ -151,6 +157,7 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
       throw new SendFailure(`cannot log in to AWS: ${messageOf(thrown)}`, { retry: true, reason: 'authError' })
     })
     const response = await exchange(client, { ...request, body }, signal)
+    // Drops the cached credentials, so that the next attempt looks for new ones
     if (response.status === 401 || response.status === 403) account.forget()
     accept(response, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>(?:KMS)?Thrott/ })
   }

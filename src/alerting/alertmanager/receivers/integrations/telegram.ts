@@ -1,5 +1,6 @@
 // Sends notifications to Telegram. Source: alertmanager notify/telegram.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates, and gives the alerts as plain text if one fails.
 import {
   alwaysPrinted,
   bool,
@@ -21,6 +22,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { characters, type SizeLimit } from '../size-limit.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
 
+/** An entry of `telegram_configs`. `telegram.plain` is its type's name in error messages. */
 const section = struct(
   'telegram.plain',
   {
@@ -71,6 +73,7 @@ function shownLength(html: string): number {
 
 const lengthMax = 4096
 const textLimit = characters(lengthMax)
+/** The limit of a message including its tags. */
 const markupBytesMax = 32_768
 const htmlLimit: SizeLimit = {
   max: lengthMax,
@@ -90,6 +93,7 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
     if (!/^-?\d+$/.test(configured))
       throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, { retry: true })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
+    // `mode` is Telegram's `parse_mode`; '' sends the text without formatting
     const send = async (text: string, mode: string, chat = configured): Promise<void> => {
       const json = omitEmpty({
         chat_id: chat,
@@ -134,6 +138,7 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       // formatting, because unlike the plain form it still has the annotations.
       if (!(thrown instanceof SendFailure) || !/can't parse entities/i.test(thrown.message)) throw thrown
       await send(texts.body(options.message, textLimit), '')
+      // Records and logs that people got a simpler message than the configured one
       texts.fallBack({ reason: 'refused', message: thrown.message })
     }
   }

@@ -1,5 +1,6 @@
 // Sends notifications to VictorOps. Source: alertmanager notify/victorops.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, `optional` gives '', and the others give plain text.
 import { alwaysPrinted, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
@@ -10,6 +11,7 @@ import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../gl
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
+/** The names that custom fields may not have. */
 const victoropsFixed = [
   'routing_key',
   'message_type',
@@ -20,6 +22,7 @@ const victoropsFixed = [
   'entity_state',
 ]
 
+/** An entry of `victorops_configs`. `victorops.plain` is its type's name in error messages. */
 const section = struct(
   'victorops.plain',
   {
@@ -76,6 +79,7 @@ function open(options: VictorOpsOptions, { client, files }: IntegrationDependenc
       ...Object.fromEntries(custom),
     }
     const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
+    // VictorOps can report a failure with status 200. `errorBody` is the body without the secret parts of the URL.
     const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).errorBody)
     if (result === 'failure')
       throw new SendFailure(`error response from VictorOps: ${String(why)}`, {

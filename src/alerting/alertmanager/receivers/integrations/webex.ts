@@ -1,5 +1,6 @@
 // Sends notifications to a Webex room: as Markdown, or as plain text (`plain`) if that message was refused.
 // Source: alertmanager notify/webex.
+// `texts` expands templates. If one fails, `required` throws, and `body` gives the alerts as plain text.
 import { alwaysPrinted, field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { omitEmpty, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
@@ -8,6 +9,7 @@ import type { Integration, IntegrationDependencies, Send } from '../dependencies
 import { markdown, withoutMentions } from '../markup.ts'
 import { bytes } from '../size-limit.ts'
 
+/** An entry of `webex_configs`. `webex.plain` is its type's name in error messages. */
 const section = struct(
   'webex.plain',
   {

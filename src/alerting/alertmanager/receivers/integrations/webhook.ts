@@ -1,4 +1,5 @@
 // Webhooks: the notification as JSON, or a custom payload. Source: alertmanager notify/webhook.
+// `texts` expands templates; its `required` throws if one fails.
 import {
   alwaysPrinted,
   anything,
@@ -17,6 +18,7 @@ import { commonFields, oneOfBoth, secretUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { expandStructure } from '../payload.ts'
 
+/** An entry of `webhook_configs`. `webhook.plain` is its type's name in error messages. */
 const section = struct(
   'webhook.plain',
   {
@@ -31,6 +33,7 @@ const section = struct(
 )
 type WebhookOptions = ValueOf<typeof section>
 
+/** Programs read these requests, so a refused one is not sent again as plain text (`hasPlainForm`). */
 export const webhook: Integration<WebhookOptions> = { section, hasPlainForm: false, open }
 
 type WebhookMessage = Readonly<{

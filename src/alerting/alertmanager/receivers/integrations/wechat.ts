@@ -1,6 +1,7 @@
 // Sends notifications to WeChat Work. It first requests an access token, which is valid for two hours.
 // Source: alertmanager notify/wechat.
 // `plain` is a simpler message (../plain-form.ts). It is set only after the full one was refused or could not be built.
+// `texts` expands templates. If one fails, `required` throws, and `body` gives the alerts as plain text.
 
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
@@ -13,6 +14,7 @@ import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../gl
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes } from '../size-limit.ts'
 
+/** An entry of `wechat_configs`. `wechat.plain` is its type's name in error messages. */
 const section = struct(
   'wechat.plain',
   {
@@ -68,6 +70,7 @@ function checkStatus(status: number): void {
     throw new SendFailure(`unexpected status code ${status}`, { retry: true, reason: reasonOf(status) })
 }
 
+/** The error code with which WeChat says that it is busy. */
 const busyCode = -1
 /** Error codes for too many calls per minute, or too many concurrent calls. */
 const limitCodes: readonly unknown[] = [45_009, 45_033]
@@ -84,6 +87,7 @@ function checkTemporary({ errcode, errmsg }: Readonly<Record<string, unknown>>):
 }
 
 function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
+  // The access token, which is '' while there is none, and when it was received on the monotonic clock
   let token = ''
   let tokenAtMs = 0
 
