@@ -17,6 +17,7 @@ export function alertListOf(options: Json): AlertListOptions {
     labels: textOf(options['alertInstanceLabelFilter']),
     states: statesOf(recordOf(options['stateFilter'])),
     order: orders[numberOf(options['sortOrder']) ?? 1] ?? 'name',
+    // 0 for no limit
     rulesMax: Math.max(0, numberOf(options['maxItems']) ?? 0),
     groupBy: options['groupMode'] === 'custom' ? textsOf(options['groupBy']) : [],
     showsCount: options['viewMode'] === 'stat',
@@ -29,6 +30,7 @@ function statesOf(filter: Json): readonly string[] {
   const isEarlier = 'alerting' in filter && !('firing' in filter)
   if (isEarlier && !Object.values(filter).includes(true)) return ['firing', 'pending']
 
+  // A state is shown unless the filter turns it off
   const chosen: Json = { firing: filter['alerting'], ...filter }
   return ['firing', 'pending'].filter((state) => chosen[state] !== false)
 }

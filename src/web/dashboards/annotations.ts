@@ -16,6 +16,7 @@ export const annotationsOf = (dashboard: Json, sourceOf: SourceOf): readonly Ann
 function annotationOf(from: Json, sourceOf: SourceOf): AnnotationData | null {
   const target = recordOf(from['target'])
   const expr = textOf(target['expr']) || textOf(from['expr'])
+  // `own` is a Prometheus data source, and '' one of an unknown kind. This server answers the queries of both
   if (expr.trim() === '' || !['own', ''].includes(sourceOf(from['datasource']).kind)) return null
   const filter = recordOf(from['filter'])
   const ids = listOf(filter['ids']).flatMap((id) => numberOf(id) ?? [])
@@ -29,6 +30,7 @@ function annotationOf(from: Json, sourceOf: SourceOf): AnnotationData | null {
     hasTimeAsValue: from['useValueForTime'] === true || from['useValueForTime'] === 'on',
     isOn: from['enable'] !== false,
     isHidden: from['hide'] === true,
+    // Null: the marks are shown in all panels
     panels: ids.length === 0 ? null : { ids, isExcluded: filter['exclude'] === true },
   }
 }

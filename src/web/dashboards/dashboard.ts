@@ -11,7 +11,10 @@ import { allPanels } from './rows.ts'
 import { distinctSources, sourcesOf } from './sources.ts'
 import { variablesOf } from './variables.ts'
 
-/** What the library knows of a dashboard. `isOwn`: it is built in. `readOnly`: why it cannot be edited, or ''. */
+/**
+ * What the server's collection of dashboards knows of this one. `isOwn`: it is built in. `readOnly`: why it cannot be
+ * edited, or ''.
+ */
 export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean; readOnly: string }>
 
 export function dashboardOf(
@@ -32,6 +35,7 @@ export function dashboardOf(
   const context = {
     sourceOf,
     byId,
+    // A file without a version is taken to be current
     schemaVersion: numberOf(file['schemaVersion']) ?? Infinity,
     distinctSources: distinctSources(
       panels.flatMap((panel) => queriesOf(panel, sourceOf, byId).sources),
@@ -54,6 +58,7 @@ export function dashboardOf(
     refresh: file['refresh'] === false ? '' : textOf(file['refresh']),
     calendar,
     nowDelay: textOf(recordOf(file['timepicker'])['nowDelay']),
+    // A text such as `not shown: the time zone X` that tells users which settings are not applied; '' if all are
     missing: missingText(remarksOf(file, calendar, converted)),
     variables: variablesOf(file, sourceOf),
     annotations: annotationsOf(file, sourceOf),

@@ -1,5 +1,7 @@
 // Resolves what Grafana adds to a dashboard that is exported for another instance: `__elements` has its library panels,
 // and `__inputs` the values of its constants.
+//
+// A library panel is stored apart from the dashboards, which refer to it by uid. Its definition is its `model`.
 import { defined, recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 /** The library panel to which a panel refers; null if it is an ordinary panel, or if the file lacks it. */
@@ -15,6 +17,7 @@ export function libraryModelOf(panel: Json, dashboard: Json): Json | null {
 /** Fills in the library panel to which a panel refers. If the file lacks it, the type becomes `library-panel`. */
 export function withLibraryModel(panel: Json, dashboard: Json): Json {
   const model = libraryModelOf(panel, dashboard)
+  // The panel keeps its own id and position. `defined` drops the undefined members
   if (model !== null) return { ...panel, ...model, ...defined<Json>({ id: panel['id'], gridPos: panel['gridPos'] }) }
   const { uid, name } = recordOf(panel['libraryPanel'])
   // In older files, the panel has a full copy of the library panel besides the reference

@@ -28,6 +28,7 @@ const keywords = new Set([
 export function metricsIn(expr: string): ReadonlySet<string> {
   const found = new Set<string>()
   for (const [, name] of expr.matchAll(/__name__\s*=\s*["']([\w:]+)["']/g)) found.add(name!)
+  // Removes strings and comments, turns variables into the number 0, and then removes matchers, ranges and groupings
   const bare = expr
     .replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g, ' ')
     .replace(/\$\{[^}]*\}|\[\[\w+\]\]/g, '0')
@@ -35,6 +36,7 @@ export function metricsIn(expr: string): ReadonlySet<string> {
     .replace(/\{[^{}]*\}/g, ' ')
     .replace(/\[[^\]]*\]/g, ' ')
     .replace(groupings, ' ')
+  // Each remaining identifier is a metric, unless it is a keyword or is followed by `(`, like a function
   for (const [name] of bare.matchAll(/(?<![\w:])[a-zA-Z_:][\w:]*(?![\w:]*\s*\()/g))
     if (!keywords.has(name.toLowerCase())) found.add(name)
   return found

@@ -17,6 +17,7 @@ export function fieldOf(from: Json): FieldData {
   const footer = textsOf(recordOf(custom['footer'])['reducers'])
   const thresholds = recordOf(from['thresholds'])
   const lineFill = recordOf(custom['lineStyle'])['fill']
+  // 0 stands for a linear scale
   const logBase = scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0
 
   return defined<FieldData>({

@@ -97,6 +97,7 @@ type Entry = Readonly<{
 /** A file as of the last check. It is read again when its `stamp` (size and version) changes. */
 type FileEntry = Pick<SourceFile, 'namespace' | 'owned'> &
   Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string | null; source: DashboardFiles }>
+/** A dashboard that was found by its uid. `file` is null for a built-in one. */
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
 
 export class DashboardLibrary {
@@ -119,6 +120,7 @@ export class DashboardLibrary {
     this.#builtIns = own
     this.#clock = clock
     this.#builtInEntries = own.map(({ dashboard, needs }, at) => ({
+      // Built-in dashboards have no path, and are in the folder Promhive
       ...entryOf(builtInDocument(dashboard), '', 'Promhive', builtIn),
       at,
       needs,
@@ -188,6 +190,7 @@ export class DashboardLibrary {
     )
     if (inFile !== null) return inFile
 
+    // `jobUid('')` is the prefix that the uids of all jobs' dashboards have
     if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), viewer)
     const own = this.#builtInEntries.find(({ listed }) => listed.uid === uid)
     if (own !== undefined)
@@ -362,7 +365,11 @@ const jobEntry = (job: string): ListedDashboard => ({
   readOnly: builtIn,
 })
 
-/** @param path '' for a built-in dashboard. */
+/**
+ * @param path '' for a built-in dashboard.
+ * @param pathFolder the folder of a dashboard that names none itself.
+ * @param readOnly why it cannot be saved in place; '' if it can.
+ */
 function entryOf(
   document: Document,
   path: string,
@@ -383,6 +390,7 @@ function entryOf(
     folder,
     tags,
     panels: shown.length,
+    // The kind `none` is a panel that the web application cannot draw
     drawn: shown.filter(({ kind }) => kind !== 'none').length,
     isOwn,
     readOnly,

@@ -75,6 +75,7 @@ function variable(whole: Json): Json {
     // filter variables have no query, and name their data source themselves
     datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf({ ...whole, kind: '' })) : sourceOf(query),
     sort: Math.max(0, sorts.indexOf(textOf(spec['sort']))),
+    // The classic format has numbers for these, and 0 for a visible variable
     hide: { hideLabel: 1, hideVariable: 2 }[textOf(spec['hide'])] ?? 0,
     ...(kind === 'SwitchVariable' && {
       current: { value: spec['current'] },
@@ -175,6 +176,7 @@ function classicPanel(element: Json): Json {
   }
 }
 
+/** `height` is the number of grid lines that the panels take. */
 type Flattened = Readonly<{ panels: readonly Json[]; height: number }>
 
 /** Flattens a layout to classic panels and rows. @param top the grid line at which the layout begins. */
@@ -198,6 +200,7 @@ function fromRows(rows: readonly Json[], context: Context, top: number): Flatten
     const spec = recordOf(given)
     const { depth } = context
     const renames = context.variables.add(spec, context.renames)
+    // A row without a header becomes a transparent row without a title
     const header =
       spec['hideHeader'] === true
         ? { transparent: true }

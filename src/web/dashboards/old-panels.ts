@@ -119,6 +119,7 @@ function graphOverrides(panel: Json, right: Json): Json[] {
   for (const series of recordsOf(panel['seriesOverrides']))
     overrides.push(byAlias(textOf(series['alias']), seriesProperties(series, right)))
 
+  // Series that have only zeros or only nulls are left out of the legend and the tooltip, but are still drawn
   for (const [option, reducer] of Object.entries({ hideZero: 'allIsZero', hideEmpty: 'allIsNull' }))
     if (legend[option] === true)
       overrides.push(
@@ -409,10 +410,12 @@ function heatMap(panel: Json): Json {
     ...panel,
     fieldConfig: { defaults: {}, overrides: [] },
     options: {
+      // With `tsbuckets`, the series already are buckets. Otherwise the panel sorts their values into buckets itself
       calculate: panel['dataFormat'] !== 'tsbuckets',
       yAxis: { unit: yAxis['format'] },
       color: {
         ...color,
+        // `interpolateOranges` becomes `Oranges`
         scheme: textOf(color['colorScheme']).replace(/^interpolate|Default$/g, ''),
         fill: color['cardColor'],
       },

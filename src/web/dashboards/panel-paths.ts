@@ -1,5 +1,7 @@
 // Panels are copied and reordered when a file is converted. Each copy carries the path of the original in the file, so
 // that edits can find the original.
+//
+// A path names the keys and indexes that lead to a panel in the JSON, such as `panels/3/panels/0`.
 import { listOf, recordOf, type Json } from './json.ts'
 
 /** The path is stored under a symbol, which survives copying by `...`, but is never read from or written to JSON. */

@@ -68,6 +68,7 @@ export function panelOf(
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
+  // `none` is a panel that cannot be drawn
   const kind = Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
 
   const {
@@ -144,6 +145,7 @@ export function panelOf(
     missing: missingText(remarks),
     queries,
     interval: textOf(panel['interval']),
+    // 0 if the panel sets no limit
     maxPoints: numberOf(panel['maxDataPoints']) ?? 0,
     timeFrom: textOf(panel['timeFrom']),
     timeShift: textOf(panel['timeShift']),
@@ -253,6 +255,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       stacking: text(options['stacking']),
       xField: text(options['xField']),
       showValue: text(options['showValue']),
+      // `oldSeriesAxis` is set when an old graph with a bar for each series is converted
       hasBarPerSeries: options['oldSeriesAxis'] === true || undefined,
     }),
     ...(kind === 'timeline' && {

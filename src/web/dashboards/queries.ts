@@ -51,6 +51,7 @@ export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<num
 
     const expr = textOf(target['expr'])
     if (expr.trim() === '') {
+      // Without PromQL, a query of an unknown source belongs to another one if it has its text under another key
       if (kind === '' && Object.keys(target).some((key) => foreignQueryKeys.includes(key)))
         others.add('another data source')
       return []

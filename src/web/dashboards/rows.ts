@@ -35,13 +35,16 @@ const columns = 24
 /** Height of a grid line with its gap. */
 const linePx = 38
 
+/** Converts a height in pixels, such as `250px`, to lines of the grid. */
 function linesOf(height: unknown): number {
   const px = numberOf(textOf(height).replace('px', '')) ?? 250
   return Math.ceil(Math.max(90, px) / linePx)
 }
 
+/** Converts old `rows` to panels and rows with positions in the grid. */
 function ofRows(rows: readonly Json[]): readonly Json[] {
   const panels: Json[] = []
+  // As in Grafana, rows get headers only if one of them is collapsed, repeated, or shows its title
   const hasRows = rows.some(
     (row) => row['collapse'] === true || row['showTitle'] === true || textOf(row['repeat']) !== '',
   )
@@ -60,6 +63,7 @@ function ofRows(rows: readonly Json[]): readonly Json[] {
     let y = top
     let lowest = top + height
     for (const panel of childrenOf(row, 'panels')) {
+      // `span` counts the 12 old columns, each of which is two new ones
       const w = Math.min(columns, Math.floor(numberOf(panel['span']) || 4) * 2)
       const h = 'height' in panel ? linesOf(panel['height']) : height
       if (x + w > columns) {

@@ -12,6 +12,7 @@ const nameOf = (variable: Json): string => textOf(recordOf(variable['spec'])['na
 /** Rewrites `$name`, `[[name]]` and `${name}` in all strings of the JSON. */
 export function withRenames(json: Json, renames: Renames): Json {
   if ([...renames].every(([from, to]) => from === to)) return json
+  // The parameters are the groups of `variableReference`: exactly one of the three forms has the name
   const renamed = (whole: string, plain?: string, bracketed?: string, _format?: string, braced?: string): string =>
     whole.replace((plain ?? bracketed ?? braced)!, (name) => renames.get(name) ?? name)
   return JSON.parse(JSON.stringify(json), (_, value: unknown) =>

@@ -39,6 +39,7 @@ export function sourcesOf(dashboard: Json): SourceOf {
     if (uid === '-- Mixed --') return { kind: 'mixed', name: '' }
     if (uid === '-- Dashboard --') return { kind: 'panel', name: '' }
 
+    // `datasource` is the type of Grafana's built-in sources, and names no plugin
     const declaredType = type === 'datasource' ? '' : type
     const variable = /^\$\{?(\w+)/.exec(uid)?.[1] ?? /^\[\[(\w+)/.exec(uid)?.[1]
     if (variable !== undefined) {
@@ -51,7 +52,10 @@ export function sourcesOf(dashboard: Json): SourceOf {
   }
 }
 
-/** @param type the id of Grafana's plugin; '' if the file does not name it. */
+/**
+ * @param type the id of Grafana's plugin; '' if the file does not name it.
+ * @param name the name for a Prometheus source, or one of an unknown kind.
+ */
 function classify(type: string, uid: string, name: string): Source {
   if (prometheusTypes.test(type)) return { kind: 'own', name }
   if (type !== '')

@@ -5,6 +5,10 @@
 //   new dashboard                   goes to --web.dashboards if possible    is a saved file
 //
 // Saved files are in the data directory. In a hive, all nodes have them (src/replication/documents.ts).
+//
+// Shared dashboards are those of no tenant. The library is the index of all dashboards and their files. In a change,
+// `text` is null for a deletion, and `expected` is the version to replace, or null for a new dashboard. `resolves` ends
+// a conflict between versions that two nodes have saved independently.
 import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import { utf8Bytes, utf8Text } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -22,10 +26,11 @@ export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DocumentFo
 
 export type StoreDependencies = Readonly<{
   library: Pick<DashboardLibrary, 'origin' | 'invalidate'>
+  /** The folder of saved files in the data directory. */
   saved: WritableFiles
   /** The directory of --web.dashboards on a single server; null in a hive. */
   given: WritableFiles | null
-  /** Null outside a hive. */
+  /** Shares changes with the other nodes of a hive; null outside of one. */
   sharing: Sharing | null
 }>
 
@@ -99,12 +104,14 @@ export class DashboardStore {
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null && bytes.length > limits.dashboardBytesMax)
       throw refusal('TOO_LARGE', change, `it has more than ${limits.dashboardBytesMax} bytes`)
+    // Only a new file counts against the limit. `has('')` is false if the directory does not exist yet
     if (!folder.has(path) && folder.has('') && files.list().length >= limits.dashboardFilesMax)
       throw refusal('TOO_LARGE', change, `there are already ${limits.dashboardFilesMax} files`)
     folder.save(uid, path, bytes, author)
     return bytes === null ? '' : hashOf(bytes)
   }
 
+  /** The current text and file of a dashboard, checked on disk now; null if there is none. */
   async #origin(uid: string): Promise<DashboardOrigin | null> {
     const { library } = this.#deps
     library.invalidate()
@@ -116,6 +123,7 @@ export class DashboardStore {
     }
   }
 
+  /** Chooses the directory and the name for a file that does not exist yet. */
   #newFile(change: Change): WritableFiles & Readonly<{ path: string }> {
     const { given, saved } = this.#deps
     const name = fileNameOf(change.uid)
@@ -123,12 +131,14 @@ export class DashboardStore {
     const free = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`].find(
       (path) => given?.folder.has(path) === false,
     )
+    // `whyReadOnly('')` returns '' if a file can be added to the directory
     if (free !== undefined && given?.files.whyReadOnly?.('') === '') return { ...given, path: free }
     if (saved.folder.has(name))
       throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
     return { ...saved, path: name }
   }
 
+  /** Chooses the file for a change to an existing dashboard, as in the table above. */
   #fileOf(change: Change, { files, path }: DashboardOrigin): WritableFiles & Readonly<{ path: string }> {
     const { given, saved, sharing } = this.#deps
     if (files === given?.files) return { ...given, path }

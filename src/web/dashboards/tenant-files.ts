@@ -1,4 +1,7 @@
 // Presents the saved dashboards of tenants to the library as files. The name of such a document is the dashboard's uid.
+//
+// The library is the index of all dashboards, and reads them from sources of files. Here, a path is
+// `‹uid›@‹tenant›.json`.
 import { splitTenantUid, tenantUid } from '../../../protocols/http/dashboards/dashboards.ts'
 import type { DocumentKey, DocumentStore } from '../../config/saved/store.ts'
 import type { DashboardFiles } from './library.ts'
@@ -24,6 +27,7 @@ export function tenantFiles(store: DocumentStore): DashboardFiles {
         }
       }),
     read: (path) => store.get(documentKeyOf(splitTenantUid(path.slice(0, -extension.length))))?.text ?? null,
+    // No reason: these dashboards can always be saved
     whyReadOnly: () => '',
   }
 }

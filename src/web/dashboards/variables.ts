@@ -28,6 +28,7 @@ export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
 
 /** Null for an unknown kind of variable, and for filters of other data sources. */
 export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null {
+  // The kind `other` is a data source that is not a Prometheus
   const isElsewhere = sourceOf(from['datasource']).kind === 'other'
   const typeName = textOf(from['type'])
   const found = Object.hasOwn(kinds, typeName) ? kinds[typeName] : undefined
@@ -54,7 +55,9 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
     hasAll: from['includeAll'] === true,
     allValue: textOf(from['allValue']),
     current: kind === 'filters' ? filtersOf(from['filters']) : current,
+    // `fixed` has the filters that narrow the suggested labels and values
     ...(kind === 'filters' && { fixed: filtersOf(from['baseFilters']) }),
+    // The variable belongs to a row or tab in Grafana's new format
     ...(from['isOfSection'] === true && { isOfSection: true }),
     options: offeredOptions(from, kind, text, savedOptions),
     ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
@@ -99,6 +102,7 @@ function optionsOf(query: string, saved: readonly Json[]): readonly OptionData[]
     return named === null ? { text, value: text } : { text: named[1]!.trim(), value: named[2]!.trim() }
   })
   if (found.length > 0) return found
+  // Leaves out Grafana's entries for "All" and for the automatic interval
   return namedOptions(saved).filter(({ value }) => value !== '$__all' && !value.startsWith('$__auto'))
 }
 

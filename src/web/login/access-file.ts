@@ -26,6 +26,7 @@ export type AccessFileDependencies = Readonly<{
   logger: Logger
   /** Labels that the server removes from series, so that they cannot be the label of tenants. */
   replicaLabels?: readonly string[]
+  /** Where the secret that signs cookies comes from if the access file names none. */
   ownSecret: OwnSecret
 }>
 
@@ -96,6 +97,7 @@ export class AccessFile implements AccessSource {
     }
   }
 
+  /** Reads the file now. Returns why it is invalid, or null if it is in force. */
   reload(): string | null {
     const { logger } = this.#deps
     try {

@@ -1,4 +1,7 @@
 // Reads a caller's name and groups from the claims of a provider.
+//
+// The provider is an identity provider or an issuer of JWTs. A grant is an entry of the access file that gives rights
+// to users and groups.
 import type { Identity } from '../api/edge/access/options.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { ClaimsConfig } from '../../config/provider-config.ts'
@@ -56,6 +59,7 @@ export function identityOf(sources: readonly Claims[], config: ClaimsConfig): Id
 }
 
 function whyNoGroups(claims: Claims, claim: string): string {
+  // Microsoft Entra sends `_claim_names` or `hasgroups` in place of too many groups
   return claimOf(claims, `_claim_names.${claim}`) === undefined && claims['hasgroups'] === undefined
     ? `The provider sent no claim "${claim}", so grants for groups do not apply. groups_claim can name another one.`
     : 'The provider left out the groups because there are too many. Have it send only those assigned to this application, or use roles.'

@@ -11,6 +11,7 @@ import type { Clock } from '../../core/ports/clock.ts'
 import { identityOf } from './claims.ts'
 import { providerFetch, reasonOf, type ProviderFetch } from './provider-fetch.ts'
 
+/** Known keys are read again in the background after this time. */
 const refreshEveryMs = 10 * 60_000
 /** Anybody can send a token with an unknown key, so the issuer is asked at most this often. */
 const fetchEveryMsMin = 10_000
@@ -77,6 +78,7 @@ class IssuerKeys {
     this.#fetch = providerFetch(config)
   }
 
+  /** Returns the key of a token. Only a token with an unknown key waits for the issuer's response. */
   readonly find: JWTVerifyGetKey = async (header, token) => {
     const lookUp = async () => {
       try {

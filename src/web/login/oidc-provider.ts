@@ -42,6 +42,11 @@ export class OidcProvider implements IdentityProvider {
     this.#method = config.client_auth_method || 'client_secret_post'
   }
 
+  /**
+   * Returns the URL of the provider's page for signing in, and the secrets that `finish` checks.
+   * @param asksAgain the user must sign in even if the provider still has a session.
+   * @param fewer the scopes to request instead of the defaults, after the provider has refused those.
+   */
   async begin(
     redirectUri: string,
     asksAgain: boolean,
@@ -74,6 +79,7 @@ export class OidcProvider implements IdentityProvider {
     }
   }
 
+  /** @param url the redirect URI with the provider's parameters. */
   async finish(url: string, checks: LoginChecks): Promise<Identity> {
     const config = this.#config
     const tokens = await this.#redeem(url, checks)
@@ -127,7 +133,10 @@ export class OidcProvider implements IdentityProvider {
     throw failureOf(failure)
   }
 
-  /** Discovery is repeated after a failure, so the provider may be down when the server starts. */
+  /**
+   * The library's client for an authentication method, from the provider's discovery document. Discovery is repeated
+   * after a failure, so the provider may be down when the server starts.
+   */
   #client(method = this.#method): Promise<Configuration> {
     const known = this.#clients.get(method)
     if (known !== undefined) return known

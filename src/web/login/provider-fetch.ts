@@ -1,4 +1,6 @@
 // Requests to an identity provider, with the proxy, TLS settings and credentials of its section.
+//
+// That section is `oidc`, or an entry of `jwt`, in the access file (--web.access.file).
 import { messageOf } from '../../core/base/errors.ts'
 import { isDefaultHttpClient, toHttpClientOptions, type HttpClientValue } from '../../core/schema/http-client.ts'
 import { nodeHttp } from '../../core/ports/node/http/http.ts'
@@ -31,6 +33,7 @@ export function providerFetch(section: HttpClientValue): ProviderFetch {
         timeoutMs: providerTimeoutMs,
         bodyBytesMax: responseBytesMax,
       })
+      // `Response` rejects the pseudo-headers of HTTP/2, such as `:status`
       const named = Object.entries(headers).filter(([name]) => !name.startsWith(':'))
       return new Response(body.length === 0 ? null : new Uint8Array(body), { status, headers: named })
     } finally {

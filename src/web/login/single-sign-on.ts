@@ -40,6 +40,7 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
     config.groups_claim,
     ...(config.allow_unverified_email ? ['unverified'] : []),
   ])
+  // The key is cached with the secret that it came from, and is derived again if that changes
   let derived = { from: '', key: new Uint8Array() }
   return {
     sessionMs: config.session_duration,
@@ -69,6 +70,7 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
 /**
  * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its
  * directory. If the write fails for lack of a resource such as disk space, each later use tries again.
+ * @param onUnstored is told why the first attempt to write the file has failed.
  */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
   let secret: string | null = null

@@ -1,5 +1,8 @@
 // /api/promhive/alerts/{fingerprint}/acknowledgement, an extension of Promhive. POST acknowledges a firing alert;
 // DELETE withdraws that.
+//
+// An acknowledgement is stored as a silence. It stops the repeated notifications of one incident: a period in which the
+// alert fires, identified by its start.
 import {
   acknowledgementLimits,
   acknowledgementPath,
@@ -52,6 +55,7 @@ export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
 async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): Promise<AcknowledgementResponse> {
   const { name, note, durationMs, alertStartsAt } = readRequest(await readJson(request, 'acknowledgement'), request)
   const alert = firingAlert(backend, request)
+  // The client may name the incident by `alertStartsAt`. If the alert has a later start, that incident is over.
   // An alert that was posted with only an end has that as its `startsAt`, which advances with each update
   if (alertStartsAt !== null && Math.min(alert.startsAt.ms, latestStartMs(alert)) > alertStartsAt.ms)
     throw new PromhiveError(
@@ -61,6 +65,7 @@ async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): P
   const wanted = { name, note, endsAtMs: backend.nowMs() + durationMs }
   const [known] = acknowledgementsOf(backend, alert)
   const result = known ?? { ...wanted, silenceId: await backend.silences.set(acknowledgementDraft(alert, wanted)) }
+  // `audited` has the fields of this request's line in the audit log
   request.audited['silence'] = result.silenceId
   return {
     silenceID: result.silenceId,
@@ -75,11 +80,13 @@ function readRequest(body: unknown, { caller }: ApiRequest) {
     throw new PromhiveError('BAD_REQUEST', `cannot acknowledge: ${why}`)
   }
   const { nameLengthMax, noteLengthMax } = acknowledgementLimits
+  // '' is the object's path in error messages: it is the whole body
   const fields = new JsonObject(body, 'acknowledgement', '')
   const given = fields.text('name').trim()
   const note = fields.text('note').trim()
   if (given.length > nameLengthMax) refuse(`the name has more than ${nameLengthMax} characters`)
   if (note.length > noteLengthMax) refuse(`the note has more than ${noteLengthMax} characters`)
+  // The name of an authenticated caller replaces the given one
   const name = authorOf(caller, given)
   if (name === '') refuse('a name is required')
   const { ms: durationMs, problem } = parseDuration(fields.text('duration') || '1d')

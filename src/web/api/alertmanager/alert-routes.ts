@@ -66,6 +66,7 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
     throw new RequestProblem(400, 'parsing alerts body from "" failed, because it is not a list')
   const alerts: PostedAlert[] = []
   await inSlices(body.entries(), clock, ([i, one]: [number, unknown]) => {
+    // `${i}.` precedes the names of this alert's fields in error messages
     const alert = new JsonObject(one, 'alerts', `${i}.`)
     alert.need('labels')
     alerts.push({
@@ -85,6 +86,7 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
  */
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
+  // `flagOf` is true for a missing parameter
   const showsActive = flagOf(form.first('active'))
   const showsSilenced = flagOf(form.first('silenced'))
   const showsInhibited = flagOf(form.first('inhibited'))
@@ -112,6 +114,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
     if (suppression !== null) found.push({ alert, suppression, receivers })
   })
   found.sort((a, b) => compareText(a.alert.identity.fingerprint, b.alert.identity.fingerprint))
+  // Time intervals mute groups, not single alerts, so `mutedBy` is empty in this list
   return jsonList(found, clock, ({ alert, suppression, receivers }) => alertText(alert, suppression, receivers, []))
 }
 
@@ -123,6 +126,7 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   const shown: Readonly<{
     group: AlertGroup
     mutedBy: readonly string[]
+    /** The group's unresolved alerts that pass the filter. */
     kept: readonly Readonly<{ alert: Alert; suppression: Suppression }>[]
   }>[] = []
   /** The receivers of all groups that contain an alert. Most alerts are in one group and share its list. */

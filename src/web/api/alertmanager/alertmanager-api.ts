@@ -41,7 +41,7 @@ export type AlertmanagerApiOptions = Readonly<{
   profiles: ProfilesBackend | null
   /** The built web application; null if there is none. */
   application: AssetsBackend | null
-  /** Routes that the server of an embedded Alertmanager offers at this address too. */
+  /** If this Alertmanager runs inside a Prometheus server: routes of that server that are offered here too. */
   hostRoutes?: readonly Route[]
 }>
 
@@ -126,6 +126,7 @@ export function alertmanagerSurface(
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
+    // Pages of allowed origins may also make changes, even if the pattern is `.*`
     corsWrites: true,
     apiPrefix,
     apiV2Prefix: apiPrefix,
@@ -134,6 +135,7 @@ export function alertmanagerSurface(
       allowed.length > 0
         ? json({ code: 405, message: `method ${method} is not allowed, but [${allowed.join(',')}] are` }, 405)
         : json({ code: 404, message: `path ${path} was not found` }, 404),
+    // Called once for each route and method. Returns the function that records a finished request
     observer(label, method) {
       const values = [label, method.toLowerCase()]
       // Only the histograms of /api/v2/alerts exist from the start. Other routes get theirs with their first request,

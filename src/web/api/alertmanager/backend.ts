@@ -1,4 +1,7 @@
 // The functions of an Alertmanager that API v2 and the other endpoints use.
+//
+// Saved configurations are routes and receivers that users store through the API, beside those of the configuration
+// file. A tenant is a value of the label by which the access file divides the data among its users.
 import type { TestResult } from '../../../../protocols/http/deliveries.ts'
 import type { ManualTopic } from '../../../../protocols/http/manual-topics.ts'
 import type { Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
@@ -27,6 +30,7 @@ export const allReceivers = (backend: AlertmanagerBackend): ListedReceiver[] =>
   backend.receivers.concat(backend.saved().flatMap(({ config }) => config.receivers))
 
 export interface AlertmanagerBackend {
+  /** The syntax of matchers: classic, UTF-8, or UTF-8 with a fallback to classic. */
   readonly matcherMode: MatcherMode
   readonly startedMs: number
   readonly nowMs: () => number
@@ -42,13 +46,24 @@ export interface AlertmanagerBackend {
   /** The routes that get an alert with these labels. */
   routesOf(labels: Labels): readonly Route[]
   readonly silences: Pick<Silences, 'get' | 'all' | 'set' | 'expire'>
+  /** The silences that repeat. */
   readonly schedules: Schedules
+  /** This Alertmanager as a member of its cluster: its name, its state and the other members. */
   readonly peer: Peer
+  /** For each group of alerts, the record of why notifications were or were not sent. */
   readonly decisions: Pick<Decisions, 'groups'>
+  /** The last success and failure of each integration of each receiver. */
   deliveries(): readonly ListedDeliveries[]
-  /** Sends a test notification. Rejects with NOT_FOUND. */
+  /**
+   * Sends a test notification. Rejects with NOT_FOUND.
+   * @param owner the tenant whose saved configuration has the receiver; '' for the one saved without a tenant, and null
+   * for the configuration file.
+   */
   testReceiver(owner: ConfigOwner, test: ReceiverTest): Promise<readonly TestResult[]>
-  /** Current problems that the web application shows above every page. */
+  /**
+   * Current problems that the web application shows above every page, by their texts. `manual` is the topic of the
+   * manual that explains one.
+   */
   readonly notices: ReadonlyMap<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>
   /** All unresolved alerts, in no particular order. */
   alerts(): Iterable<Alert>

@@ -1,5 +1,7 @@
 // Mimir's API for the Alertmanager configuration of one tenant, as mimirtool, Terraform and Grafana use it.
 // Reading needs the right `configure` too, because the text has the secrets of its receivers.
+//
+// An `owner` is the tenant to which a saved configuration belongs; '' for the configuration of no tenant.
 import type { SavedRoutesData } from '../../../../protocols/http/saved-routes.ts'
 import { errorCodes, PromhiveError } from '../../../core/base/errors.ts'
 import { savedRoutesLimits } from '../../../core/base/limits.ts'
@@ -36,6 +38,7 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
       owner: ownerOf(request),
       author: request.caller?.name ?? '',
       text,
+      // From the header If-Match or If-None-Match
       expected: expectedVersionOf(request),
     })
   const headersOf = (version: string) => ({ ETag: `"${version}"`, 'Cache-Control': 'no-store' })
@@ -50,6 +53,7 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
         request,
         await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration'),
       )
+      // Adds the version to this request's line in the audit log
       request.audited['version'] = version
       return { ...empty(201), headers: headersOf(version) }
     }),

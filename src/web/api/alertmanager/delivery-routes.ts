@@ -3,6 +3,9 @@
 // `amtool receiver test --config.file` needs the receiver's secrets. Likewise, a test through the server needs the
 // right that allows reading those secrets: `admin` for the configuration file, and `configure` for a saved
 // configuration.
+//
+// A saved configuration is one that a user has stored through the API. Its owner is a tenant, or '' for none. The owner
+// null, like `ownerLabels` of null, stands for the configuration file.
 import {
   deliveriesPath,
   receiverTestPath,
@@ -30,6 +33,7 @@ export function deliveryRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
+      // A request has a scope if it is restricted, such as to a tenant
       handler: ({ scope }) => {
         const integrations = backend.deliveries().map((one) => deliveriesJson(one, scope !== null))
         return json({ integrations } satisfies DeliveriesResponse)
@@ -68,10 +72,12 @@ async function test(backend: AlertmanagerBackend, owner: ConfigOwner, request: A
     annotations: pairsOf(form, 'annotation'),
     isResolved: form.first('resolved') === 'true',
   }
+  // Without `integration`, all integrations of the receiver are tested
   const results = await backend.testReceiver(owner, { receiver, integration: form.first('integration') || null, alert })
   return json({ results } satisfies ReceiverTestResponse)
 }
 
+/** Reads a repeated parameter whose values have the form `NAME=VALUE`. */
 function pairsOf(form: Form, parameter: string): Record<string, string> {
   return Object.fromEntries(
     form.all(parameter).map((pair) => {
@@ -87,6 +93,7 @@ function deliveriesJson(
   isForTenant: boolean,
 ): IntegrationDeliveriesResponse {
   const timeOf = (ms: number): string => apiTime(momentOf(Math.round(ms)))
+  // All tenants share the receivers of the configuration file, so their errors may quote another tenant's alerts
   const showsError = !isForTenant || ownerLabels !== null
   return {
     receiver,

@@ -14,6 +14,12 @@
 // /api/promhive/receivers: the receivers of an alert with these labels, and the routes that lead to them.
 //
 //   ?labels={"severity":"page"}
+//
+// /api/promhive/routes: the tree of routes in the configuration file.
+//
+// A decision is the record of what happened to a notification of a group, and why. In responses, `nextLookAt` is the
+// time of the group's next flush. A request's `scope` is the matchers that restrict it to tenants; null if there are
+// none.
 import { routingOutline } from '../../../alerting/alertmanager/routing/outline.ts'
 import type {
   DecisionResponse,
@@ -35,9 +41,11 @@ import { apiTime, json } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
 
-/** The limits for groups in a response, and for alerts that a decision lists. */
+/** The limit for groups in a response of /decisions. */
 const groupsMax = 100
+/** The limit for the alerts that one decision lists. */
 const alertsMax = 100
+/** The limit for decisions in a response of /history. */
 const historyMax = 200
 
 export function explainRoutes(backend: AlertmanagerBackend): Route[] {
@@ -144,6 +152,7 @@ function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | nu
   )
     throw new PromhiveError('BAD_REQUEST', 'labels must be a JSON object with texts')
   const given = labelsFromObject(labels as Record<string, string>)
+  // Adds the tenant's label, as posting the alert would. Null if the labels are outside the scope
   const assigned = scope === null ? given : scope.assign(given)
   if (assigned === null) throw new PromhiveError('FORBIDDEN', `this request may only see the routes of ${scope!.text}`)
   return backend.routesOf(assigned).map((route) => {
@@ -184,6 +193,7 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
   const matchesFilter = (alert: AlertIdentity): boolean => matchesAll(matchers, alert.labels)
   const currentGroups = new Map(backend.groups().map((group) => [group.key, group]))
   const groups: DecisionsResponse['groups'][number][] = []
+  // The number of matching groups beyond the limit
   let more = 0
   for (const [key, decisions] of backend.decisions.groups()) {
     if (wanted !== '' && key !== wanted) continue
@@ -193,6 +203,7 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
       more++
       continue
     }
+    // Decisions outlive their group, so it may no longer exist
     const group = currentGroups.get(key)
     groups.push({
       group: key,

@@ -1,5 +1,7 @@
 // The endpoints of an embedded Alertmanager that its server also offers
 // (src/web/api/prometheus/alertmanager-routes.ts).
+//
+// An embedded Alertmanager runs inside a Prometheus server, its host.
 import type { EdgeClock, Handler, Route } from '../edge/routes.ts'
 import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
@@ -24,6 +26,7 @@ export function hostHandlers(
   clock: EdgeClock,
 ): ReadonlyMap<string, Handler> {
   const routes = [
+    // These routes are also built for each tenant. `own` then shows only that tenant's alerts and silences
     ...withScopes(backend, (own) => [
       ...alertRoutes(own, clock),
       ...silenceRoutes(own),

@@ -19,6 +19,7 @@ export async function readJson(request: BodySource, what: string): Promise<unkno
   if (body === null) throw new RequestProblem(413, `the body has more than ${limits.alertsBodyBytesMax} bytes`)
   try {
     if (body.bytes.length === 0) throw missingValue(what)
+    // Reserves the memory that the parsed value will take, and may wait for it
     await request.memory.acquireParsed(body.bytes, parsingCosts.alerts)
     return JSON.parse(decodeJsonText(body.bytes))
   } catch (thrown) {
@@ -65,10 +66,12 @@ export class JsonObject {
     return (this.#get(name) ?? null) !== null
   }
 
+  /** Throws unless all these members are present and not null. */
   need(...names: readonly string[]): void {
     for (const name of names) if (!this.has(name)) throw missingValue(this.#path + name)
   }
 
+  /** '' if missing. */
   text(name: string): string {
     const value = this.#get(name) ?? ''
     if (typeof value !== 'string') throw wrongJson(this.#what, this.#path + name, 'a string')

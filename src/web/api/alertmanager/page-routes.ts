@@ -5,6 +5,7 @@ import { plain, type ApiResponse } from '../edge/envelope.ts'
 import { manualRoutes } from '../edge/manual-routes.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 
+/** @param application the files of the built web application; null if it is not built. */
 export function pageRoutes(application: AssetsBackend | null): Route[] {
   const get = { methods: ['GET'], compress: true }
   const page = async ({ caller }: ApiRequest): Promise<ApiResponse> =>
@@ -13,6 +14,7 @@ export function pageRoutes(application: AssetsBackend | null): Route[] {
       200,
       'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n',
     )
+  // `manualRoutes` serves the manual, because its path also gives plain text to clients other than browsers
   const names = Object.keys(pagesOfAlertmanager).filter((name) => name !== 'manual')
 
   return [

@@ -24,6 +24,7 @@ export async function jsonList<T>(
   print: (item: T) => string,
 ): Promise<ApiResponse> {
   const pieces = listPieces(items, clock, print)
+  // A list of one piece is sent as a whole. Of a longer one, the pieces after the second are streamed as `rest`
   const first = await pieces.next()
   const second = await pieces.next()
   const body = [first, second].flatMap(({ done, value }) => (done === true ? [] : [utf8Bytes(value)]))
@@ -40,6 +41,7 @@ async function* listPieces<T>(
   for (const item of items) {
     piece += isFirst ? print(item) : `,${print(item)}`
     isFirst = false
+    // Lets other work run if the loop has used up its time slice
     if (slice.isOver) await slice.next()
     if (piece.length < pieceChars) continue
     yield piece
@@ -47,6 +49,7 @@ async function* listPieces<T>(
   }
   yield `${piece}]\n`
 }
+/** A piece of a list ends with the item that brings it to this length. */
 const pieceChars = 64 << 10
 
 /** Labels as a JSON object. */
@@ -97,6 +100,7 @@ export function apiTime(moment: Moment): string {
     return new Date(moment.ms).toISOString()
   const text = printMoment(moment)
   const dot = text.indexOf('.')
+  // Inserts the fraction before the time zone
   if (dot < 0) return text.replace(/(?=Z$|[+-]\d\d:\d\d$)/, '.000')
   return text.replace(/\.(\d+)/, (_, digits: string) => `.${digits.slice(0, 3).padEnd(3, '0')}`)
 }

@@ -1,4 +1,7 @@
 // /api/promhive/schedules, an extension of Promhive: silences that repeat (protocols/http/schedules.ts).
+//
+// A schedule has a cron expression and a duration. Each period in which it mutes alerts is a window, and has a silence
+// of its own. Users may skip windows. `request.audited` has the fields of a request's line in the audit log.
 import type { Timing } from '../../../../protocols/alertmanager/schedule.ts'
 import {
   isDay,
@@ -106,6 +109,10 @@ async function add({ schedules, matcherMode }: AlertmanagerBackend, request: Api
   return schedule
 }
 
+/**
+ * Reads which windows to skip. `startsAt` is a day, for all windows that start on it, or the start of one window.
+ * Without it, the current window is meant, or else the next one.
+ */
 function readChoice(fields: JsonObject): WindowChoice {
   const text = fields.text('startsAt')
   if (isDay(text)) return { kind: 'day', day: text }

@@ -1,5 +1,8 @@
 // An Alertmanager as a tenant sees it. Restricted requests get only this backend
 // (src/web/api/edge/access/scoped-routes.ts).
+//
+// A scope is the matchers that restrict a request, such as to the label of a tenant. A tenant may have saved a
+// configuration through the API. The routes and receivers of the configuration file are shared by all tenants.
 import type { Alert } from '../../../alerting/alertmanager/alerts/alert.ts'
 import { reasonWithoutError, type Decision } from '../../../alerting/alertmanager/notifying/decisions.ts'
 import { AlertGroup } from '../../../alerting/alertmanager/routing/alert-group.ts'
@@ -23,6 +26,7 @@ export function withScopes(
   build: (backend: AlertmanagerBackend) => readonly Route[],
 ): Route[] {
   const routes = scopedRoutes((scope) => build(scope === null ? backend : scopedBackend(backend, scope)))
+  // On a node that was drained from its hive, the routes that store something fail
   return routes.map((route) => forMembersOnly(route, backend))
 }
 
@@ -42,6 +46,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
       originals.set(copy, group)
       return [copy]
     })
+  // `owner` has the label of the tenant, and is empty for a configuration that was saved without one
   const saved = () => backend.saved().filter(({ owner }) => owner.length > 0 && scope.includes(owner))
   const sharedReceiversInUse = () =>
     new Set(groups().flatMap(({ route }) => (isSavedRoute(route) ? [] : route.receiver)))
@@ -51,6 +56,7 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     nowMs: backend.nowMs,
     get configYaml() {
       const own = saved()
+      // `restrictedMark` is a YAML comment that says that the shared routes are not shown
       return restrictedMark + (own.length === 1 ? own[0]!.config.yaml : emptyConfig)
     },
     get receivers() {
@@ -82,6 +88,8 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     untilDueMs: (copy) => backend.untilDueMs(originals.get(copy)!),
     suppressionOf: (alert) => backend.suppressionOf(alert),
     async post(alerts) {
+      // `assign` adds the tenant's label, or gives null for labels outside the scope. An alert without labels stays
+      // unchanged, so that the backend rejects it
       const assigned = alerts.map((alert) => ({
         alert,
         labels: alert.labels.length === 0 ? alert.labels : scope.assign(alert.labels),
@@ -103,6 +111,9 @@ function forbidden(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole Alertmanager, but the request is restricted to tenants')
 }
 
+/**
+ * Restricts the records of why notifications were or were not sent, by the key of their group, to the scope's alerts.
+ */
 export function* scopedDecisions(
   all: Iterable<readonly [string, readonly Decision[]]>,
   scope: Scope,
@@ -110,6 +121,7 @@ export function* scopedDecisions(
   for (const [group, decisions] of all) {
     const own = decisions.flatMap((decision) => {
       const alerts = decision.alerts.filter(({ labels }) => scope.includes(labels))
+      // The error of a receiver or template may quote the alerts of other tenants
       const why = alerts.length < decision.alerts.length ? reasonWithoutError(decision) : decision.why
       return alerts.length === 0 ? [] : [{ ...decision, alerts, why }]
     })

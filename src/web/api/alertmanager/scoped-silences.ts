@@ -1,5 +1,9 @@
 // The silences and schedules as a tenant sees them. A tenant sees those whose matchers name it, and may change only
 // those that cannot mute another tenant's alerts.
+//
+// A scope is the matchers that restrict a request, such as `team=~"a|b"` for two tenants. A schedule is a silence that
+// repeats. `listedValues(set, name)` gives the values of a label that pass all matchers of the set, or null if they
+// cannot be listed, as for `team=~"a.*"`.
 import { notFound, type Schedules } from '../../../alerting/alertmanager/schedules/schedules.ts'
 import type { Silence } from '../../../alerting/alertmanager/shared-state.ts'
 import { listedValues } from '../../../alerting/alertmanager/silence-tenants.ts'
@@ -30,6 +34,7 @@ export function scopedSilences(
     get,
     all: () => [...silences.all()].flatMap((silence) => shown(silence) ?? []),
     async set(draft) {
+      // A draft with an id replaces that silence
       if (draft.id !== '') demandOwn(draft.id)
       return silences.set({ ...draft, matcherSets: draft.matcherSets.map((set) => narrowed(set, scope)) })
     },
@@ -43,6 +48,7 @@ export function scopedSilences(
 export function scopedSchedules(schedules: Schedules, scope: Scope): Schedules {
   const demandOwn = async (id: string): Promise<void> => {
     const schedule = (await schedules.list()).find((one) => one.id === id)
+    // `notFound` throws
     if (schedule === undefined || visiblePart(schedule.matchers, scope) === null) notFound(id)
     demandWithin(schedule.matchers, scope)
   }
@@ -87,9 +93,11 @@ function narrowed(set: MatcherSet, scope: Scope): MatcherSet {
 function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
   let part = set
   for (const wanted of scope.matchers) {
+    // The tenants that both the set and the scope allow
     const common = listedValues([...part, wanted], wanted.name)
     if (common?.length === 0) return null
     if (demands(part, wanted)) continue
+    // The set may reach beyond the scope. It is visible only if it lists its tenants, and then only the common ones
     if (common === null || listedValues(part, wanted.name) === null) return null
     part = [...part.filter(({ name }) => name !== wanted.name), matcherOfValues(wanted.name, common)]
   }

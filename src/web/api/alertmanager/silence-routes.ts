@@ -1,4 +1,6 @@
 // /api/v2/silences and /api/v2/silence/{id}. Source: alertmanager api/v2/api.go, api/v2/compat.go, openapi.yaml.
+//
+// A schedule, an extension of Promhive, is a silence that repeats.
 import { isScheduleId, type ScheduleWarnings } from '../../../../protocols/http/schedules.ts'
 import { isLabelName, printMatchers, type MatcherMode } from '../../../alerting/alertmanager/matching/matchers.ts'
 import {
@@ -45,7 +47,9 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       handler: async (request) => {
         const { caller, audited } = request
         const draft = readSilence(await readJson(request, 'silence'), backend)
+        // `audited` has the fields of this request's line in the audit log
         audited['matchers'] = printMatchers(draft.matcherSets[0]!)
+        // The id is '' for a new silence
         if (draft.id !== '') audited['replaces'] = draft.id
         const silenceID = await silences.set({ ...draft, createdBy: authorOf(caller, draft.createdBy) })
         audited['silence'] = silenceID
@@ -86,7 +90,10 @@ export async function endSchedule({ schedules }: AlertmanagerBackend, id: string
   return warnings.length === 0 ? empty() : json({ warnings } satisfies ScheduleWarnings)
 }
 
-/** A client can write any name into the request, so the authenticated name replaces it. */
+/**
+ * A client can write any name into the request, so the authenticated name replaces it. `caller` is null if the server
+ * has no access file, and its name is '' if it has sent no credentials.
+ */
 export function authorOf(caller: ApiRequest['caller'], given: string): string {
   return caller === null ? given : caller.name || 'anonymous'
 }
@@ -137,6 +144,7 @@ const stateOrder: Readonly<Record<SilenceState, number>> = { active: 0, pending:
 function listSilences({ silences, matcherMode, nowMs }: AlertmanagerBackend, form: Form): unknown[] {
   const matchers = matchersOf(form, 'filter', matcherMode)
   const now = nowMs()
+  // Each state is also a parameter, such as `expired=false`. `flagOf` is true if it is missing
   return Array.from(silences.all(), (silence) => ({ silence, state: silenceState(silence, now) }))
     .filter(
       ({ silence, state }) =>

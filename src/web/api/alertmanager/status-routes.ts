@@ -48,6 +48,8 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       path: '/api/promhive/notices',
       right: 'read',
       forTenants: true,
+      // Notices are current problems of the server. Only admins see their details; without an access file, `caller` is
+      // null and everybody does. `manual` is the topic of the manual that explains a notice
       handler: ({ caller }) =>
         json(
           Array.from(backend.notices, ([text, { details, manual }]) => ({
@@ -86,11 +88,14 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
   ]
 }
 
-/** @param metrics returns all metrics. */
+/**
+ * The routes for health, readiness, reloading and metrics.
+ * @param metrics returns all metrics.
+ */
 export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promise<readonly MetricFamily[]>): Route[] {
   const writer = new FamilyWriter()
   const ready = (text: string) => {
-    // So that load balancers avoid a drained node
+    // Throws on a node that was drained from its hive, so that load balancers avoid it
     requireMember(backend)
     return plain(200, text)
   }

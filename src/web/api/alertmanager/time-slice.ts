@@ -14,6 +14,7 @@ export class TimeSlice {
   get isOver(): boolean {
     return this.#clock.monotonicMs() - this.#startedMs >= sliceMs
   }
+  /** Lets the event loop run other work, and then begins a new slice. */
   async next(): Promise<void> {
     await new Promise<void>((resolve) => void this.#clock.after(0, resolve))
     this.#startedMs = this.#clock.monotonicMs()

@@ -4,6 +4,10 @@ import type { ServerHttp2Stream } from 'node:http2'
 import type { Server, Socket } from 'node:net'
 import type { Logger } from '../../../core/base/logger.ts'
 
+/**
+ * `key` is from `keyOf`, `requests` counts the requests in progress, and `response` belongs to the newest request; null
+ * before the first.
+ */
 type Connection = { readonly key: string; readonly socket: Socket; requests: number; response: ServerResponse | null }
 /** Addresses and ports, which the plain socket and its TLS socket have in common. */
 type Peer = Readonly<{
@@ -12,6 +16,7 @@ type Peer = Readonly<{
   localPort?: number | undefined
 }>
 
+/** Go's response to plain HTTP on a port for TLS. */
 const httpOnTls = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n'
 /** How long a client may take to read the response and close the connection. */
 const closeGraceMs = 5_000
@@ -42,6 +47,7 @@ export class Connections {
     this.#logger = logger
   }
 
+  /** Applies the limit to a listener's connections, and responds to clients that speak plain HTTP to TLS. */
   watch(server: Server): void {
     server.prependListener('connection', (socket: Socket) => this.#admit(socket))
     server.on('tlsClientError', (thrown: { code?: string }, secure: Socket) => {

@@ -1,5 +1,8 @@
 // Rules for pages of other origins: the CORS headers that let them read,
 // and the check that keeps them from changing anything through a user's browser (CSRF).
+//
+// A surface describes the routes of a program. Its `corsOrigin` is the pattern for trusted origins. `.*` lets all
+// origins only read, unless `corsWrites` is set: then they may write too, and the surface has its own preflight routes.
 import type { IncomingHttpHeaders } from 'node:http'
 import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 import { compileRegex } from '../../../core/model/regex.ts'
@@ -50,9 +53,11 @@ export class CrossOriginPolicy {
   allowsChange(headers: IncomingHttpHeaders): boolean {
     const { origin = '', 'sec-fetch-site': site } = headers
     if (origin !== '' && this.#trusted?.test(origin) === true) return true
+    // `none` means that the user made the request, such as from a bookmark
     if (site !== undefined) return site === 'same-origin' || site === 'none'
     // Browsers send Sec-Fetch-Site only over HTTPS and to localhost, but Origin with every request that can change
     // something.
+    // Only the server's own pages can send `ownPageHeader`: others would need permission in a preflight request.
     if (origin === '' || headers[ownPageHeader] !== undefined) return true
     // Sandboxed frames and local files have the origin "null", which is not a URL.
     const page = URL.parse(origin)

@@ -101,6 +101,7 @@ export function successInPieces(data: object, restBytes: number, warnings: reado
 
 const hasItems = (value: unknown): boolean => Array.isArray(value) && value.length > 0
 
+/** Yields the JSON of a value in pieces. Only non-empty lists, and objects that directly contain one, are divided. */
 function* jsonPieces(value: unknown): Generator<string, void> {
   if (typeof value !== 'object' || value === null || !(hasItems(value) || Object.values(value).some(hasItems)))
     return yield JSON.stringify(value)
@@ -116,6 +117,7 @@ function* jsonPieces(value: unknown): Generator<string, void> {
   yield isList ? ']' : '}'
 }
 
+/** The members that follow `data`, each with its leading comma. */
 function tail(warnings: readonly string[], infos: readonly string[]): string {
   let text = ''
   if (warnings.length > 0) text += `,"warnings":${JSON.stringify(cut(warnings, 'warning'))}`
@@ -124,6 +126,7 @@ function tail(warnings: readonly string[], infos: readonly string[]): string {
 }
 
 function cut(annotations: readonly string[], what: string): readonly string[] {
+  // The list was already cut, and its last entry counts the omitted ones
   const counted = annotations.length === annotationsMax + 1 && annotations.at(-1)!.endsWith(' annotations omitted')
   if (annotations.length <= annotationsMax || counted) return annotations
   return [

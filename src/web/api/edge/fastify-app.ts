@@ -4,6 +4,8 @@
 //   routes         metrics and tracing ─▶ CORS and CSRF ─▶ caller ─▶ readiness ─▶ right ─▶ handler ─▶ compression  (routes-plugin.ts)
 //
 // Hooks find the properties of a route in `request.routeOptions.config`.
+//
+// A `Surface` describes the program's routes. `guard` applies the web configuration (--web.config.file).
 import type { IncomingMessage } from 'node:http'
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { failure, plainError, type ApiResponse } from './envelope.ts'
@@ -14,6 +16,7 @@ import { send } from './responder.ts'
 import { routesPlugin, type RouteDependencies } from './routes-plugin.ts'
 import { prefixOf, type PeerEndpoint, type Surface } from './routes.ts'
 
+/** `peers` serves the other nodes of a hive. They authenticate by a secret, so the web configuration does not apply. */
 export type AppDependencies = RouteDependencies & Readonly<{ peers?: PeerEndpoint }>
 
 /** The application does not listen itself: all listeners pass their requests to its `routing`. */
@@ -62,6 +65,7 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
     if ((thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE' && request.cancellation.aborted)
       return
     const response = surface.errorResponse(thrown, request.routeOptions.config.api === true)
+    // A refusal for lack of memory keeps the route's format of errors, but gets the status 413 or 503
     send(reply.removeHeader('Content-Encoding'), thrown instanceof MemoryRefusal ? thrown.response(response) : response)
   })
 

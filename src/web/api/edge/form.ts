@@ -5,8 +5,9 @@ import { parsingCosts } from '../../../core/base/memory/text-cost.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { readBody, type BodySource } from './read-body.ts'
 
-/** The maximum number of parameters, and size of a form body (Go's limit). */
+/** The maximum number of parameters in a query or in a URL-encoded body. */
 const pairsMax = 10_000
+/** The maximum size of a form body (Go's limit). */
 const formBytesMax = 10 << 20
 const percentSign = 0x25
 
@@ -72,6 +73,7 @@ function unescape(text: string): { text: string; problem: string | null } {
   try {
     return { text: decodeURIComponent(spaced), problem: null }
   } catch {
+    // `decodeURIComponent` rejects invalid UTF-8, so the escapes are decoded into bytes here, in place
     const bytes = Buffer.from(spaced)
     let length = 0
     for (let i = 0; i < bytes.length; i++) {
@@ -94,6 +96,7 @@ export async function readForm(request: BodySource & Readonly<{ form: Form; quer
   if (body === null)
     throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
   try {
+    // Reserves the memory that parsing will take, and may wait for it
     await memory.acquireParsed(
       body.bytes,
       kind === 'multipart/form-data' ? parsingCosts.multipartForm : parsingCosts.form,

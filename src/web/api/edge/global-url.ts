@@ -18,6 +18,7 @@ export function globalUrl(targetUrl: string, ownAddress: string, externalUrl: st
   if (host !== 'localhost' && host !== '127.0.0.1' && host !== '::1') return targetUrl
   const external = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)/i.exec(withoutCredentials(externalUrl))
   if (external === null) return targetUrl
+  // The target is this server. `external[1]` is the external scheme, and `external[2]` the host with its port
   if (port === splitHostPort(ownAddress).port) return `${external[1]}://${user}${external[2]}${rest}`
   const outer = splitHostPort(external[2]!).host
   const bracketed = outer.includes(':') ? `[${outer}]` : outer

@@ -7,6 +7,7 @@ import type { ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { EdgeClock } from './routes.ts'
 
+/** How long a script's half-closed connection stays open for the response. */
 const graceMs = 10_000
 /** Queries get less time: a proxy's request can look like a script's, and an abandoned query keeps a core busy. */
 const queryGraceMs = 1_000

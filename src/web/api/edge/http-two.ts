@@ -10,7 +10,9 @@ import type { Socket } from 'node:net'
 import type { Connections } from './connections.ts'
 import type { EdgeClock } from './routes.ts'
 
+/** A busy connection gets a ping if no bytes have arrived for this long. */
 const inactiveMsMax = 60_000
+/** The time that a client has to respond to a ping. */
 const pingMsMax = 15_000
 const closeGraceMs = 5_000
 /** The same limit as in Go. */
@@ -31,9 +33,12 @@ type SessionState = {
   readonly destroy: () => void
   /** The open streams, each with the time at which it began. */
   readonly streams: Map<ServerHttp2Stream, number>
+  /** The socket's count of bytes at the last check. */
   bytesRead: number
+  /** The time of the last check that found new bytes. */
   lastReadMs: number
   idleSinceMs: number
+  /** Destroys the connection unless it closes or answers a ping in time; null if neither is awaited. */
   closeTimer: { cancel(): void } | null
 }
 
@@ -119,6 +124,7 @@ export class Http2Sessions {
     }
     const { NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_STREAM_STATE_OPEN } = process.getBuiltinModule('node:http2').constants
     for (const [stream, sinceMs] of streams) {
+      // The response has begun, or the client has finished sending its request
       const isWhole = stream.headersSent || stream.state.state !== NGHTTP2_STREAM_STATE_OPEN
       if (!isWhole && nowMs - sinceMs >= this.#readTimeoutMs) stream.close(NGHTTP2_ENHANCE_YOUR_CALM)
     }

@@ -4,7 +4,10 @@ import { applicationFile, type AssetsBackend } from './web-application.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 import type { ApiRequest, Route } from './routes.ts'
 
-/** @param application responds with the page of the web application. */
+/**
+ * @param application responds with the page of the web application.
+ * @param assets the files of the built web application; null if it is not built.
+ */
 export function manualRoutes(
   assets: AssetsBackend | null,
   application: (request: ApiRequest) => Promise<ApiResponse>,

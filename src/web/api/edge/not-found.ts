@@ -1,5 +1,8 @@
 // Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else
 // 404 or 405. OPTIONS gets the methods of its path, because HAProxy checks health that way.
+//
+// A `Surface` describes a program's routes: their prefix, the external URL, and the API's own responses for 404 and
+// 405.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { pathOf } from '../../../core/base/url-path.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
@@ -12,6 +15,7 @@ const unclean = /\/(?:\/|\.\.?(?:\/|$))/
 /** Redirects to the clean form of a path, like Go's ServeMux. Null if the path is clean. */
 export function uncleanPathResponse(method: string, url: string, surface: Surface): ApiResponse | null {
   const { path } = splitUrl(url)
+  // `OPTIONS *` asks about the server as a whole
   if (method === 'OPTIONS' && url === '*') return optionsResponse([])
   // Fastify's router skips the first character, and would take `*` for `/`.
   if (!path.startsWith('/')) return plainError(404, '404 page not found')

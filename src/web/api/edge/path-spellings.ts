@@ -6,6 +6,7 @@ import { prefixOf, splitUrl, type Surface } from './routes.ts'
 /** A `#`, an encoded slash, or a trailing slash. */
 const unusual = /#|%2f|[^/]\/$/i
 
+/** Returns the URL by which the request is routed. `surface` describes the program's routes and their prefixes. */
 export function canonicalUrl(app: FastifyInstance, method: string, url: string, surface: Surface): string {
   const given = splitUrl(url).path
   if (!unusual.test(given)) return url

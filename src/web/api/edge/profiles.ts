@@ -14,12 +14,14 @@ export interface ProfilesBackend {
    * one is being recorded.
    */
   cpu(seconds: number, withIdle: boolean, signal: AbortSignal): Promise<PprofProfile>
-  /** Returns the current content of all threads' heaps. */
+  /** Returns the current content of all threads' heaps. With `collect`, garbage is collected first. */
   heap(collect: boolean): Promise<PprofProfile>
   /** Records allocations for this time. Throws UNAVAILABLE while another profile of them is being recorded. */
   allocations(seconds: number, signal: AbortSignal): Promise<PprofProfile>
+  /** In place of goroutines: actors, and operations that the event loop waits for. */
   goroutines(): PprofProfile
   threads(): PprofProfile
+  /** The profile for `block` and `mutex`, which is empty. */
   contentions(): PprofProfile
   commandLine(): readonly string[]
 }
@@ -105,6 +107,7 @@ export async function profileResponse(
   }
 }
 
+/** `seconds` is null if the request gives no duration. */
 type ProfileOptions = Readonly<{ seconds: number | null; collect: boolean }>
 
 function record(

@@ -8,12 +8,16 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { freeColumn } from '../../../core/base/short-lived-columns.ts'
 import { smallBytesMax, type RequestMemory } from './request-memory.ts'
 
+/** A request, and its reservation in the memory that all requests share. */
 export type BodySource = Readonly<{ raw: IncomingMessage; memory: RequestMemory }>
+/** `bytes` must not be used after `release`, which lets another request reuse their buffer. */
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
 
 /** Reusable buffers for bodies that arrive in several chunks. A request uses one only while its body arrives. */
 const spare: Buffer[] = []
+/** The number of buffers that are kept. */
 const spareMax = 16
+/** The size of the largest buffer that is kept. `threadCaches.spareBytesMax` limits all of them together. */
 const spareBytesMax = 4 << 20
 const nothing = (): void => {}
 
@@ -28,6 +32,7 @@ export async function readBody(source: BodySource, bytesMax: number): Promise<Bo
   const announced = Number(raw.headers['content-length'] ?? NaN)
   const dropRest = (): void => void raw.on('data', (chunk: Buffer) => dropChunk(chunk, source))
   if (announced > bytesMax) return null
+  // Throws if a body of this size could never fit. It reserves nothing yet
   if (announced > 0) memory.expect(announced)
   if (raw.aborted) throw clientGone(0)
   if (raw.readableEnded) return { bytes: Buffer.alloc(0), release: nothing }
@@ -68,6 +73,7 @@ export async function readBody(source: BodySource, bytesMax: number): Promise<Bo
         buffer.set(chunk, length)
       }
       length += chunk.length
+      // The chunk has been copied into `buffer`, so its own memory is no longer needed
       if (chunk !== first && (announced > smallBytesMax || length > smallBytesMax)) dropChunk(chunk, source)
     }
     const onEnd = (): void => {
@@ -99,6 +105,7 @@ function dropChunk(chunk: Buffer, { raw, memory }: BodySource): void {
 const clientGone = (bytes: number): PromhiveError =>
   new PromhiveError('QUERY_CANCELED', 'cannot read the request body: the client has gone', { bytes })
 
+/** Returns a spare or new buffer of at least this size. */
 function take(size: number): Buffer {
   for (let i = spare.length - 1; i >= 0; i--) {
     if (spare[i]!.length >= size) return spare.splice(i, 1)[0]!
@@ -107,6 +114,7 @@ function take(size: number): Buffer {
   while (capacity < size) capacity *= 2
   return Buffer.allocUnsafeSlow(capacity)
 }
+/** Keeps a buffer as a spare one, or frees its memory at once with `freeColumn`. */
 function giveBack(buffer: Buffer): void {
   const allBytes = spare.reduce((sum, { length }) => sum + length, buffer.length)
   if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax)

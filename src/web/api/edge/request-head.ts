@@ -29,7 +29,10 @@ export class RequestHead {
   }
 }
 
-/** The connection ends after the response, so that bytes after the request can't be interpreted as another request. */
+/**
+ * Returns the head as valid HTTP, or null if it cannot be repaired. It gets `Connection: close`, so that bytes after
+ * the request can't be interpreted as another request.
+ */
 function strictForm(head: string): string | null {
   if (!requestLine.test(head) || /\r(?!\n)/.test(head)) return null
 

@@ -141,6 +141,7 @@ export class RequestMemory {
   #bytes = 0
   #bodyBytes = 0
   readonly #cancellation: Cancellation | undefined
+  /** Ends the current wait for memory. Does nothing if that wait is over. */
   #endWait: (() => void) | undefined
   /**
    * Counts a chunk of the body as garbage. It is bound to the shared pool, because the rest of a refused body arrives
@@ -163,6 +164,7 @@ export class RequestMemory {
   /** Throws MemoryRefusal if the request could never reserve this much more. */
   expect(bytes: number): void {
     if (bytes <= this.roomBytes) return
+    // `memoryExcess` gives the words for "it" needing more than the limit
     const why = memoryExcess('it', this.#pool.bytesMax)
     throw new MemoryRefusal('TOO_LARGE', `cannot accept the request: ${why}. Send less at a time, or raise the limit`)
   }

@@ -11,8 +11,9 @@ type Held = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number;
 
 /** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
-/** A reader counts as slow if, after `graceMs`, it has read fewer than `slowRateMax` bytes per millisecond. */
+/** A reader cannot count as slow before this time has passed. */
 const graceMs = 5_000
+/** A reader is slow if it has read fewer bytes per millisecond than this. */
 const slowRateMax = 1_000
 
 export class ResponseMemory {
@@ -47,7 +48,7 @@ export class ResponseMemory {
 
   /**
    * Watches a response whose memory a query has reserved. Its reader is disconnected if it is slow while other queries
-   * wait for memory.
+   * wait for memory. If a rule's query waits (`isUrgent`), the reader is disconnected after `graceMs` at any rate.
    */
   watch(response: ServerResponse, hold: ResponseHold): Progress {
     const progress = { takenBytes: 0 }
@@ -75,6 +76,7 @@ export class ResponseMemory {
     const nowMs = this.#clock.monotonicMs()
     const rateOf = ({ sinceMs, progress }: Held): number => progress.takenBytes / (nowMs - sinceMs)
     const slow = [...this.#held].filter((held) => nowMs - held.sinceMs >= graceMs && rateOf(held) < slowRateMax)
+    // The bytes that would remain if all slow readers were disconnected
     const staying = slow.reduce((left, held) => left - held.bytes, this.#bytes)
     if (staying > 0 && staying + bytes > this.#bytesMax) return false
     for (const held of slow.sort((a, b) => rateOf(a) - rateOf(b))) {

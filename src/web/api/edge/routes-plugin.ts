@@ -44,6 +44,7 @@ declare module 'fastify' {
    * matches.
    */
   interface FastifyContextConfig extends Partial<Route> {
+    /** Records the metrics of a finished request. */
     observe?: Observer
     /** The route authenticates other nodes of a hive by their secret, so the web configuration does not apply. */
     peersOnly?: boolean
@@ -67,6 +68,7 @@ export type RouteDependencies = Readonly<{
   memory: ResponseMemory
   /** Limits the memory for reading and parsing requests. */
   requestPool?: RequestPool
+  /** Applies --web.config.file, and has its users. */
   guard: WebGuard
   /** Null without an access file. */
   access: AccessGuard | null

@@ -84,6 +84,7 @@ export type ApiRequest = Readonly<{
   parameters: Readonly<Record<string, string>>
   /** Parameters of the URL and, for POST and PUT, of a form body. */
   form: Form
+  /** Takes the name in lower case, and returns '' for a missing header. */
   header: (name: string) => string
   remoteAddress: string
   /** Null without an access file, and on routes that are open to everybody. */

@@ -21,6 +21,7 @@ export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>)
       `saved documents belong to whole tenants, but the request is restricted to ${scope.text}`,
     )
 
+  // One tenant gives an `=` matcher, and several give a regular expression
   const owner = scope.matchers.find(({ kind }) => kind === '=')?.value ?? ''
   if (owner === '')
     throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)
@@ -40,7 +41,11 @@ export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): strin
   return version
 }
 
-/** The body of a route with `ownBody`. Throws TOO_LARGE, BAD_REQUEST or MemoryRefusal. */
+/**
+ * The body of a route with `ownBody`. Throws TOO_LARGE, BAD_REQUEST or MemoryRefusal.
+ * @param noun what error messages call the document.
+ * @param cost estimates the memory for parsing the text, which is reserved here.
+ */
 export async function documentText(
   request: BodySource,
   bytesMax: number,
@@ -63,6 +68,7 @@ export async function documentText(
 /** Like `documentText`, for rules or routes. Checking them compiles their regular expressions. */
 export async function yamlText(request: BodySource, bytesMax: number, noun: string): Promise<string> {
   const text = await documentText(request, bytesMax, noun, parsingCosts.yaml)
+  // Reserves the memory that the compiled expressions may take
   await request.memory.acquire(expansionBytes(text))
   return text
 }

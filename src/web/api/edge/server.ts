@@ -190,6 +190,7 @@ function makeServer(
     // `readableEnded` is true for them
     optimizeEmptyRequests: true,
   }
+  // Plain HTTP, unless the web configuration has TLS settings
   if (file === null || web === null || web.tls === null || options.webConfig === null) {
     return createHttp({ ...timeouts, noDelay: true }, onRequest)
   }
@@ -249,7 +250,11 @@ function isSingleIp(address: string): boolean {
   return isIP(host) !== 0 && !isWildcard(host)
 }
 
-/** Listens on `host:port`, `[v6]:port`, `:port` for all interfaces, or `fd:3` for an open socket. */
+/**
+ * Listens on `host:port`, `[v6]:port`, `:port` for all interfaces, or `fd:3` for an open socket. Returns the address
+ * with its actual port.
+ * @param taken the addresses of earlier listeners, which a wildcard or host name skips.
+ */
 async function listen(server: Server, address: string, taken: readonly string[]): Promise<string> {
   const file = /^fd:(\d+)$/.exec(address)
   const at = file === null ? parseAddress(address) : { fd: Number(file[1]) }

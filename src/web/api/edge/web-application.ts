@@ -22,6 +22,7 @@ export const wellKnownFiles = ['/favicon.svg', '/favicon.ico', '/manifest.json']
  * @param caller is written into the page, which then hides what the caller may not do.
  * @param title the configured title of the pages; '' for the application's own name.
  * @param consoles the path of the index of console templates, relative to the pages; '' if there is none.
+ * @param isTrial the server runs on trial beside a Prometheus, which the page is told.
  */
 export async function applicationPage(
   assets: AssetsBackend | null,
@@ -56,6 +57,7 @@ export async function applicationFile(
   const safe = safePath(path)
   const found = safe === null ? null : ((await assets?.find(safe)) ?? null)
   if (found === null) return plainError(404, '404 page not found')
+  // The names of files in assets/ change with their content, so browsers may keep them
   const headers: Record<string, string> = safe!.startsWith('assets/')
     ? { 'Cache-Control': 'public, max-age=31536000, immutable', Vary: 'Accept-Encoding' }
     : {}

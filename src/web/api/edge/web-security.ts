@@ -201,8 +201,9 @@ export class WebGuard {
   readonly #rejected = new Set<string>()
   /** Runs one comparison at a time, because each uses most of a core. */
   readonly #comparisons = new Serial()
+  /** The number of comparisons that are queued or running. */
   #waiting = 0
-  /** The token bucket of the rate limit; null until the first request fills it. */
+  /** The tokens left in the bucket of the rate limit; null until the first request fills it. */
   #tokens: number | null = null
   #filledAtMs = 0
 
@@ -289,11 +290,13 @@ export class WebGuard {
       .finally(() => this.#waiting--)
   }
 
+  /** Whether these credentials were correct; undefined if they are not cached. */
   #cachedVerdict(user: string, cacheKey: string): boolean | undefined {
     if (this.#accepted.get(user) === cacheKey) return true
     return this.#rejected.has(cacheKey) ? false : undefined
   }
 
+  /** Whether the rate limit admits another request. */
   #takeToken(options: WebOptions): boolean {
     const { rateLimit } = options
     if (rateLimit === null || rateLimit.intervalMs <= 0) return true

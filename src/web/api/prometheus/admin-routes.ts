@@ -18,10 +18,15 @@ export interface AdminBackend {
   cleanTombstones(): Promise<readonly string[]>
   /** Returns the name of the new directory in `snapshots` of the data directory, and what the snapshot may lack. */
   snapshot(skipHead: boolean): Promise<Readonly<{ name: string; warnings: readonly string[] }>>
-  /** Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. */
+  /**
+   * Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. With `allowsGaps`, an incomplete
+   * backup is no error.
+   */
   startBackup(allowsGaps: boolean): Promise<Backup>
+  /** Reads a piece of a file in a backup, from the byte at `position`. `node` is '' for this node. */
   readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array>
   endBackup(name: string): Promise<void>
+  /** Makes all nodes check their files, or gives up the samples that cannot be repaired, or only returns the status. */
   verify(action: VerificationAction): Promise<Verification>
 }
 
@@ -30,6 +35,7 @@ type Edge = EdgeOf<Readonly<{ admin: AdminBackend; language: QueryLanguage }>>
 export function adminRoutes(edge: Edge): ApiRoute[] {
   const { backend, options } = edge
   const change = ['POST', 'PUT']
+  // Throws unless the server runs with --web.enable-admin-api
   const enabled = (): void => {
     if (!options.enableAdminApi) throw new PromhiveError('UNAVAILABLE', 'admin APIs disabled')
   }
@@ -52,6 +58,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async ({ form }) => {
         enabled()
+        // Throws if a parameter is malformed
         form.demand()
         const texts = form.all('match[]')
         if (texts.length === 0) throw badRequest('no match[] parameter provided')

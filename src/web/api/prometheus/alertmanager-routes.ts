@@ -25,6 +25,8 @@ const withoutAlertmanager: Route = {
 }
 
 export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<Edge, 'backend' | 'options'>): Route[] {
+  // `alertmanager` looks up the embedded Alertmanager's handler for `‹right› ‹method› ‹path›`. It is null if there is
+  // no embedded Alertmanager, or if that has a web configuration of its own
   if (alertmanager === null) return [withoutAlertmanager]
   const demandEnabled = (right: Route['right'], { caller }: ApiRequest): void => {
     if (right === 'configure' && !options.enableConfigApi)
@@ -45,12 +47,14 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
       `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
     )
   }
+  // A route at `base + path` that calls the Alertmanager's handler for `path`
   const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
     methods: [method],
     path: base + path,
     label: base + path.replace('*', '*path'),
     right,
     forTenants: right !== 'admin',
+    // These handlers read their bodies themselves. Those for admins take a form, which the server parses
     ownBody: method === 'POST' && right !== 'admin',
     api: right === 'read',
     handler: (request) => {

@@ -46,6 +46,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         const warnings = new Set<string>()
         const targetCounts = await targets.counts({}, warnings)
         const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
+        // Members of the hive that no longer send heartbeats. `cluster` is null on a single server
         const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
 
         const counts = { firing: 0, pending: 0 }
@@ -100,6 +101,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       right: 'read',
       handler: ({ caller }) => {
         const { running, slowest } = queries.known()
+        // Without an access file, `caller` is null, and nobody is restricted
         const canStop = options.enableAdminApi && (caller?.may('admin') ?? true)
         const data: QueriesOfServer = { running: running.map(queryData), slowest: slowest.map(queryData), canStop }
         return success(data)
@@ -145,6 +147,7 @@ async function sitesDown({ series, queries }: ApiBackend, endMs: number, signal:
   return values.filter((value) => value === 0).length
 }
 
+/** Samples count as recent for this long. */
 const recentMs = 3_600_000
 /** Metrics that every server has, so that they say nothing about a dashboard. */
 const commonMetrics = /^(up$|ALERTS|scrape_)/

@@ -30,29 +30,38 @@ import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {
+  /** The state of the process, and reloading or stopping it. */
   readonly life: LifeBackend
+  /** Parses and formats PromQL. */
   readonly language: QueryLanguage
   readonly queries: QueryBackend
+  /** The totals of finished queries, such as by dashboard or caller. */
   readonly queryCosts: QueryCostsBackend
   readonly series: SeriesBackend
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
   /** The rule groups that users save through the API. */
   readonly ruler: RulerBackend
+  /** All that tenants have saved through the API: rule groups, alert routes and dashboards. */
   readonly documents: DocumentsBackend
+  /** Replays alerting rules on stored samples. */
   readonly backtests: BacktestBackend
+  /** Explains why a query has no result. */
   readonly diagnose: DiagnosisBackend
+  /** The record of alerts, each from pending to resolved. */
   readonly incidents: IncidentsBackend
+  /** What the server should watch and does not, and notifications that it cannot deliver. */
   readonly blindSpots: BlindSpotsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
+  /** Reports what takes the space of the disk. */
   readonly storage: StorageBackend
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender
-  /** Receives the metadata of remote write. Requests read it through `targets`, which applies their scope. */
+  /** Receives the metadata of remote write. Requests read it through `targets`, which filters it for tenants. */
   readonly metadata: WrittenMetadata
-  /** Elects one server of each HA pair that sends by remote write. */
+  /** Of two servers that send the same targets by remote write (an HA pair), elects the one to store samples from. */
   readonly pairs: Pick<PairOptions, 'isSupported' | 'isElecting' | 'elect'>
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null

@@ -16,6 +16,7 @@ export type BacktestRequest = Readonly<{
   rules: string
   /** Restricts all queries, and the alerts that are routed (scoped-backend.ts). */
   scope?: Scope
+  /** Who has sent the request, for the query log and the costs of queries. */
   origin: RequestOrigin
 }>
 

@@ -31,12 +31,14 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     },
   })
   return [
+    // With `allow_gaps`, an incomplete backup is no error
     route('POST', 'backups/start', async ({ form }) =>
       success(await backend.admin.startBackup(isSet(form, 'allow_gaps'))),
     ),
     route('GET', 'backups/file', async ({ form }) => {
       const position = form.first('position') || '0'
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
+      // Without `node`, the file is on this node. `demanded` throws for a missing parameter
       const piece = await backend.admin.readBackup(
         demanded(form, 'name'),
         form.first('node'),
@@ -51,6 +53,7 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     }),
     route('GET', 'verification', async () => success(await backend.admin.verify('status'))),
     route('POST', 'verification', async ({ form }) => {
+      // `accept_losses` gives up the samples that cannot be repaired
       return success(await backend.admin.verify(isSet(form, 'accept_losses') ? 'acceptLosses' : 'start'))
     }),
   ]

@@ -34,7 +34,10 @@ export interface ClusterBackend {
   drainDead?(nodes: readonly string[]): Promise<void>
   /** Returns a node that is drained or being drained to service. */
   restore(node: string): Promise<void>
-  /** Gives the targets on loopback with these `instance` labels to the machine of a node. */
+  /**
+   * Gives the targets on loopback with these `instance` labels to the machine of a node. Only that machine scrapes them
+   * from then on, because a loopback address is a different target on each machine.
+   */
   assign(node: string, instances: readonly string[]): Promise<readonly AssignedTarget[]>
   /** Distributes the work as evenly as possible over the nodes. */
   rebalance(): Promise<void>
@@ -46,6 +49,7 @@ export interface ClusterBackend {
 const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
+  // A route of the admin API that changes the hive
   const orderRoute = (path: string, respond: (form: Form) => Promise<ClusterStatus>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
@@ -61,6 +65,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       return success(await respond(form))
     },
   })
+  // Like `orderRoute`, and responds with the status of the hive after the change
   const commandRoute = (path: string, execute: (form: Form) => Promise<void>): Route =>
     orderRoute(path, async (form) => {
       await execute(form)

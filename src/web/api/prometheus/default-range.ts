@@ -12,6 +12,7 @@ export type TimeRange = Readonly<{
 
 /**
  * @param rangeMs the length of the range if the request has no start; 0 if the feature is off, so that `given` applies.
+ * @param given the parsed `start` and `end`, with the route's own defaults in place of missing ones.
  */
 export function defaultRange(
   form: Form,

@@ -1,5 +1,7 @@
 // /api/promhive/discovered?search=…: the number of discovered targets in each scrape pool that match these words.
 // A browser would have to load all targets to count them.
+//
+// `kept` counts the targets that relabelling has kept, and `dropped` the others.
 import type { DiscoveredCounts } from '../../../../protocols/http/prometheus-responses.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import { discoveryText, wordsTest } from './target-selection.ts'

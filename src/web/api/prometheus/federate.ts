@@ -13,7 +13,7 @@ const wholeBytesMax = 1 << 20
 
 const isTemporary = ({ code }: PromhiveError): boolean => code === 'UNAVAILABLE' || code === 'QUERY_TIMEOUT'
 
-/** The metrics that the routes of all scopes share. */
+/** The metrics of federation. The route is built again for each tenant, and all its instances share them. */
 export function federationCounters({ metrics }: Edge) {
   const errors = metrics.counter(
     'prometheus_web_federation_errors_total',
@@ -49,7 +49,9 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
       const query = { matchers, startMs: endMs - backend.queries.lookbackMs, endMs, limit: 0 }
       const format = { kind, escaping, external: backend.status.externalLabels() }
       try {
+        // The response counts against the memory for queries. The text is the advice in the error if it does not fit
         return await reservedResponse(backend.series, cancellation, 'narrow match[]', async (reservation) => {
+          // `handOver` releases what the storage has reserved for the read, so that the result is not counted twice
           const found = await reservation.handOver(() => backend.series.federate({ ...query, format }, reservation))
           const bytes = federationBytes(found.values)
           reservation.reserve(bytes)

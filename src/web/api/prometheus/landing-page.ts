@@ -15,7 +15,10 @@ const links: readonly (readonly [path: string, what: string])[] = [
   ['/api/v1/status/tsdb', 'Storage'],
 ]
 
-/** A simple page for servers without the web application, with a description of the server and links. */
+/**
+ * A simple page for servers without the web application, with a description of the server and links.
+ * @param externalPath the path of the external URL, which precedes all links.
+ */
 export function landingPage(title: string, externalPath: string, build: BuildInfoData): string {
   const items = links.map(
     ([path, what]) => `<li><a href="${escapeHtml(externalPath + path)}">${escapeHtml(what)}</a></li>`,

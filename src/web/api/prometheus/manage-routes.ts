@@ -21,6 +21,7 @@ const get = ['GET']
 export function manageRoutes(edge: Edge): Route[] {
   const { agent } = edge.options
   const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
+  // The paths of the web application's pages. /trial is the report of `promhive try`, a trial beside a Prometheus
   const pages = [
     ...shown.map(([name]) => `/${name}`),
     ...(agent ? ['/agent'] : []),
@@ -133,6 +134,7 @@ function processRoutes(edge: Edge): Route[] {
       path: '/-/available',
       right: 'none',
       handler: () => {
+        // Rolling upgrades wait for this path. In a hive, a node may be ready before the upgrade can safely continue
         const why = backend.cluster?.whyNotAvailable() ?? null
         return why === null ? plain(200, `${options.appName} is Available.\n`) : plainError(503, why)
       },
@@ -267,6 +269,7 @@ function escapeQuery(query: string): string {
  * built.
  */
 async function page({ backend, options }: Edge, { caller }: ApiRequest, externalPath: string): Promise<ApiResponse> {
+  // '' leaves the application's own name as the title
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
   return (
     (await applicationPage(

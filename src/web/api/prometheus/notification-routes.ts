@@ -34,6 +34,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
             .filter(({ text }) => scope === null || text === notices.starting || text === notices.stopping)
             .map((one) => ({
               ...notificationData(one),
+              // Only admins see details. Without an access file, `caller` is null, and everybody does
               ...(one.details.length > 0 && (caller?.may('admin') ?? true) && { details: one.details }),
               ...(one.manual !== undefined && { manual: one.manual }),
             })),
@@ -48,6 +49,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
         id: 'notifications-live',
         summary: 'Current notifications, then new ones as a stream',
         response: { kind: 'events', description: 'Server-sent events.' },
+        // Only OpenAPI 3.2 can describe a stream of events
         since32: true,
       },
       needsReady: false,
@@ -64,6 +66,7 @@ function notificationData({ text, dateMs, active }: Notification): NotificationD
 /** The limit for unsent notifications of one subscriber. Slow subscribers can read missed ones in the list. */
 const unsentBytesMax = 64 << 10
 
+/** Returns a function that streams the notifications, or status 204 if there are too many subscribers. */
 function liveNotifications(
   edge: Edge,
   signal: AbortSignal,
@@ -71,6 +74,7 @@ function liveNotifications(
   let response: ServerResponse | null = null
   /** Notifications that arrive before the response is open. */
   const early: Notification[] = []
+  // The callback returns false for a notification that it drops
   const unsubscribe = edge.notifications.subscribe((notification) => {
     if (response === null) {
       early.push(notification)

@@ -48,6 +48,7 @@ const step = pair(number)
 const stats: Schema = ref('QueryStats')
 const cost: Schema = ref('QueryCostComparison')
 
+/** The `data` of a query's response with this `resultType`. */
 const result = (kind: string, values: Schema): Schema =>
   record({ resultType: oneOfTexts(kind), result: values, 'stats?': stats, 'cost?': cost })
 const health = { health: oneOfTexts('up', 'down', 'unknown') }

@@ -14,14 +14,17 @@ export type ApiOptions = EdgeOptions &
     corsOrigin: string
     enableLifecycle: boolean
     enableAdminApi: boolean
+    /** Whether the embedded Alertmanager's silences can be changed at this server's address. */
     enableSilences: boolean
+    /** Whether users may save rule groups and alert routes through the API. */
     enableConfigApi: boolean
     enableRemoteWriteReceiver: boolean
     remoteWriteMessages: readonly WriteMessage[]
     /** Labels that distinguish the servers of HA pairs in remote write. */
     replicaLabels: readonly string[]
-    /** Features of remote write: type-and-unit-labels, created-timestamp-zero-ingestion. */
+    /** Whether the feature type-and-unit-labels applies to remote write. */
     typeAndUnitLabels: boolean
+    /** Whether the feature created-timestamp-zero-ingestion applies to remote write. */
     startTimestampZeros: boolean
     /** Whether start timestamps from remote write are stored. */
     startTimestamps: boolean
@@ -31,6 +34,7 @@ export type ApiOptions = EdgeOptions &
     enableSearch: boolean
     /** Enables the routes, parameters and limits of --enable-feature=query-cost. */
     enableQueryCost: boolean
+    /** The largest `limit` that a search may have; 0 for any. */
     searchLimitMax: number
     /**
      * The time range of requests for series and labels, and of searches, if the request gives none. With 0, lists cover

@@ -27,6 +27,7 @@ export function orderRoutes(edge: Edge): Route[] {
   }))
 }
 
+/** Throws unless the admin API is enabled. */
 export function demandOrders({ enableAdminApi }: Edge['options']): void {
   if (!enableAdminApi)
     throw new PromhiveError(
@@ -37,11 +38,13 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
 
 /** The orders by their paths. Each resolves to the new status of its actors. */
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
+  // `demanded` throws for a missing parameter. Without `file`, the group may be in any file
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
   const orderTargets = async (form: Form, execute: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
     const job = form.first('job')
     const scrapeUrl = form.first('scrapeUrl')
     const scrapePool = job || demanded(form, 'scrapePool')
+    // `job` names both a pool and a value of the label `job`. Without `scrapeUrl`, all their targets are meant
     const addresses = [
       { scrapePool, scrapeUrl },
       ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl)),
@@ -65,6 +68,7 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
   const pause = async <T>(form: Form, execute: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
     const forMs = pauseOf(form)
     const found = await execute(forMs)
+    // A duration of 0 ends a pause
     return found.length === 0 && forMs > 0 ? execute(0) : found
   }
   return {

@@ -16,6 +16,7 @@ export function invalidParameter(name: string, why: string): PromhiveError {
   return badRequest(`invalid parameter ${quote(name)}: ${why}`)
 }
 
+/** The earliest and latest time as Prometheus' Go clients print them. Their years do not fit RFC 3339. */
 const minTimeText = '-292273086-05-16T16:47:06Z'
 const maxTimeText = '292277025-08-18T07:12:54.999999999Z'
 
@@ -58,6 +59,7 @@ export function timeOr(form: Form, name: string, otherwise: number): number {
   return ms
 }
 
+/** The limit of a duration in Go, in nanoseconds. */
 const int64Nanos = 2 ** 63
 
 /**
@@ -136,6 +138,7 @@ export type BucketParameters = Readonly<{ replicaLabels?: readonly string[]; res
  */
 export function bucketParametersOf(form: Form): Readonly<{ bucket?: BucketParameters }> {
   const named = form.all('replicaLabels[]')
+  // Null if the request makes no choice, so that the server's setting applies. The same holds for `resolution`
   const replicaLabels = !isOn(form, 'dedup') ? [] : named.length > 0 ? named : null
   const resolution = form.first('max_source_resolution') === 'auto' ? 'auto' : durationOr(form, 'max_source_resolution')
   if (typeof resolution === 'number' && resolution < 0)
@@ -154,5 +157,6 @@ function isOn(form: Form, name: string): boolean {
 
 /** Rounds towards zero to whole milliseconds, the precision of the storage. */
 export function wholeMs(ms: number): number {
+  // Rounds to nanoseconds first, so that a float just below a whole number does not lose a millisecond
   return Math.trunc(Math.round(ms * 1e6) / 1e6)
 }

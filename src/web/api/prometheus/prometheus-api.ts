@@ -51,7 +51,8 @@ export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifica
  * The running API, with two functions of its remote-write receiver:
  * - `releaseIdle` forgets the series that were not sent for `idleMs`. The server calls it after a deletion, so that
  *   deleted series stop counting against the limits.
- * - `resumePairs` passes the receiver its journal for HA pairs of senders, once the storage is open.
+ * - `resumePairs` passes the receiver its journal for HA pairs of senders, once the storage is open. An HA pair is two
+ *   servers that scrape the same targets, whose samples are stored only once.
  */
 export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
 
@@ -65,6 +66,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
         appender: backend.appender,
         metadata: backend.metadata,
         nowMs: () => clock.nowMs(),
+        // Lets other work run on the event loop
         pause: () => new Promise((resolve) => void clock.after(0, resolve)),
         logger,
         metrics,
@@ -105,6 +107,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
     return {
       addresses: api.addresses,
       releaseIdle: (idleMs) => receiver?.sweep(idleMs),
+      // Without a receiver, nobody needs the journal, so it is closed
       resumePairs: (log) => receiver?.resume(log) ?? log.close(),
       close: async (graceMs) => {
         await api.close(graceMs)

@@ -14,7 +14,9 @@ export type RequestOrigin = Readonly<{
   clientIp: string
   method: string
   path: string
+  /** The request's span, if it is traced. */
   span?: Span | null
+  /** The caller, tenant and dashboard to which the costs of a query are attributed. */
   requester?: Requester
 }>
 

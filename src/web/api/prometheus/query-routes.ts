@@ -107,6 +107,7 @@ export type ChangesQuery = QueryOptions &
     startMs: number
     endMs: number
     baselineMs: number
+    /** Whether similar series share one entry of the result. */
     isGrouped: boolean
     /** The types that targets and senders have declared. */
     declarations: readonly Readonly<{ job: string | null; metric: string; type: MetricType }>[]
@@ -234,6 +235,7 @@ const nocacheParameter = parameter(
 )
 
 const estimateDescription = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
+/** The warning for a response that `limit` has cut. */
 export const truncated = 'results truncated due to limit'
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
@@ -502,6 +504,10 @@ function stepOf(form: Form): number {
   }
 }
 
+/**
+ * Reads the parameters that all kinds of queries share. It also reserves memory, and may wait for that.
+ * @param limit the maximum number of series; 0 for no limit.
+ */
 export async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
   const { form } = request
   const timeoutMs = durationOr(form, 'timeout')

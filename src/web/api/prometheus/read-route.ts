@@ -34,7 +34,10 @@ import { checkPatterns } from '../../../core/model/matching.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
-/** The limit for concurrent reads and its metrics, which the routes of all scopes share. */
+/**
+ * The limit for concurrent reads (`places`) and its metrics. The route is built again for each tenant, and all its
+ * instances share them.
+ */
 export function readGate({ options, metrics }: Edge) {
   const queries = metrics.gauge(
     'prometheus_remote_read_handler_queries',
@@ -109,6 +112,7 @@ async function respond(
   try {
     await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
     request = decodeReadRequest(body.bytes)
+    // Throws if the regular expressions would take too much memory
     checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
   } catch (thrown) {
     if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal)) return plainError(400, thrown.message)

@@ -6,11 +6,13 @@ import type { ApiRequest } from '../edge/routes.ts'
 type Request = Pick<ApiRequest, 'caller' | 'webUser' | 'remoteAddress' | 'scope' | 'header'>
 
 export function requesterOf(request: Request): Requester {
+  // The tenants to which the request is restricted, such as `shop|bank`; '' if it is not restricted
   const tenant = tenantText(request.scope?.matchers, request.caller?.scopeLabel ?? '')
   return { caller: callerOf(request), tenant, dashboard: dashboardOf(request) }
 }
 
 function callerOf({ caller, webUser, remoteAddress }: Request): Requester['caller'] {
+  // Without an access file, `caller` is null, and only the user of the web configuration is known
   const name = caller === null ? webUser() : caller.name
   if (name === '') return { kind: 'address', name: remoteAddress }
   return { kind: caller?.credential === 'token' ? 'token' : 'user', name: boundedName(name) }
@@ -18,6 +20,7 @@ function callerOf({ caller, webUser, remoteAddress }: Request): Requester['calle
 
 function dashboardOf({ header }: Request): Requester['dashboard'] {
   if (header(panelHeaders.dashboard) === '') return null
+  // `boundedName` shortens a text to one short line
   const text = (name: string): string => boundedName(decoded(header(name)))
   return {
     kind: header(panelHeaders.source) === 'promhive' ? 'promhive' : 'grafana',

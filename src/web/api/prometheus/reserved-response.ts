@@ -16,7 +16,10 @@ export interface ReadMemory {
 /** Smaller responses fit into the socket's buffer, so their memory is not kept reserved while they are sent. */
 const heldBytesMin = 64 << 10
 
-/** Makes a response within the memory for queries, and keeps that memory reserved until the response has been sent. */
+/**
+ * Makes a response within the memory for queries, and keeps that memory reserved until the response has been sent.
+ * @param advice tells the user how to request less, in the error for a read that needs too much memory.
+ */
 export function reservedResponse(
   memory: ReadMemory,
   signal: Cancellation,

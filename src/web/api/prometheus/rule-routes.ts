@@ -78,6 +78,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         const groupNames = new Set(form.all('rule_group[]'))
         const files = new Set(form.all('file[]'))
         const selectors = matcherSets(language, form.all('match[]')).map(compileMatchers)
+        // The remaining parameters are read only from the URL
         const url = urlForm(query)
         const type = url.first('type').toLowerCase()
         if (type !== '' && type !== 'alert' && type !== 'record')
@@ -181,6 +182,9 @@ export function groupData(
     limit: group.limit,
     evaluationTime: group.evaluationMs / 1000,
     lastEvaluation: timeText(group.lastEvaluationMs),
+    // The rest are extensions of Promhive. After a downtime, queries lack recent samples until `warmUpUntil`, so
+    // earlier alerts are kept until then. `ownerReason` says which node of a hive evaluates the group and why, if that
+    // is unusual. `owner` has the labels of the group's tenant, and `saved` is set if it was saved through the API
     ...(group.warmUpUntilMs !== undefined && { warmUpUntil: timeText(group.warmUpUntilMs) }),
     ...(group.pausedUntilMs !== undefined && { pausedUntil: timeText(group.pausedUntilMs) }),
     ...(group.ownerReason !== undefined && { ownerReason: group.ownerReason }),
@@ -250,6 +254,7 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
   }
 }
 
+/** An extension of Promhive: a selector of a rule that finds no series. */
 function emptySelectorData({ lastSampleMs, ...empty }: EmptySelector): EmptySelectorData {
   return { ...empty, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
 }
@@ -259,6 +264,7 @@ function bytesOf(alerts: readonly AlertData[]): number {
   const texts = alerts
     .values()
     .flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
+  // 32 bytes stand for the name and the punctuation around each value
   return texts.reduce((bytes, { length }) => bytes + 32 + length, 0)
 }
 

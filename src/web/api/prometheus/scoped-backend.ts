@@ -1,6 +1,8 @@
 // The backend as a tenant sees it. All reads of a restricted request pass through here
 // (src/web/api/edge/access/scoped-routes.ts). Methods are listed one by one, so that a new one does not compile until
 // somebody has decided how to restrict it.
+//
+// A scope is the matchers that restrict a request, such as `team="shop"`.
 import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
@@ -35,6 +37,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     targets,
     rules,
     backtests: scopedBacktests(backend.backtests, scope),
+    // `over` gives the dashboards that the scope may see, and generates the built-in ones from its own data
     dashboards: backend.dashboards.over(
       { ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') },
       scope,
@@ -120,6 +123,7 @@ function scopedTargets(
   const counts: TargetsBackend['counts'] = (filter, warnings) =>
     targets.counts({ ...filter, scope: scope.matchers }, warnings)
   const metadata = async (metric: string) => {
+    // A target that exposes `push_time_seconds` is a Pushgateway
     const [all, pushTimes] = await Promise.all([targets.metadata(metric), targets.metadata('push_time_seconds')])
     // Any tenant may have written the types and help texts of a shared Pushgateway.
     const pushgateways = new Set(
@@ -190,6 +194,8 @@ function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
 }
 
 function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
+  // `owner` has the labels of the group's tenant, whose series are all that the group reads. `saved` is set if the
+  // group was saved through the API. A group that reads only within the scope is shown whole
   const { owner = emptyLabels, saved, file } = group
   const isWithin = scope.includes(owner) && scope.matchers.every(({ name }) => labelValue(owner, name) !== '')
   // Grafana expects the namespace of a saved group as its file. The namespaces of several tenants could collide.

@@ -55,6 +55,7 @@ class SearchParser {
     return expression
   }
 
+  /** Parses operands that are joined by OR. `isNegated`: an odd number of NOTs applies to them. */
   #either({ isNegated }: Readonly<{ isNegated: boolean }>): SearchExpression {
     let left = this.#both(isNegated)
     while (this.#token.kind === 'OR') {
@@ -64,6 +65,7 @@ class SearchParser {
     return left
   }
 
+  /** Parses operands that are joined by AND. */
   #both(isNegated: boolean): SearchExpression {
     let left = this.#single(isNegated)
     while (this.#token.kind === 'AND') {
@@ -73,6 +75,7 @@ class SearchParser {
     return left
   }
 
+  /** Parses a word, a negation, or an expression in parentheses. */
   #single(isNegated: boolean): SearchExpression {
     const { kind, text } = this.#token
     if (kind === 'NOT') return this.#nested(() => this.#single(!isNegated))
@@ -89,6 +92,7 @@ class SearchParser {
     return inner
   }
 
+  /** Skips the current token, NOT or `(`, and parses what follows it one level deeper. */
   #nested(parse: () => SearchExpression): SearchExpression {
     if (this.#depth >= nestingMax) throw this.#problem(`nesting depth exceeds maximum of ${nestingMax}`)
     this.#depth++
@@ -100,6 +104,7 @@ class SearchParser {
 
   #next(): Token {
     const text = this.#text
+    // Skips whitespace. 'end' is only a text that is not whitespace, so that the loop stops at the end
     while (' \t\n\r'.includes(text[this.#at] ?? 'end')) this.#at++
     const at = this.#at
     const first = text[at]
@@ -178,6 +183,7 @@ export function expressionScorer(expression: SearchExpression, search: Omit<Sear
 function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (value: string) => ScoreSums {
   if (node.kind === 'term') {
     const word = search.caseSensitive ? node.text : node.text.toLowerCase()
+    // A satisfied negation uses no word, and has the sum 0 at index 0. A matching word has its score at index 1
     const accepted = Float64Array.of(0)
     if (node.isNegated) return (value) => (value.includes(word) ? noMatch : accepted)
     const score = termScorer(word, search)
@@ -201,6 +207,7 @@ function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (v
     if (a.length === 0) return noMatch
     const b = right(value)
     if (b.length === 0) return noMatch
+    // AND: each alternative on the left joins each one on the right, so their counts of words and their sums add up
     const out = new Float64Array(a.length + b.length - 1).fill(-1)
     for (let i = 0; i < a.length; i++) {
       if (a[i]! < 0) continue

@@ -57,6 +57,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
   const metadataByName = async (): Promise<MetadataByName> => {
     const nowMs = clock.monotonicMs()
     if (metadata === null || nowMs - metadata.builtMs >= metadataAgeMaxMs) {
+      // Collects the metadata of all metrics (''), from scrapes and from remote write and OTLP
       const byName = new MetadataByName()
       for (const { entries } of (
         await Promise.all([backend.targets.jobMetadata(''), backend.targets.writtenMetadata('')])
@@ -67,6 +68,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     }
     return metadata.byName
   }
+  // Reads label values within the memory for queries. The text is the advice in the error if they do not fit
   const valuesOf: typeof backend.series.labelValues = (name, query, signal) =>
     backend.series.reserving(signal, 'narrow match[], shorten the range', (reservation) =>
       backend.series.labelValues(name, query, reservation),
@@ -152,6 +154,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
 type Search = Readonly<{
   query: SeriesQuery
   warnings: readonly string[]
+  /** How well a value matches, from 0 to 1; null if it does not. */
   score: (value: string) => number | null
   compare: (a: Result, b: Result) => number
   includeScore: boolean
@@ -162,6 +165,7 @@ type Search = Readonly<{
 function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: string): Search {
   if (!options.enableSearch) throw new PromhiveError('UNAVAILABLE', 'search API disabled')
   if (options.agent) throw new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent')
+  // Throws if a parameter is malformed
   form.demand()
   const nowMs = clock.nowMs()
   const given = {
@@ -218,6 +222,7 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
       matchers,
       startMs,
       endMs,
+      // All values are read, because `limit` applies only after scoring and sorting
       limit: 0,
       partialResponse: partialResponseOf(form),
       ...bucketParametersOf(form),
@@ -280,6 +285,7 @@ function stream(
       at += batch.length
       const line = {
         results: batch.map((result) => (search.includeScore ? withScore(write(result), result.score) : write(result))),
+        // Only the first line has the warnings
         ...(at === batch.length && warnings.length > 0 && { warnings }),
       }
       if (!response.write(JSON.stringify(line) + '\n') && !signal.aborted) {

@@ -1,11 +1,12 @@
 // Scores how well a name matches a search text, from 0 (no match) to 1. Texts are compared by code points.
 // Source: prometheus web/api/v1 search_filters.go, util/strutil.
 
+/** Returns null for a value that does not match. */
 export type Scorer = (value: string) => number | null
 export type SearchTerms = Readonly<{
   terms: readonly string[]
   algorithm: 'subsequence' | 'jarowinkler'
-  /** From 0 to 1. */
+  /** From 0 to 1. The lowest score at which a fuzzy match counts. */
   threshold: number
   caseSensitive: boolean
 }>
@@ -64,6 +65,8 @@ function substringScore(term: string, value: string): number | null {
  * Scores texts that contain all characters of the pattern in order. Each run of consecutive matches adds the square of
  * its length. Each gap subtracts its share of the text, and the text after the last run subtracts half of its share.
  * Matches greedily from each possible start. Only an equal text scores 1.
+ * @param pattern the code points of the search term.
+ * @param text the code points of `value`.
  */
 export function subsequenceScore(pattern: readonly string[], value: string, text: readonly string[]): number {
   if (pattern.length === 0) return 1
@@ -79,6 +82,7 @@ export function subsequenceScore(pattern: readonly string[], value: string, text
   return best < 0 ? 0 : (best / pattern.length ** 2) * 0.999
 }
 
+/** The unscaled score of a greedy match that begins at `start`; null if the rest of the text lacks the pattern. */
 function scoreFrom(pattern: readonly string[], text: readonly string[], start: number): number | null {
   let score = 0
   let matched = 0
@@ -102,6 +106,7 @@ function scoreFrom(pattern: readonly string[], text: readonly string[], start: n
 export function jaroWinkler(a: readonly string[], b: readonly string[]): number {
   const [short, long] = a.length <= b.length ? [a, b] : [b, a]
   if (short.length === 0) return long.length === 0 ? 1 : 0
+  // Equal characters match only if their positions differ by at most this
   const reach = Math.max(Math.floor(long.length / 2) - 1, 0)
   const taken = new Uint8Array(long.length)
   const matches: string[] = []
@@ -115,6 +120,7 @@ export function jaroWinkler(a: readonly string[], b: readonly string[]): number 
   }
   const count = matches.length
   if (count === 0) return 0
+  // Counts the matching characters that are in a different order in the two texts
   let swapped = 0
   let k = 0
   for (let j = 0; j < long.length; j++) if (taken[j] === 1 && long[j] !== matches[k++]) swapped++

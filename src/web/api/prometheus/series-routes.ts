@@ -45,13 +45,18 @@ export type SeriesQuery = Scoped &
     matchers: readonly (readonly Matcher[])[]
     startMs: number
     endMs: number
+    /** The maximum number of results; 0 for no limit. */
     limit: number
-    /** The same as for queries. */
+    /** In a hive: whether the response may lack what no available node has, and warn instead. Default: true. */
     partialResponse?: boolean
+    /** Parameters for reading from object storage. */
     bucket?: BucketParameters
     /** Reads only local samples. Set by callers that need only current series. */
     skipsBucket?: boolean
-    /** Set when the server checks a selector of its own rules. The metrics then do not count as used. */
+    /**
+     * Set when the server checks a selector of its own rules. The record of which metrics are used then ignores this
+     * request.
+     */
     isCheck?: boolean
   }>
 
@@ -165,6 +170,7 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async ({ form, cancellation, parameters }) => {
         const given = parameters['name'] ?? ''
+        // Decodes a name in the form `U__…`
         const name = unescapeName(given, 'values')
         if (name === '' || !name.isWellFormed() || name.includes('\ufffd'))
           throw badRequest(`invalid label name: ${quote(name)}`)
@@ -196,6 +202,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
     },
     serverOnly: true,
     handler: async ({ form, cancellation }) => {
+      // Throws if a parameter is malformed
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
       const { query, warnings } = seriesQuery(edge, form, { nameMatch: true })
@@ -209,6 +216,7 @@ export function matcherSets(language: QueryLanguage, texts: readonly string[]): 
   let bytes = 0
   const sets = texts.map((text) => {
     const matchers = language.selector(text)
+    // Adds up the memory of all regular expressions, and throws if it is too much
     bytes = checkPatterns(matchers, bytes)
     return matchers
   })
@@ -220,6 +228,7 @@ export function matcherSets(language: QueryLanguage, texts: readonly string[]): 
   return sets
 }
 
+/** With `nameMatch`, errors in selectors name the parameter match[]. */
 function seriesQuery(
   { backend, options, clock }: Edge,
   form: Form,
@@ -238,6 +247,10 @@ function seriesQuery(
   }
 }
 
+/**
+ * Responds within the memory for queries.
+ * @param more further warnings for the response.
+ */
 function listResponse(
   series: SeriesBackend,
   query: ListQuery,

@@ -25,7 +25,9 @@ export interface StatusBackend {
   monitors(): Promise<MonitorsStatus | null>
   /** The content of the bucket; null without one. */
   history(): Promise<HistoryOverview | null>
+  /** The memory budget, and the use of the limits for series. */
   limits(): Promise<LimitsResponse>
+  /** The limits of these tenants only. */
   tenantLimits(tenants: readonly string[]): Promise<TenantLimitsResponse>
   /** The values of flags as text, by name without dashes. */
   flags(): Readonly<Record<string, string>>
@@ -325,6 +327,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       serverOnly: true,
       forTenants: true,
       async handler({ scope, caller }) {
+        // A request has a scope if it is restricted. `scopeLabel` is the label whose values are the tenants
         if (scope === null) return success(await status.limits())
         const tenants = tenantsOf(scope.matchers, caller?.scopeLabel ?? '')
         if (tenants.length > 0 && scope.matchers.length === 1) return success(await status.tenantLimits(tenants))
@@ -354,6 +357,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
 function protoJson(family: MetricFamily): unknown {
   const metrics = new Map<string, Record<string, unknown>>()
   for (const { suffix, labels, value } of family.samples) {
+    // `labels` alternates names and values. This drops both the name and the value of `le` or `quantile`
     const own = labels.filter((_, i) => !isExtra(labels[i - (i % 2)]!, suffix, family.kind))
     const key = labelsKey(own)
     let metric = metrics.get(key)
@@ -368,6 +372,7 @@ function protoJson(family: MetricFamily): unknown {
       if (suffix === '_sum') body['sampleSum'] = jsonNumber(value)
       else if (suffix === '_count') body['sampleCount'] = String(value)
       else {
+        // The last label is `le` or `quantile`
         const at = Number(labels[labels.length - 1]!.replace('+Inf', 'Infinity'))
         if (family.kind === 'summary') {
           const list = (body['quantile'] ??= []) as unknown[]

@@ -27,6 +27,7 @@ export async function targetsOverview(
   const reasons = new Map<string, number>()
   const byPool = new Map<string, typeof counts>()
   for (const { scrapePool, health: state, reason, count } of await source.counts(filter, warnings)) {
+    // The totals cover all states. The filter `health` applies only to the reasons and pools
     counts[state] += count
     if (health.length > 0 && !health.includes(state)) continue
     if (state === 'down') reasons.set(reason, (reasons.get(reason) ?? 0) + count)
@@ -34,6 +35,7 @@ export async function targetsOverview(
     byPool.get(scrapePool)![state] += count
   }
   const pools = [...byPool].sort((a, b) => b[1].down - a[1].down || compareText(a[0], b[0]))
+  // Divides `targetsMax` among the pools, beginning with those that have the most failing targets
   const limits: [pool: string, limit: number][] = []
   let left = targetsMax
   for (const [name, { up, down, unknown }] of pools) {
@@ -71,6 +73,7 @@ const targetData = ({
   lastScrape: timeText(lastScrapeMs),
   lastScrapeDuration: lastScrapeDurationMs / 1000,
   health,
+  // In a hive: which node scrapes the target and why, if that is unusual
   ...(ownerReason !== undefined && { ownerReason }),
   ...(pausedUntilMs !== undefined && { pausedUntil: timeText(pausedUntilMs) }),
 })

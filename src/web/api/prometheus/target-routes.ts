@@ -42,6 +42,7 @@ export interface TargetsBackend extends TargetSource {
   /** The number of dropped targets by scrape pool, including those that are not kept for display. */
   droppedCounts(): Promise<Readonly<Record<string, number>>>
   scrapePools(): Promise<readonly string[]>
+  /** The current failures of service discovery. `set` names a scrape job, or an entry of `alerting.alertmanagers`. */
   discoveryTroubles(): Promise<readonly DiscoveryTrouble[]>
   /** A scrape configuration as YAML, with secrets hidden. Throws NOT_FOUND with `unable to find a scrape config …`. */
   scrapePoolConfig(pool: string): string
@@ -309,6 +310,7 @@ export function targetData(target: ActiveTarget, options: Edge['options']): Targ
     health: target.health,
     scrapeInterval: target.scrapeInterval,
     scrapeTimeout: target.scrapeTimeout,
+    // In a hive: which node scrapes the target and why, if that is unusual
     ...(target.ownerReason !== undefined && { ownerReason: target.ownerReason }),
     ...(target.pausedUntilMs !== undefined && { pausedUntil: timeText(target.pausedUntilMs) }),
   }
@@ -321,6 +323,7 @@ export function demanded(form: Form, name: string): string {
   return value
 }
 
+/** Gives errors about a scrape pool, such as an unknown name, the status and wording that Prometheus has. */
 async function ofPool<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()

@@ -17,7 +17,10 @@ export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): stri
   return `${scrapePool}\xff${scrapeUrl}\xff${labelsKey(labels)}`
 }
 
-/** With limits, failing targets come first in each pool. Otherwise targets keep their order. */
+/**
+ * With limits, failing targets come first in each pool. Otherwise targets keep their order. `limits` lists the pools to
+ * include, each with its maximum number of targets.
+ */
 export function selectTargets(
   targets: readonly ActiveTarget[],
   { health = [], limits, ...filter }: TargetSelection,
@@ -37,6 +40,7 @@ export function selectTargets(
 /**
  * Counts targets by pool, health and reason. A target that is moving between nodes gets an entry of its own with its
  * key, because another node may count it too.
+ * `movingHashes` has the `shortHash` of each target that some node knows to be moving.
  */
 export function countTargets(
   targets: readonly ActiveTarget[],
@@ -58,7 +62,7 @@ export function countTargets(
 
 /**
  * Counts each target of a hive once. Of two nodes that scrape a target, only one may know that it is moving, for
- * example when a stand-in takes over from a node that is merely slow. So if any target is moving, a second request
+ * example when one node takes over from another that is merely slow. So if any target is moving, a second request
  * tells all nodes which targets to list separately.
  */
 export async function countTargetsOnce(
@@ -119,6 +123,10 @@ export function discoveryText(pool: string, ...all: readonly Labels[]): string {
   return text
 }
 
+/**
+ * An empty `pool` or `search` selects all targets. `searchesDiscovery` searches the labels from discovery too, instead
+ * of the URL and the error. `scope` has the matchers that restrict a tenant's request.
+ */
 function targetTest({
   pool = '',
   search = '',

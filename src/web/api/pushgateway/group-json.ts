@@ -1,4 +1,4 @@
-// A group in the format of /api/v1/metrics.
+// Converts a group, the metrics that were pushed under one grouping key, to the format of /api/v1/metrics.
 import { BucketList } from '../../../core/model/histogram-buckets.ts'
 import { labelsToObject } from '../../../core/model/labels.ts'
 import { formatFloatG } from '../../../core/model/number-text.ts'
@@ -36,6 +36,7 @@ export function metricJson(type: FamilyType, metric: PushedMetric): Record<strin
   const { values, summary, histogram } = valuesOf(metric)
   const labels = labelsToObject(metric.labels)
   if (summary !== null) {
+    // `summary.quantiles` alternates quantiles and their values
     const quantiles: Record<string, string> = {}
     for (let i = 0; i < summary.quantiles.length; i += 2)
       quantiles[formatFloatG(summary.quantiles[i]!)] = formatFloatG(summary.quantiles[i + 1]!)
@@ -58,6 +59,7 @@ export function metricJson(type: FamilyType, metric: PushedMetric): Record<strin
  * listed.
  */
 function nativeBuckets(message: HistogramMessage): WireBucket[] {
+  // Only these schemas have exponential buckets
   if (message.schema < -4 || message.schema > 8) return []
   const list = new BucketList()
   try {
@@ -67,6 +69,7 @@ function nativeBuckets(message: HistogramMessage): WireBucket[] {
     throw thrown
   }
   const buckets: WireBucket[] = []
+  // Each bucket is: a code for the bounds that belong to it, the lower bound, the upper bound, and the count
   for (let i = 0; i < list.length; i++) {
     if (list.counts[i] !== 0)
       buckets.push([

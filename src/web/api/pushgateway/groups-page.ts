@@ -1,4 +1,6 @@
 // The page with all groups, their metrics, and buttons to delete them. All pushed text is escaped.
+//
+// A group is the metrics that were pushed under one grouping key.
 import type { ApiResponse } from '../edge/envelope.ts'
 import { labelsToObject } from '../../../core/model/labels.ts'
 import { escapeHtml } from '../../../core/base/escapes.ts'
@@ -46,11 +48,13 @@ function groupHtml({ labels, isLastPushGood, families }: GroupView, externalPath
   const named = Object.entries(labels)
     .map(([name, value]) => `${name}="${value}"`)
     .join(', ')
+  // In the paths of a Pushgateway, `=` stands for an empty value in base64
   const encoded = (text: string): string => Buffer.from(text).toString('base64url') || '='
   const others = Object.entries(labels).filter(([name]) => name !== 'job')
   const path = [['job', labels['job'] ?? ''], ...others]
     .map(([name, value]) => `/${encodeURIComponent(name!)}@base64/${encoded(value!)}`)
     .join('')
+  // The Pushgateway adds these metrics itself, so the table leaves them out
   const isOwn = (name: string): boolean => name === 'push_time_seconds' || name === 'push_failure_time_seconds'
   const rows = families
     .filter(({ family }) => !isOwn(family.name))
@@ -78,6 +82,7 @@ function ownLabels(metric: PushedMetric, ofGroup: GroupView['labels']): string {
 
 function valueText(type: FamilyType, metric: PushedMetric): string {
   const { labels: _, value, ...rest } = metricJson(type, metric)
+  // Numbers get JavaScript's spelling. Texts that it cannot parse, such as `+Inf`, stay as they are
   if (value !== undefined) return String(Number(value)) === 'NaN' ? String(value) : String(Number(value))
   return Object.entries(rest)
     .map(([name, one]) => `${name} ${typeof one === 'string' ? one : JSON.stringify(one)}`)

@@ -1,4 +1,7 @@
 // The script of the page with all groups.
+//
+// It runs the buttons that delete one group of pushed metrics, or all of them. `ownPageHeader` proves to the server's
+// check against CSRF that the request comes from its own page.
 import { ownPageHeader } from '../../../../protocols/http/own-page.ts'
 
 export const groupsScript = [

@@ -16,6 +16,7 @@ export type PushBody = Readonly<{
 
 const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
+/** A body that names one of these is still parsed as it is. The list only gives a better error if that fails. */
 const unsupportedCompressions = ['br', 'deflate', 'zstd']
 
 /**
@@ -34,6 +35,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
       /^application\/vnd\.google\.protobuf\b/.test(type) &&
       /proto="?io\.prometheus\.client\.MetricFamily"?/.test(type) &&
       /encoding="?delimited"?/.test(type)
+    // Reserves the memory that parsing will take, and may wait for it
     await memory.acquireParsed(bytes, isProtobuf ? pushedProtobufCost : pushedTextCost)
     return {
       bytesReceived: body.bytes.length,
@@ -96,6 +98,7 @@ function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
   return Uint8Array.from(Buffer.concat(parts))
 }
 
+/** The checksum of a frame, as snappy's framing format defines it. */
 function maskedCrc(data: Uint8Array): number {
   const crc = crc32c(data)
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0

@@ -3,7 +3,9 @@
 import protobuf from 'protobufjs/minimal.js'
 import { weights } from '../../../core/base/memory/text-cost.ts'
 
+/** The memory of one parsed metric family, without its series. */
 const familyBytes = 600
+/** The memory of one parsed series, without its labels. */
 const seriesBytes = 400
 /** 6 bytes for each byte of the text, plus the cost of a series for each line, and of a label for each `=`. */
 const linesCost = weights(6, { '\n': seriesBytes, '=': 80 })
@@ -37,6 +39,7 @@ export function pushedProtobufCost(body: Uint8Array): number {
       for (const end = reader.uint32() + reader.pos; reader.pos < end;) {
         const start = reader.pos
         const tag = reader.uint32()
+        // The lowest three bits of a tag are the wire type
         reader.skipType(tag & 7)
         if (tag === metricTag) bytes += seriesBytes
         longestFieldBytes = Math.max(longestFieldBytes, reader.pos - start)

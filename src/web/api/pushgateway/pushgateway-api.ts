@@ -78,6 +78,7 @@ export type PushgatewayTools = Readonly<{
   gather: () => Promise<readonly MetricFamily[]>
 }>
 
+/** Returns all that the HTTP server needs to serve a Pushgateway: routes, error responses and request metrics. */
 export function pushgatewaySurface(
   options: PushgatewayOptions,
   backend: PushgatewayBackend,
@@ -140,6 +141,7 @@ export function pushgatewaySurface(
   }
 
   const routeDefaults = { needsReady: false, api: false }
+  // `right` is what a caller needs if there is an access file. `label` is the label `handler` of the request metrics
   const route = (
     methods: readonly string[],
     path: string,
@@ -160,6 +162,7 @@ export function pushgatewaySurface(
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
   const groups = ({ scope }: ApiRequest) =>
     backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
+  // Tenants do not see the flags
   const status = ({ scope }: ApiRequest) => (scope === null ? backend.status() : { ...backend.status(), flags: {} })
   const page = (request: ApiRequest): ApiResponse => groupsPage(groups(request), status(request), externalPath)
   const quit = (): ApiResponse => {

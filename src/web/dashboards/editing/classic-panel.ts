@@ -1,4 +1,7 @@
 // Edits one panel in Grafana's classic format.
+//
+// `migratedPanel` returns a converted copy of a panel of an obsolete type, such as `graph` or `singlestat`, and any
+// other panel itself. `objectAt` and `listAt` create a missing value; `recordOf` and `listOf` only read.
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { migratedPanel } from '../old-panels.ts'
 import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
@@ -19,6 +22,7 @@ export class ClassicPanel implements EditablePanel {
     this.json['type'] = type
   }
 
+  /** The type in the file if it is obsolete; else ''. */
   get oldType(): string {
     return migratedPanel(this.json) === this.json ? '' : textOf(this.json['type'])
   }
@@ -27,10 +31,12 @@ export class ClassicPanel implements EditablePanel {
     return listOf(this.json['targets']).map((one) => ({ ref: textOf(mutable(one)['refId']), spec: mutable(one) }))
   }
 
+  /** The object with the panel's `title` and `description`. */
   heading(): Mutable {
     return this.json
   }
 
+  /** '' removes the unit. `singlestat` and `graph` get it in their own keys, so that they need no conversion. */
   setUnit(unit: string): void {
     const { json } = this
     if (json['type'] === 'singlestat') json['format'] = unit || 'none'
@@ -72,6 +78,7 @@ export class ClassicPanel implements EditablePanel {
     listAt(this.json, 'transformations').splice(index, 1)
   }
 
+  /** Appends an empty query with the data source of the last one. `ref` is Grafana's letter for the query. */
   addQuery(ref: string): void {
     const targets = listAt(this.json, 'targets')
     targets.push({ refId: ref, datasource: structuredClone(mutable(targets.at(-1))['datasource']), expr: '' })

@@ -26,6 +26,7 @@ export interface Format {
   place(path: string, place: Place): string
   /** @param row counts from 1; 0 is above the first row. */
   move(path: string, row: number, place: Place): string
+  /** Sets the variable for each of whose values the panel is repeated, and how the copies are arranged. */
   repeat(path: string, change: RepeatChange): void
   addRow(title: string): void
   /** Methods that take a row throw BAD_REQUEST if there is no such row, or if it has no title. */
@@ -51,6 +52,7 @@ export interface EditablePanel {
   /** The object with the panel's `title` and `description`. */
   heading(): Mutable
   setUnit(unit: string): void
+  /** Sets the text of a text panel. */
   setContent(content: string): void
   /** The object with `defaults` and `overrides`. A panel of an old type has neither, and is converted first. */
   fieldConfig(): Mutable
@@ -60,6 +62,7 @@ export interface EditablePanel {
   transformations(): readonly Readonly<{ id: string; spec: Mutable }>[]
   addTransformation(index: number, id: string, options: Json): void
   removeTransformation(index: number): void
+  /** Appends an empty query. `ref` is Grafana's letter for the query. */
   addQuery(ref: string): void
   removeQuery(index: number): void
 }
@@ -85,6 +88,7 @@ export function listAt(owner: Mutable, key: string): unknown[] {
   return Array.isArray(list) ? list : (owner[key] = [])
 }
 
+/** Removes only the first such item. */
 export function removeWhere(list: unknown[], isRemoved: (item: Mutable) => boolean): void {
   const at = list.findIndex((item) => isRemoved(mutable(item)))
   if (at >= 0) list.splice(at, 1)

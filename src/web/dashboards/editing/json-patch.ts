@@ -84,6 +84,7 @@ function itemsOf(
   const byId = Map.groupBy(before.keys(), (i) => idOf(before[i]))
   byId.delete(undefined)
   return after.map((value, i) => {
+    // The index of the old item at this position; -1 for an item that was inserted
     const position = i >= after.length - tail ? i + before.length - after.length : i < before.length - tail ? i : -1
     const sameId = byId.get(idOf(value)) ?? []
     const was = sameId.length === 1 ? sameId[0]! : position
@@ -120,7 +121,9 @@ function joined({ text, indent }: Source, node: Node, children: readonly Child[]
   const nodes = node.children!
   const opening = text.slice(node.offset, nodes[0]!.offset)
   const separatorBefore = (i: number): string => text.slice(endOf(nodes[i - 1]!), nodes[i]!.offset)
+  // The separator for new children. With only one old child, it copies the whitespace after the opening bracket
   const usual = nodes.length > 1 ? separatorBefore(1) : `,${opening.slice(1) || (indent === '' ? '' : ' ')}`
+  // A child keeps the separator that preceded it. New children, and the one that used to be first, had none
   const parts = children.map(
     ({ text: own, was = 0 }, i) => (i === 0 ? '' : was > 0 ? separatorBefore(was) : usual) + own,
   )

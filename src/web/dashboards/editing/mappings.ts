@@ -1,4 +1,7 @@
 // Writes value mappings. The editor has a flat list of them, whereas one entry of the file may map several values.
+//
+// A mapping shows a text or colour in place of matching values. Its kind is `value`, `range`, `regex` or `special`
+// (such as null or NaN). `mappingsOf` lists the mappings in one entry.
 import type { MappingData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { mappingsOf } from '../fields.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
@@ -21,10 +24,12 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
     }),
   )
   const unused = Map.groupBy(stored, ({ mapping }) => keyOf(mapping))
+  // For each wanted mapping, the stored one that equals it, if any. Each stored one is used only once
   const equal = wanted.map((mapping) => unused.get(keyOf(mapping))?.shift())
   // Wanted mappings without an equal stored one are paired with the remaining stored ones in order, or else are new
   const taken = new Set(equal)
   const changed = stored.filter((one) => !taken.has(one))
+  // Grafana numbers the mappings in `result.index`. New ones get numbers after all existing ones
   let nextIndex = stored.reduce(
     (next, { result }) => Math.max(next, (numberOf(result['index']) ?? 0) + 1),
     stored.length,
@@ -54,6 +59,7 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
         options: { ...(origin?.['type'] === kind && recordOf(origin['options'])), ...condition, result },
       })
     } else {
+      // A new entry begins if the current one already maps this value, or if the mapping came from another entry
       if (values === null || match in values.options || (origin?.['type'] === 'value' && origin !== values.origin)) {
         // Without a prototype, any value can be a key
         values = { options: Object.create(null) as Mutable, origin }

@@ -1,6 +1,8 @@
 // Edits the settings of a panel's individual series, queries and columns. Grafana stores most of them as overrides:
 // `{ matcher: { id, options }, properties: [{ id, value }] }`, where the matcher selects a series by its name or query.
 // Columns are hidden and renamed by the transformation `organize`.
+//
+// `objectAt` and `listAt` create a missing value; `mutable`, `recordOf` and `listOf` only read.
 import { listOf, recordOf, textOf } from '../json.ts'
 import { listAt, mutable, objectAt, removeWhere, type EditablePanel, type Mutable } from './format.ts'
 
@@ -44,6 +46,7 @@ export function setSeriesColor(panel: EditablePanel, name: string, color: string
   else Object.assign(objectAt(colorIn(existing)!, 'value'), value)
 }
 
+/** Grafana's matcher for all series of one query, which it names by its ref, such as A. */
 const byQuery = 'byFrameRefID'
 
 /** The value '' removes the property. */
@@ -73,6 +76,7 @@ export function setRightAxis(panel: EditablePanel, { name, isOn, unit }: AxisCha
 function organizeOptions(panel: EditablePanel): Mutable {
   const all = panel.transformations()
   const last = all.findLast(({ spec }) => spec['disabled'] !== true)
+  // One with a `filter` applies only to some queries, so it cannot be reused
   if (last?.id === 'organize' && !('filter' in last.spec)) return objectAt(last.spec, 'options')
   const options = { excludeByName: {}, includeByName: {}, indexByName: {}, renameByName: {} }
   panel.addTransformation(all.length, 'organize', options)

@@ -1,4 +1,7 @@
 // The settings that each kind of panel needs to show the right values, here and in Grafana.
+//
+// They are written into Grafana's JSON, in which a value of undefined removes its key. `defaultsOf` gives a panel's
+// settings for all its series. A threshold with the value null covers all values below the next one.
 import { recordOf, textOf, type Json } from '../json.ts'
 import { defaultsOf, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
 
@@ -49,6 +52,7 @@ export function changeType(panel: EditablePanel, type: string): void {
 function changeColors(panel: EditablePanel, previous: string): void {
   const defaults = defaultsOf(panel)
   const thresholds = defaultThresholds.get(panel.type)
+  // Thresholds are only replaced if they are missing, or still the default of the previous type
   const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previous))
   if (defaults['thresholds'] === undefined || isUnchanged) defaults['thresholds'] = structuredClone(thresholds)
   // Switch the colour mode too. Otherwise a number would ignore its thresholds, or all lines would have one colour
@@ -60,6 +64,7 @@ function changeColors(panel: EditablePanel, previous: string): void {
 
 const bucketUnits: Readonly<Record<string, string>> = { seconds: 's', milliseconds: 'ms', bytes: 'bytes' }
 
+/** Grafana's unit for the suffix of the metric in the first query; '' if there is no such suffix. */
 const bucketUnitOf = ({ queries }: EditablePanel): string =>
   bucketUnits[/_(seconds|milliseconds|bytes)(_bucket)?\b/.exec(textOf(queries[0]?.spec['expr']))?.[1] ?? ''] ?? ''
 

@@ -1,4 +1,7 @@
 // Writes the settings of a panel into the fields that Grafana has for them.
+//
+// In a change, a setting that is undefined stays as it is. `defaultsOf` gives a panel's settings for all its series,
+// and `objectAt` the object below some keys. Both create what is missing.
 import type { PanelChange } from '../../../../protocols/http/dashboards/edits.ts'
 import type { ThresholdData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { numberOf, recordsOf } from '../json.ts'
@@ -27,6 +30,7 @@ export function changePanel(panel: EditablePanel, change: PanelChange): void {
   if (type !== undefined && type !== panel.type) changeType(panel, type)
   if (content !== undefined) panel.setContent(content)
   if (unit !== undefined) setUnit(panel, unit)
+  // Null removes the setting
   for (const key of ['decimals', 'min', 'max'] as const)
     if (change[key] !== undefined) defaultsOf(panel)[key] = change[key] ?? undefined
   if (reducer !== undefined) objectAt(panel.options(), 'reduceOptions')['calcs'] = [reducer]
@@ -79,6 +83,7 @@ function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): v
   const thresholds = objectAt(defaults, 'thresholds')
   const before = recordsOf(thresholds['steps'])
   thresholds['mode'] ??= 'absolute'
+  // The step with the value null is the base colour, and comes first. Unknown keys of the old steps are kept
   thresholds['steps'] = steps
     .toSorted((a, b) => (a.value ?? -Number.MAX_VALUE) - (b.value ?? -Number.MAX_VALUE))
     .map((step, i) => ({ ...before[i], ...step }))
@@ -88,6 +93,7 @@ function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): v
   if ((style['mode'] ?? 'off') === 'off') style['mode'] = 'dashed'
 }
 
+/** Adds or removes the transformation that merges the results of all queries into one table. */
 function setMerged(panel: EditablePanel, isMerged: boolean): void {
   const at = panel.transformations().findIndex(({ id, spec }) => id === 'merge' && spec['disabled'] !== true)
   if (isMerged && at < 0) panel.addTransformation(0, 'merge', {})

@@ -5,7 +5,9 @@
 import { listOf, recordOf, textOf, type Json } from '../json.ts'
 import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
 
+/** The `spec` of a wrapped part; a new empty object, which is not part of the JSON, if there is none. */
 export const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'])
+/** A new, empty Prometheus query. */
 export const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
 
 /** The first Prometheus query of any panel in the dashboard. */
@@ -16,10 +18,15 @@ function prometheusQueryIn(elements: Json): unknown {
 
 export class ResourcePanel implements EditablePanel {
   readonly json: Mutable
+  /** Always empty, because only panels of the classic format are converted from obsolete types. */
   readonly oldType = ''
   readonly #apiVersion: string
   readonly #elements: Json
 
+  /**
+   * @param apiVersion that of the resource; '' if the file has only its `spec`.
+   * @param elements all panels of the dashboard, by name.
+   */
   constructor(json: Mutable, apiVersion: string, elements: Json) {
     this.#elements = elements
     this.json = json
@@ -42,6 +49,7 @@ export class ResourcePanel implements EditablePanel {
     return queries.map(({ refId, query }) => ({ ref: textOf(refId), spec: specOf(query) }))
   }
 
+  /** The object with the panel's `title` and `description`. */
   heading(): Mutable {
     return objectAt(this.json, 'spec')
   }
@@ -82,6 +90,7 @@ export class ResourcePanel implements EditablePanel {
     this.#transformations.splice(index, 1)
   }
 
+  /** `ref` is Grafana's letter for the query. */
   addQuery(ref: string): void {
     // The new query takes its data source from the panel's last query, or else from another panel
     const example = structuredClone(specOf(this.#queries.at(-1) ?? prometheusQueryIn(this.#elements)))

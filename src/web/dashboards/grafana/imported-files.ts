@@ -13,6 +13,7 @@ export class ImportedFiles {
   readonly #disk: Disk
   readonly #directory: string
   readonly #recordPath: string
+  /** The content of the hidden file: by file name, the checksum of what the last import wrote. */
   readonly #checksums: Record<string, unknown>
 
   constructor(disk: Disk, directory: string) {

@@ -7,6 +7,7 @@ import { sites } from './sites.ts'
 
 const ofKubernetes = ['kube_pod_info', 'container_cpu_usage_seconds_total']
 
+/** A dashboard is listed only if one of the metrics in `needs` exists, or if `needs` is empty. */
 export const ownDashboards: readonly OwnDashboard[] = [
   { dashboard: machine, needs: ['node_uname_info'] },
   { dashboard: sites, needs: ['probe_http_status_code'] },

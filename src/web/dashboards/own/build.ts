@@ -87,6 +87,7 @@ export const gauge = (
 const source = { type: 'prometheus', uid: '${datasource}' }
 const columns = 24
 
+/** Returns Grafana's JSON for a description, and lays out its panels. */
 export function dashboard({
   uid,
   title,

@@ -1,4 +1,7 @@
 // What the dashboard of a job knows about its metrics, and the parts of expressions that all its panels use.
+//
+// That dashboard is generated from the metrics of a scrape job. `$instance` is its variable for choosing instances. A
+// histogram with `hasBuckets` is a classic one, and without it a native one.
 import type { Metric } from '../../../../protocols/http/metric-types.ts'
 
 /** A label with more values would give more lines than a small graph can show. */
@@ -19,6 +22,7 @@ export type JobMetrics = Readonly<{
 
 export type LabelledMetric = Metric & Readonly<{ labels: LabelValues }>
 
+/** Whether a label's name suggests that it has the outcome of an operation. */
 export const isStatus = (label: string): boolean =>
   /(^|[_.])(code|status|state|result|outcome)$|^statusCode$/.test(label)
 
@@ -37,6 +41,7 @@ export function selectorOf(job: string, name: string, ...more: readonly string[]
 export const rateOf = (...selector: Parameters<typeof selectorOf>): string =>
   `rate(${selectorOf(...selector)}[$__rate_interval])`
 
+/** A label's name in PromQL, which quotes names outside the legacy alphabet. */
 export const labelText = (label: string): string => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label))
 
 export const aggregated = (operator: 'sum' | 'avg', labels: readonly string[], expr: string): string =>

@@ -26,6 +26,7 @@ const statusColors = {
   '5xx': 'red', 500: 'red', 502: 'dark-red', 503: 'light-red', 504: 'dark-purple',
 } // prettier-ignore
 
+/** The number of name prefixes that are tried, because each needs lookups of labels. */
 const candidatesMax = 5
 
 /** Null if no metric is about requests. */
@@ -35,6 +36,7 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
     (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
   const prefixOf = (metric: Metric): string =>
     metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
+  // The requests that a program serves come first, and those that it sends last
   const candidates = metrics
     .filter((one) => isCount(one) || isDuration(one))
     .sort((a, b) => requestRank(a.name) - requestRank(b.name))
@@ -60,6 +62,7 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
 
 /** The label that says whether a request has failed, and the matcher for failures. */
 function statusOf({ labels }: LabelledMetric): Readonly<{ label: string; failed: string }> | null {
+  // `failures` is a pattern for the status codes of failed requests, and `failureWords` one for words such as "error"
   for (const [known, pattern] of [
     [knownStatus, `${failures}|${failureWords}`],
     [knownWord, failureWords],
@@ -70,6 +73,10 @@ function statusOf({ labels }: LabelledMetric): Readonly<{ label: string; failed:
   return null
 }
 
+/**
+ * The rate of requests, from a counter or from the count of a histogram or summary. A histogram without `hasBuckets` is
+ * a native one.
+ */
 function countRate(job: string, { name, type, hasBuckets }: Metric, ...matchers: readonly string[]): string {
   if (type === 'histogram' && !hasBuckets) return `histogram_count(${rateOf(job, name, ...matchers)})`
   return rateOf(job, type === 'counter' ? name : `${name}_count`, ...matchers)

@@ -24,6 +24,7 @@ const usual = /^(go|process|promhttp|python|jvm|nodejs|scrape|net_conntrack|up$)
 /** Series that rules write. They have the label `job` of their alerts, but the job does not expose them. */
 const ofAlerts = /^ALERTS(_FOR_STATE)?$/
 
+/** For a panel's description: how each type of metric is shown. */
 const readings: Readonly<Record<Metric['type'], string>> = {
   counter: 'Shown: the rate per second.',
   gauge: '',
@@ -48,6 +49,7 @@ const combinationsMax: Readonly<Record<Metric['type'], number>> = {
 export const jobUid = (job: string): string => `job:${job}`
 
 export async function jobDashboard(job: string, source: JobMetrics): Promise<Json> {
+  // Joins the series of each histogram or summary into one metric, and gives each metric its type
   const metrics = metricsOf(
     source.names,
     Object.fromEntries(Array.from(source.types, ([name, about]) => [name, [about]])),
@@ -65,6 +67,7 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
   const own = sorted.filter(({ name }) => !usual.test(name))
   const requests = await requestsRow(job, own, source)
   return dashboard({
+    // This uid is for Grafana, which allows at most 40 letters, digits, "-" and "_"
     uid: `promhive-job-${job.replace(/[^\w-]+/g, '-')}`.slice(0, 40),
     title: `Job ${job}${sorted.length > panelsMax ? ` (${panelsMax} of ${sorted.length} metrics)` : ''}`,
     description: `Metrics of the job ${job}, ${sorted.length > panelsMax ? `the first ${panelsMax} of ${sorted.length}` : 'all of them'}.`,
@@ -124,8 +127,10 @@ function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
   }
 }
 
+/** The expressions of a panel by their legends. `split` has the labels whose values get their own lines. */
 function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]): Readonly<Record<string, string>> {
   const { name, type, labels } = metric
+  // The legend's part for the split labels. A number alone would say nothing, so it gets the label's name: `cpu=0`
   const values = split.map((label) => `${isIndex(label, labels.get(label)!) ? `${label}=` : ''}{{${label}}} `).join('')
   const legend = `${values}{{instance}}`
   const by = ['instance', ...split]

@@ -1,5 +1,9 @@
 // Dashboards for a cluster, a namespace and a pod, from the metrics of kubelets and kube-state-metrics. No recording
 // rules are needed.
+//
+// `graph`, `stack` and `opposite` take a title and a unit of Grafana. `opposite` draws the series that match its
+// pattern below zero. Queries are keyed by their legends. `worse`, like the pair of a `gauge`, has the values at which
+// a panel turns orange and red. `nothing` is the text for an empty result.
 import { dashboard, gauge, graph, opposite, stack, stat, type Row } from './build.ts'
 
 /** Selects real containers, because the kubelet also has series for each pod and its pause container. */
@@ -9,9 +13,11 @@ const cpu = (matchers: string, by: string): string =>
   `sum by (${by}) (${rate('container_cpu_usage_seconds_total', `${matchers}, ${real}`)})`
 const memory = (matchers: string, by: string): string =>
   `sum by (${by}) (container_memory_working_set_bytes{${matchers}, ${real}})`
+/** The expression `used` as a share of what all nodes can allocate of this resource. */
 const share = (used: string, resource: string): string =>
   `${used} / sum(kube_node_status_allocatable{resource="${resource}"})`
 
+/** @param matchers is inserted before further matchers, so it must be empty or end with a comma. */
 const trouble = (matchers: string): Row => ({
   title: 'Problems',
   panels: [
@@ -138,6 +144,7 @@ export const namespace = dashboard({
   ],
 })
 
+/** The matchers for the chosen pod. */
 const of = `${inNamespace}, pod=~"$pod"`
 
 export const pod = dashboard({

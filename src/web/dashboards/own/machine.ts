@@ -1,12 +1,18 @@
 // A dashboard for a machine, from the metrics of node_exporter.
+//
+// `graph`, `stack` and `opposite` take a title and a unit of Grafana. `opposite` draws the series that match its
+// pattern below zero. Queries are keyed by their legends. `worse`, like the pair of a `gauge`, has the values at which
+// a panel turns orange and red.
 import { diskFullness } from '../../../../protocols/http/disk-fullness.ts'
 import { dashboard, gauge, graph, opposite, stack, stat } from './build.ts'
 
+/** The matcher for the chosen machine. */
 const of = 'instance="$instance"'
 const disks = `${of}, device!~"loop.*|ram.*|dm-.*|sr.*"`
 const systems = `${of}, fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"`
 const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
 const available = `node_filesystem_avail_bytes{${systems}}`
+/** The expression for the used share of each file system. */
 const used = diskFullness(`{${systems}}`)
 const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
 // With `rate`, time without samples would count as busy. Without `and`, a machine that is down would keep showing its

@@ -1,6 +1,10 @@
 // Dashboard for Promhive from its own metrics: scraping, storage, queries and notifications.
+//
+// `graph` and `stack` take a title and a unit of Grafana. Queries are keyed by their legends. `worse` has the values at
+// which a panel turns orange and red, and `nothing` is the text for an empty result.
 import { dashboard, graph, stack, stat } from './build.ts'
 
+/** The matcher for the chosen servers. */
 const of = 'instance=~"$instance"'
 const rate = (metric: string, more = ''): string => `rate(${metric}{${of}${more}}[$__rate_interval])`
 const quantile = (share: number, metric: string, by = ''): string =>
@@ -113,6 +117,7 @@ export const promhive = dashboard({
           ...graph('Connected to NATS', 'bool_yes_no', { '{{instance}}': `promhive_cluster_nats_connected{${of}}` }),
           max: 1,
         },
+        // Records that a node keeps on its own disk until NATS accepts them
         graph('Spooled records', 'short', { '{{instance}}': `promhive_cluster_records_kept{${of}}` }),
         graph('Appended to the log', 'short', { '{{instance}}': rate('promhive_cluster_log_appends_total') }),
       ],

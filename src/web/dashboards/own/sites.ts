@@ -1,10 +1,16 @@
 // A dashboard for web sites, from the HTTP probes of the blackbox exporter.
+//
+// `graph` and `stack` take a title and a unit of Grafana. Queries are keyed by their legends. `worse` has the values at
+// which a panel turns orange and red, and `nothing` is the text for an empty result.
 import { dashboard, graph, stack, stat } from './build.ts'
 
+/** The matcher for the chosen sites. */
 const of = '{instance=~"$instance"}'
+/** 1 or 0 for each site. `and` leaves out probes other than HTTP, which have no status code. */
 const success = `(probe_success${of} and probe_http_status_code${of})`
 /** Uses the last day's value, because a failed probe reports no certificate, although its expiry may be the cause. */
 const secondsLeft = `last_over_time(probe_ssl_earliest_cert_expiry${of}[1d]) - time() and probe_success${of}`
+/** A quarter of the grid's 24 columns. */
 const quarter = { width: 6 }
 const bySite = (expr: string) => ({ '{{instance}}': expr })
 

@@ -18,6 +18,7 @@ export const oneOf =
   (...values: readonly unknown[]): Rule =>
   (value) =>
     values.includes(value)
+/** For an option that names a function, such as `mean`, that reduces a series to one value. */
 export const reducer: Rule = (value) => reducerNamed(textOf(value)) !== null
 export const dateFormat: Rule = (value) => isDateFormat(textOf(value))
 /** Rules for options of which every value is supported. */

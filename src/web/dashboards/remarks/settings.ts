@@ -30,7 +30,9 @@ const panelRules = checkOnly({
 })
 
 const fieldRules = checkOnly({
+  // The unit `time:‹format›` shows values as dates, and needs a supported format
   unit: (unit) => !textOf(unit).startsWith('time:') || isDateFormat(textOf(unit).slice(5)),
+  // The numbers are the types of mappings before Grafana 8
   mappings: checkOnly({ type: oneOf('value', 'range', 'regex', 'special', 1, 2, '1', '2') }),
   thresholds: checkOnly({ mode: oneOf('absolute', 'percentage') }),
   custom: checkOnly({
@@ -41,6 +43,7 @@ const fieldRules = checkOnly({
   }),
 })
 
+/** The rules for an axis of a heat map that makes its own buckets: automatic sizes on a linear scale. */
 const buckets = checkOnly({ value: off, scale: checkOnly({ type: oneOf('linear') }) })
 
 /** Checks a panel's `options`. This applies to all panels, also those without queries. */

@@ -2,6 +2,9 @@
 //
 // Each option has a rule for its supported values (options.ts). Anything else gets a remark, which tells the viewer
 // what the panel does not show.
+//
+// `any(…)` and `anything` accept all values, `off` only false, `reducer` the known functions that reduce a series to
+// one value, and `*` stands for all other members. Grafana calls each table or series of a result a frame.
 import type { TransformationData } from '../../../../protocols/http/dashboards/dashboards.ts'
 import { recordOf, textOf, type Json } from '../json.ts'
 import { any, anything, dateFormat, off, oneOf, reducer, unsupported, type Rules } from './options.ts'
@@ -127,10 +130,12 @@ export function checkedTransformation(
     }),
   ]
 
+  // `isKnown`: the option has a rule, which its value fails
   const unsupportedModes = findings.filter(({ isKnown }) => isKnown).map(({ text }) => text)
   if (unsupportedModes.length > 0)
     return { applied: [], remarks: [`the transformation ${id} with ${unsupportedModes.join(', ')}`] }
   return {
+    // A `filter` restricts the transformation to some queries. The web application reads it as the option `frames`
     applied: [{ id, options: { ...options, ...('options' in filter && { frames: filter['options'] }) } }],
     remarks: findings.map(({ text }) => `the option ${text} of ${id}`),
   }

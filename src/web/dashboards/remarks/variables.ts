@@ -40,6 +40,7 @@ export function variableRemarksOf(dashboard: Json, sourceOf: SourceOf): Variable
         const found = declared.get(name)
         const isUnsupported = found !== undefined && (found.converted === null || field !== undefined)
         if (ofGrafana.includes(name) || isUnsupported) remarks.add(`the variable ${whole}`)
+        // A variable that queries another data source has only the values that were saved in the file
         else if (found !== undefined && keepsSavedValues(found.json, sourceOf))
           remarks.add(`the values of $${name} from ${sourceOf(found.json['datasource']).name}`)
         for (const remark of formatRemarks(bracketedFormat ?? bracedFormat ?? '')) remarks.add(remark)

@@ -5,14 +5,18 @@ import type { EdgeClock } from '../../edge/routes.ts'
 
 /** Times are in milliseconds and sizes in bytes; 0 for no separate limit. */
 export type RpcLimits = Readonly<{
+  /** The number of unary calls that may run at once. */
   unaryMax: number
+  /** The number of streams that may be open at once. */
   streamsMax: number
   /** The time limit of a unary call. */
   timeoutMs: number
   /** The maximum time between two messages of a stream. */
   streamIdleMs: number
   streamLifetimeMs: number
+  /** The maximum size of one received message. */
   readBytesMax: number
+  /** The maximum size of one sent message. */
   sendBytesMax: number
   /** The maximum size of the request body of a unary call. */
   bodyBytesMax: number
@@ -23,9 +27,11 @@ export type CallName = Readonly<{ service: string; name: string; isStream: boole
 type Metrics = Readonly<{
   running: Cell
   refused: Cell
+  /** Counts the calls that exceed their time limit; null for streams. */
   late: Cell | null
   ended: (outcome: string, seconds: number) => void
 }>
+/** One series of a counter or gauge. */
 type Cell = ReturnType<ReturnType<MetricsRegistry['counter']>['labels']>
 
 /** Ends a call with an error. */

@@ -19,6 +19,10 @@ export function checkUnaryRequest({ method, form, header }: ApiRequest): void {
   }
 }
 
+/**
+ * Each entry has a pattern for a message of the library, the text that Go has in place of the match (`$&` keeps it),
+ * and Go's code for the error.
+ */
 const rewordings: readonly (readonly [pattern: RegExp, replacement: string, code: Code])[] = [
   [/^(?:parse binary:|(?=cannot decode ))\s*/, 'unmarshal message: ', Code.InvalidArgument],
   [/^protocol error: (?=incomplete envelope|promised )/, '$&', Code.Internal],
@@ -64,6 +68,7 @@ export function withGoHeaders(
   const message = error.rawMessage.toWellFormed().replace(/[^ -$&-~]/gu, encodeURIComponent)
   response.trailer?.set('Grpc-Message', message)
   if (header.get('Content-Type')?.startsWith('application/grpc-web') !== true) return { ...response, header }
+  // With gRPC-Web, such an error is sent in the headers, and the body is dropped
   header.set('Access-Control-Expose-Headers', 'Grpc-Status, Grpc-Message')
   header.set('Grpc-Status', String(error.code))
   header.set('Grpc-Message', message)

@@ -7,12 +7,15 @@ import type { VersionInfo } from '../status-routes.ts'
 import { reflector, type ReflectionRequest } from './reflection.ts'
 
 const statusService = 'status.v3alpha.StatusService'
-/** HealthCheckResponse.ServingStatus */
+/** SERVING in the protobuf enum HealthCheckResponse.ServingStatus. */
 const serving = 1
-/** ClusterStatus.State */
+/** The values of the protobuf enum ClusterStatus.State. */
 const clusterStates: Readonly<Record<string, number>> = { disabled: 1, settling: 2, ready: 3 }
 
-/** The implementations by the names of their methods. @param touch is called for each message of a stream. */
+/**
+ * The implementations by the names of their methods.
+ * @param touch restarts the idle timeout of a stream, and is called for each of its messages.
+ */
 export function procedures(
   backend: AlertmanagerBackend,
   versionInfo: VersionInfo,
@@ -43,6 +46,7 @@ export function procedures(
 }
 
 function health({ service }: Readonly<{ service: string }>): object {
+  // '' asks about the whole server
   if (service !== '' && service !== statusService) throw new ConnectError(`unknown service ${service}`, Code.NotFound)
   return { status: serving }
 }

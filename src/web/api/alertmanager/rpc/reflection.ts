@@ -34,6 +34,7 @@ export function reflector(services: readonly string[]): (request: ReflectionRequ
     // there are no extensions
     if (kind === 'fileContainingExtension') return notFound
     if (kind === undefined) throw new ConnectError('invalid MessageRequest: <nil>', Code.InvalidArgument)
+    // The remaining kind asks for the extension numbers of a type, whose list is always empty
     return fileBySymbol.has(value) ? { case: 'allExtensionNumbersResponse', value: { baseTypeName: value } } : notFound
   }
   return (request) => ({

@@ -8,7 +8,10 @@ import type { AlertmanagerBackend } from '../backend.ts'
 import type { VersionInfo } from '../status-routes.ts'
 import { callLimiter, type RpcLimits } from './calls.ts'
 
-/** @param closing aborts when the server begins to stop. */
+/**
+ * Returns each procedure twice: in `web` for Connect and gRPC-Web, and in `grpc` for gRPC.
+ * @param closing aborts when the server begins to stop.
+ */
 export function rpcRoutes(
   backend: AlertmanagerBackend,
   versionInfo: VersionInfo,
@@ -39,6 +42,7 @@ export function rpcRoutes(
         label: `/${service}/${name}`,
         handler: async (request) => {
           const { serve } = await import('./serve.ts')
+          // A handler that returns a function writes the raw response itself
           return (response) => serve(procedure, request, response)
         },
         api: true,
@@ -46,10 +50,12 @@ export function rpcRoutes(
       }
     }),
   )
+  // A route's `label`, its name in metrics, is the path without /api, which is the path for gRPC
   const grpc = web.map((route): Route => ({ ...route, methods: ['POST'], path: route.label!, api: false }))
   return { web, grpc: [...grpc, unknownProcedure] }
 }
 
+/** Responds to all other calls of gRPC with the status 12, UNIMPLEMENTED. */
 const unknownProcedure: Route = {
   methods: ['POST'],
   path: '*',

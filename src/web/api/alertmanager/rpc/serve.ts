@@ -17,6 +17,7 @@ export type Procedure = Readonly<{
   service: string
   name: string
   limits: RpcLimits
+  /** Begins a call within the limits for concurrent calls and their duration, or aborts it and returns null. */
   admit: Admit
   backend: AlertmanagerBackend
   versionInfo: VersionInfo
@@ -36,6 +37,7 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
   const { limits, admit } = procedure
   const method = registry.getService(procedure.service)!.methods.find(({ name }) => name === procedure.name)!
   const isUnary = method.methodKind === 'unary'
+  // In all limits, 0 means none. The body of a stream has no limit, only its messages
   const bodyBytesMax = isUnary ? limits.bodyBytesMax : 0
   const closed = new Promise((resolve) => response.once('close', resolve))
   const ending = new AbortController()
@@ -53,6 +55,7 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
     // The error would never reach a client that does not read
     if (error !== null && response.writableNeedDrain) response.destroy()
   }
+  // The largest message that fits into the memory which this request could reserve
   const affordableBytes = Math.floor(request.memory.roomBytes / memoryPerByte)
   const router = createConnectRouter({
     acceptCompression: [compressionGzip],
@@ -70,6 +73,7 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
       if (isUnary && protocolName === 'connect') checkUnaryRequest(request)
     },
   })
+  // `touch` restarts the idle timeout of a stream
   const implementation = procedures(procedure.backend, procedure.versionInfo, () => call?.touch())[method.name]
   // The descriptors are built at run time, so the compiler does not know the types of their messages
   const [handle] = router.rpc(method, implementation as never).handlers

@@ -4,6 +4,8 @@
 //   headers of a trusted proxy ─▶ Authorization (token, JWT or password) ─▶ session cookie ─▶ anonymous
 //
 // The proxy comes first, because it may pass on an Authorization header that was meant for itself.
+//
+// The access file (--web.access.file) lists tokens and ways to log in, and grants rights to callers.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../../../core/base/errors.ts'
@@ -19,6 +21,7 @@ import { Sessions } from './sessions.ts'
 import { TrustedProxy } from './trusted-proxy.ts'
 
 export type AuthenticatorDependencies = Readonly<{
+  /** Has the users and passwords of --web.config.file. */
   web: WebGuard
   failures: FailedLogins
   logger: Logger
@@ -56,6 +59,7 @@ export class Authenticator {
     if (user !== null) return new Caller(this.options, 'proxy', user)
     const { authorization = '' } = request.headers
     if (authorization === '') {
+      // Null after signing out, and undefined without a session
       const session = this.sessions?.userOf(request)
       return session ? new Caller(this.options, 'session', session) : this.#anonymous
     }
@@ -64,6 +68,7 @@ export class Authenticator {
     if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#checkJwt(request, bearer[1]!)
     const basic = basicCredentials(authorization)
     if (basic === null) return this.#reject(request, '')
+    // A token is also accepted as the password, with its name as the user.
     // Browsers and some senders only support basic authentication.
     const token = this.#tokens.get(hash('sha256', basic.password))
     return token?.name === basic.user ? token : this.#checkPassword(request, basic.user, basic.password)
@@ -86,6 +91,7 @@ export class Authenticator {
     if (verifyJwt === null) return this.#reject(request, '')
     // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a
     // header of its own.
+    // Only a token of three parts can be a JWT.
     const tokens = [bearer, String(request.headers['x-id-token'] ?? '')].filter(
       (token) => token.split('.').length === 3,
     )
@@ -114,11 +120,13 @@ export class Authenticator {
     return verdict instanceof Promise ? verdict.then(conclude) : conclude(verdict)
   }
 
+  /** Counts a failed login, and returns the response to it. `user` is '' if the credentials name no user. */
   #reject(request: IncomingMessage, user: string, why?: string): ApiResponse {
     const { failures, logger, web } = this.#deps
     const client = this.addressOf(request)
     const blocked = this.#blocked(client, user)
     if (blocked !== null) return blocked
+    // `record` is false for credentials that this address has recently sent, so repetitions are not logged
     if (failures.record(client, user, hash('sha256', request.headers.authorization ?? '', 'base64'))) {
       // An unknown name may be a password or a token that was typed into the wrong field.
       logger.warn({ client, user: web.hasUser(user) ? user : undefined, err: why }, 'Login failed')

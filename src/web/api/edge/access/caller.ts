@@ -1,11 +1,15 @@
 // An identified caller, with the union of all grants that name it.
+//
+// A grant is an entry of the access file that gives rights to users, groups or tokens, perhaps only for some tenants.
 import { rights, type CallerData, type Credential, type Right } from '../../../../../protocols/http/caller.ts'
 import type { AccessOptions, Grant, Identity } from './options.ts'
 
 export class Caller {
   /** The name of a user or a token; '' for an anonymous caller. */
   readonly name: string
+  /** How the caller was identified, such as by a token, a password or a session. */
   readonly credential: Credential
+  /** The label whose values are the tenants; '' if there are no tenants. */
   readonly scopeLabel: string
   readonly #identity: Identity
   /** The matching grants, each with the entry that names the caller. */
@@ -19,6 +23,7 @@ export class Caller {
     const groups = groupNames(identity.groups)
     this.#grants = grants.flatMap((grant) => {
       const through = this.#entryIn(grant, groups) ?? (grant.everyone ? 'everyone' : null)
+      // `tenants` is null for a grant without a restriction. A grant with an empty list allows nothing
       return through === null || grant.tenants?.length === 0 ? [] : [{ ...grant, through }]
     })
   }
@@ -56,6 +61,7 @@ export class Caller {
     return [...tenants]
   }
 
+  /** The caller as the API and the web application show it. */
   data(): CallerData {
     return {
       ...this.#identity,
@@ -68,6 +74,7 @@ export class Caller {
   }
 }
 
+/** The right `admin` includes all others. */
 const includes = (grant: Grant, right: Right): boolean => grant.rights.includes(right) || grant.rights.includes('admin')
 
 /**

@@ -11,6 +11,10 @@ export const failuresMax = { user: 10, address: 100 } as const
 /** If more addresses fail within a window, the oldest one is forgotten. */
 const addressesMax = 10_000
 
+/**
+ * The failures of one address in the minute after its first one. `endMs` is on the monotonic clock, and `credentials`
+ * has the digests of the wrong credentials.
+ */
 type Window = Readonly<{ endMs: number; credentials: Set<string>; failuresByUser: Map<string, number> }>
 
 export class FailedLogins {
@@ -38,6 +42,7 @@ export class FailedLogins {
    */
   record(address: string, user: string, digest: string): boolean {
     const nowMs = this.#clock.monotonicMs()
+    // Drops the windows that have ended, and the oldest one if a new address needs its place
     for (const [other, { endMs }] of this.#windows) {
       if (endMs > nowMs && (this.#windows.size < addressesMax || this.#windows.has(address))) break
       this.#windows.delete(other)
@@ -54,5 +59,8 @@ export class FailedLogins {
   }
 }
 
-/** A user name may be as long as a header, so only its beginning is kept. */
+/**
+ * A user name may be as long as a header, so only its beginning is kept. The Buffer makes a copy, because a slice would
+ * keep the whole string in memory.
+ */
 const keyOf = (user: string): string => Buffer.from(user.slice(0, 64)).toString()

@@ -29,7 +29,9 @@ const providerUser = ':oidc'
 
 export type GuardDependencies = Readonly<{
   source: AccessSource
+  /** The program's routes, with its route prefix and external URL. */
   surface: Surface
+  /** Has the users and passwords of --web.config.file. */
   web: WebGuard
   clock: EdgeClock
   logger: Logger
@@ -55,6 +57,7 @@ export class AccessGuard {
     this.#audit = logger.child({}, { ignoresLevel: true })
   }
 
+  /** The authenticator for the current version of the access file. */
   get #authenticator(): Authenticator {
     const options = this.#source.current()
     if (this.#current?.options !== options) this.#current = new Authenticator(options, this.#deps)
@@ -73,6 +76,8 @@ export class AccessGuard {
     const authenticator = this.#authenticator
     const caller = authenticator.identify(request)
     if (!(caller instanceof Caller) || caller.credential !== 'anonymous') return caller
+    // A route with `none` is open to everybody. `login` admits any known caller, and an anonymous one only if it may
+    // read
     const isOpen = right === 'none' || caller.may(right === 'login' ? 'read' : right)
     return isOpen ? caller : (this.#towardsLogin(request) ?? this.challenge())
   }
@@ -90,6 +95,7 @@ export class AccessGuard {
       !/^\/(mimir\/)?(alertmanager\/)?api\//.test(to)
     if (sessions === null || !isPage) return null
     const location = sessions.loginUrl(to)
+    // Null means that the user has signed out on purpose, so no new login begins without a click
     return sessions.userOf(request) === null
       ? loginPage(200, 'You are signed out.', location)
       : redirect({ location, cookies: [] })
@@ -107,6 +113,7 @@ export class AccessGuard {
       logger.warn({ client, err: message }, 'Login failed')
   }
 
+  /** Writes the beginning or end of a session to the audit log. */
   noteSession(
     request: IncomingMessage,
     { name: user, warning }: Pick<Identity, 'name' | 'warning'>,
@@ -128,6 +135,7 @@ export class AccessGuard {
    */
   async reloadAfter(handled: ReturnType<Handler>): Promise<ApiResponse | Streaming> {
     const response = await handled
+    // A function is a response that the handler streams itself, whose status is unknown here
     const problem = typeof response !== 'function' && response.status === 200 ? this.#source.reload() : null
     return problem === null
       ? response

@@ -9,6 +9,7 @@ const style = `${baseStyle}
 main{max-width:24rem;margin:18vh auto 0;padding:2rem;background:var(--raised);border:1px solid var(--rule);border-radius:14px}
 p{margin:1.25rem 0 0;overflow-wrap:anywhere}
 a{display:block;padding:.5rem;background:var(--honey);border-radius:6px;color:var(--on-honey);font-weight:600;text-align:center;text-decoration:none}`
+/** The content security policy, which allows only the style above. */
 const policy = `default-src 'none'; style-src ${policyHash(style)}`
 
 export function redirect({ location, cookies }: LoginStep): ApiResponse {

@@ -1,4 +1,7 @@
 // The routes that every program with an access file has: who the caller is, signing in and signing out.
+//
+// The access file (--web.access.file) says how callers log in, and grants them rights. `guard.sessions` is null if it
+// configures no single sign-on.
 import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
 import { pathOf } from '../../../../core/base/url-path.ts'
 import { noContent, success, type ApiResponse } from '../envelope.ts'
@@ -32,6 +35,7 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
       return step(sessions, async () => redirect(await sessions.begin(request.raw, request.form.first('to'))), request)
     // If anonymous callers may read, no other page makes the browser ask for a password.
     const caller = await guard.identify(request.raw, { right: 'login' })
+    // Anything but a caller is the response that refuses the request
     if (!(caller instanceof Caller)) return caller
     return caller.credential === 'anonymous'
       ? guard.challenge()
@@ -42,6 +46,7 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
     if (sessions === null) throw new PromhiveError('FORBIDDEN', 'the access file has no section oidc')
     const finish = async (): Promise<ApiResponse> => {
       const done = await sessions.finish(request.raw, request.query)
+      // Without a user, the provider has refused a scope, and the redirect starts another attempt
       if (done.user !== undefined) guard.noteSession(request.raw, done.user, 'signed in')
       return redirect(done)
     }

@@ -2,6 +2,7 @@
 // file.
 import type { Right } from '../../../../../protocols/http/caller.ts'
 
+/** Gives rights to the listed users, groups and tokens. Tokens are listed by name. */
 export type Grant = Readonly<{
   users: readonly string[]
   groups: readonly string[]
@@ -15,7 +16,10 @@ export type Grant = Readonly<{
 
 export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }>
 
-/** Names of headers are in lower case. `groupsHeader` is '' for none. */
+/**
+ * A reverse proxy that authenticates users and names them in headers. `from` has its addresses. Names of headers are in
+ * lower case. `groupsHeader` is '' for none.
+ */
 export type ProxyOptions = Readonly<{ from: readonly Subnet[]; userHeader: string; groupsHeader: string }>
 
 /** A signed-in user. */
@@ -32,6 +36,7 @@ export type Identity = Readonly<{
 export type LoginChecks = Readonly<{
   state: string
   nonce: string
+  /** The code verifier of PKCE. */
   verifier: string
   /** If the provider refuses a scope, the login restarts with these scopes. Absent if no scope can be left out. */
   fewerScopes?: readonly string[]
@@ -58,6 +63,7 @@ export interface IdentityProvider {
 
 export type SingleSignOn = Readonly<{
   provider: IdentityProvider
+  /** How long a user stays signed in. */
   sessionMs: number
   /** The key that signs cookies. It is the same on all nodes of a hive. */
   cookieKey: () => Uint8Array

@@ -1,6 +1,9 @@
 // Finds the scope of a request. Each step can only narrow it:
 //
 //   tenants in the caller's grants ─▶ tenant headers of Mimir and Thanos ─▶ VictoriaMetrics' path, `extra_label` and `extra_filters[]`
+//
+// A scope is the matchers that restrict the series and alerts of a request. Tenants are the values of the caller's
+// `scopeLabel`, which is '' if the access file names no such label. Without an access file, `caller` is null.
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Logger } from '../../../../core/base/logger.ts'
 import { quote } from '../../../../core/model/labels.ts'
@@ -34,10 +37,12 @@ export class RequestScopes {
    * request.
    */
   of(request: Request, { right, forTenants }: Route): Scope | null {
+    // These routes reveal no data
     if (right === 'none' || right === 'login') return null
     const { caller } = request
     let tenants = this.#chosenTenants(request, caller?.tenants(right) ?? null)
     const filters = this.#filters(request)
+    // A tenant in the path counts like one in a header. Without a scope label, it becomes VictoriaMetrics' own labels
     const path = tenantOfPath(request.parameters['account'])
     if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
     else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
@@ -117,7 +122,10 @@ function tenantOfPath(text: string | undefined): Readonly<{ name: string; accoun
   return name === '0' ? null : { name, account, project }
 }
 
-/** The tenants that a header names, separated by vertical bars. */
+/**
+ * The tenants that a header names, separated by vertical bars. Throws FORBIDDEN for one that is not in `allowed`, where
+ * null allows all.
+ */
 function chosen(caller: Caller, header: string, allowed: readonly string[] | null): readonly string[] {
   if (header.length > conditionCharsMax)
     throw badRequest(`the tenant header has more than ${conditionCharsMax} characters`)

@@ -6,6 +6,7 @@ import type { Caller } from './caller.ts'
 
 /** Throws FORBIDDEN if the caller lacks the right that the route needs. */
 export function demandRight(caller: Caller, { right }: Route): void {
+  // `none` is open to everybody, and `login` to every caller that the server has admitted
   if (right === 'none' || right === 'login' || caller.may(right)) return
   throw new PromhiveError('FORBIDDEN', `${caller.toString()} does not have the right "${right}"`)
 }

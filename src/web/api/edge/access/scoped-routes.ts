@@ -1,5 +1,7 @@
 // Gives each scope its own instance of some routes, built on a backend that is restricted to the scope.
 // Their handlers never have the unrestricted backend, so none of them can forget to apply the scope.
+//
+// A scope is the matchers that restrict a request, such as to the series and alerts of a tenant.
 import type { Scope } from '../../../../core/model/scope.ts'
 import type { Route } from '../routes.ts'
 
@@ -17,6 +19,7 @@ export function scopedRoutes<R extends Route>(build: (scope: Scope | null) => re
     return routes
   }
   return build(null).map((route) => {
+    // Recognizes this route among those that were built for a scope
     const isTwin = ({ path, methods }: Route): boolean => path === route.path && methods[0] === route.methods[0]
     return {
       ...route,

@@ -2,6 +2,8 @@
 //
 //   page ─▶ /login ─▶ provider ─▶ /login/callback ─▶ page ─ … ─▶ POST /logout
 //           sets the login cookie   replaces it by the session cookie
+//
+// Grants are the entries of the access file that give rights to users and groups.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../../../core/base/errors.ts'
@@ -24,6 +26,7 @@ const headerBytesMax = 3_400
 
 /** The content of a session cookie. `hashes` replaces `groups` if their names are too long. */
 type Session = Identity & Readonly<{ hashes?: string }>
+/** The content of a login cookie: the secrets of the login, and the path to return to. */
 type PendingLogin = LoginChecks & Readonly<{ to: string }>
 /** The response of a step: its redirect and the values of its Set-Cookie headers. */
 export type LoginStep = Readonly<{ location: string; cookies: readonly string[] }>
@@ -65,6 +68,10 @@ export class Sessions {
     return `${this.#externalUrl}/login?to=${encodeURIComponent(to.toWellFormed())}`
   }
 
+  /**
+   * Redirects to the provider. After signing out (`userOf` is null), the provider must ask the user again.
+   * @param scopes the OAuth scopes to request instead of the usual ones, after the provider has refused one.
+   */
   async begin(request: Pick<IncomingMessage, 'headers'>, to: string, scopes?: readonly string[]): Promise<LoginStep> {
     const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null, scopes)
     // `to` is appended to the external URL, so a leading slash keeps the redirect on this server.
@@ -91,6 +98,7 @@ export class Sessions {
         `this login has expired, or did not begin at ${this.#externalUrl} in this browser`,
       )
     }
+    // A lifetime of 0 deletes the login cookie
     const ended = this.#cookies.write(purpose, null, 0, this.#isSecure)
     // The refusal is not remembered for other logins, because anybody can forge one.
     if (parameters.get('error') === 'invalid_scope' && pending.fewerScopes !== undefined) {
@@ -127,6 +135,7 @@ export class Sessions {
       `Of ${user.groups.length} groups, this session has only those with grants. New grants need a new login.`
     const granted = { name: user.name, groups, warning }
     const hashed = { ...granted, groups: [], hashes: groups.map(hashOf).join(' ') }
+    // Six candidates in the order of preference: each form with the provider's claims, and then without them
     const cookies = [user, granted, hashed]
       .flatMap((session): Session[] => [{ ...session, ...(Object.keys(claims).length > 0 && { claims }) }, session])
       .map((session) => this.#cookies.write('session', session, this.#options.sessionMs, this.#isSecure))

@@ -46,6 +46,7 @@ export class SignedCookies {
 
   /** Browsers share cookies among the ports of a host, so programs with different keys need different names. */
   #name(purpose: string): string {
+    // The signature of a fixed text identifies the key without revealing it
     return `promhive_${purpose}_${this.#sign('id').slice(0, 8)}`
   }
 

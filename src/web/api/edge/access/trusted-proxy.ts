@@ -6,6 +6,7 @@ import type { Identity, ProxyOptions } from './options.ts'
 
 export class TrustedProxy {
   readonly #options: ProxyOptions
+  /** The proxy's addresses. Despite its name, a BlockList is only a set of subnets. */
   readonly #addresses = new BlockList()
 
   constructor(options: ProxyOptions) {
@@ -32,6 +33,7 @@ export class TrustedProxy {
   }
 
   #isSenderOf({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
+    // `unmapped` turns `::ffff:10.0.0.1` into `10.0.0.1`
     const address = unmapped(remoteAddress)
     return this.#addresses.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
   }

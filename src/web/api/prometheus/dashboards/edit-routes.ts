@@ -1,5 +1,7 @@
 // Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only
 // the dashboards of its tenants, and not the shared ones.
+//
+// A scope is the matchers that restrict a request to its tenants. Shared dashboards belong to no tenant.
 import {
   colorings,
   graphStyles,
@@ -37,6 +39,7 @@ export interface DashboardEditing {
    */
   change(change: DashboardChange, tenant: string): Promise<string>
   versions(address: Address): readonly VersionData[]
+  /** The JSON of one of the dashboard's `versions`. */
   text(address: Address, version: string): string
 }
 
@@ -115,6 +118,7 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
     method === 'DELETE'
       ? null
       : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
+  // `audited` has the fields of this request's line in the audit log
   if (expected !== null) audited['replaces'] = expected
   const { uid, tenant } = addressOf(request)
   // `resolve=1` ends a conflict between versions that two nodes of a hive have saved independently
@@ -146,9 +150,11 @@ const mapping = object({
 })
 const decimals: Shape<number | null> = (value, at) =>
   value === null || count(value, at) <= 20 ? (value as number | null) : fail(at, 'more than 20')
+/** A panel's x, y, width and height in the grid. */
 const place: Shape<Place> = (value, at) =>
   list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers')
 
+/** The fields of each kind of edit. `path` locates a panel in the dashboard's JSON, such as `panels/3`. */
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   dashboard: object({
     title: optional(text),

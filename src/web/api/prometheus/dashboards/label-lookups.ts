@@ -19,6 +19,7 @@ export function labelLookups(series: SeriesBackend): LabelLookups {
     skipsBucket: true,
   })
   return {
+    // The backend needs a cancellation signal. Nobody ever cancels a `new Cancel()`
     labelNames: async (matchers) => (await series.labelNames(queryOf(matchers), new Cancel())).values,
     labelValues: async (label, matchers, limit) =>
       (await series.labelValues(label, queryOf(matchers, limit), new Cancel())).values,

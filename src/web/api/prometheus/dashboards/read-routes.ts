@@ -1,5 +1,7 @@
 // Dashboards for the web application: the list, and single dashboards, for display, as a file for Grafana, or as they
 // were written.
+//
+// A scope is the matchers that restrict a request to its tenants. Dashboards without a tenant are shared by all.
 import { createHash } from 'node:crypto'
 import type { RuleGroupStatus, TargetMetadata } from '../../../../../protocols/bus/status.ts'
 import type { DashboardData, DashboardList } from '../../../../../protocols/http/dashboards/dashboards.ts'
@@ -29,7 +31,7 @@ export interface DashboardsBackend {
   file(uid: string): Promise<string>
   /** The dashboard's JSON as it was written, and its ETag without quotes. */
   source(uid: string): Promise<Readonly<{ text: string; version: string }>>
-  /** Null without --web.enable-dashboard-editing. */
+  /** Returns the functions for editing. Null without --web.enable-dashboard-editing. */
   readonly editing: (() => Promise<DashboardEditing>) | null
   /** A view for a scope: the shared dashboards, those of the scope's tenants, and built-in ones made from `source`. */
   over(source: DashboardSource, scope: Scope): DashboardsBackend
@@ -94,8 +96,10 @@ function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
   dashboard: T,
   caller: ApiRequest['caller'],
 ): T {
+  // Empty if the caller may edit for all tenants or for none, and without an access file
   const tenants = caller?.tenants('edit') ?? []
   const isLimitedToTenants = tenants.length > 0
+  // `readOnly` is the reason why a dashboard cannot be edited; '' if it can
   const hasOtherReason = dashboard.readOnly !== ''
   if (!isLimitedToTenants || hasOtherReason || tenants.includes(dashboard.tenant ?? '')) return dashboard
 

@@ -26,12 +26,17 @@ const tags: readonly (readonly [name: string, summary: string, description: stri
 
 const prefix = '/api/v1'
 
+/**
+ * @param version the version of OpenAPI.
+ * @param release the version of the server.
+ */
 export function documentOf(
   version: OpenApiVersion,
   serverUrl: string,
   release: string,
   routes: readonly ApiRoute[],
 ): Schema {
+  // The schemas of JSON responses and of forms, by name, which the loop collects for `components`
   const bodies: Record<string, Schema> = {}
   const forms: Record<string, Schema> = {}
   const paths: Record<string, Record<string, Schema>> = {}
@@ -73,6 +78,7 @@ function operationOf(
   const inUrl = isForm ? parameters.filter((parameter) => parameter.in === 'path') : parameters
   let requestBody: Schema | null = null
   if (isForm) {
+    // `query-range` becomes `QueryRangePostInputBody`
     const name = `${id.replace(/(?:^|-)([a-z])/g, (_, letter: string) => letter.toUpperCase())}PostInputBody`
     forms[name] = formOf(parameters)
     requestBody = { required: true, content: { 'application/x-www-form-urlencoded': { schema: ref(name) } } }

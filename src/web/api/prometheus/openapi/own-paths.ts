@@ -1,4 +1,6 @@
 // Promhive's own part of the OpenAPI document.
+//
+// A topic is a group of related paths, and becomes a tag of the document.
 import { integer, record, ref, text, type Schema } from '../openapi-schemas.ts'
 import { alertmanager, blindSpots, incidents } from './alerting-topics.ts'
 import { dashboards, savedRules } from './document-topics.ts'
@@ -59,6 +61,7 @@ export function fullDescription({ description = '', right, needs }: OwnOperation
 
 function operationOf(topic: ApiTopic, operation: OwnOperation, method: string): Schema {
   const { methods, path, summary, parameters = [], response } = operation
+  // If a path has both GET and POST, the POST takes the parameters as a form
   const isForm = method === 'POST' && methods.includes('GET')
   const body = isForm ? { 'application/x-www-form-urlencoded': formOf(parameters) } : operation.body
 

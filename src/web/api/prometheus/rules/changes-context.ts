@@ -1,5 +1,7 @@
 // Collects what /api/promhive/changes needs from the metadata of targets and senders: the declared types of metrics,
 // and the targets of the monitoring system itself, whose series rank last.
+//
+// That route lists the series that behaved differently in a range of time than before it.
 import { labelValue } from '../../../../core/model/labels.ts'
 import type { ChangesQuery } from '../query-routes.ts'
 import type { TargetsBackend } from '../target-routes.ts'
@@ -12,6 +14,7 @@ export async function changesContext(
   targets: TargetsBackend,
   aboutJob: string,
 ): Promise<Pick<ChangesQuery, 'declarations' | 'lastTargets'>> {
+  // '' selects all metrics. `written` is the metadata from remote write and OTLP
   const [scraped, written, ...monitoring] = await Promise.all([
     targets.jobMetadata(''),
     targets.writtenMetadata(''),

@@ -1,4 +1,6 @@
 // /api/promhive/changes: the series that behaved differently in a range of time than before it.
+//
+// The baseline is the period directly before the range, with which the range is compared.
 import type { Cancellation } from '../../../../core/base/cancel.ts'
 import { PromhiveError } from '../../../../core/base/errors.ts'
 import type { Matcher } from '../../../../core/model/matcher.ts'
@@ -37,6 +39,7 @@ export function changesRoute(edge: Edge): Route {
       const { form, cancellation } = request
       const times = timesOf(form, edge.clock.nowMs())
       const selectors = selectorsOf(edge, form)
+      // Whether similar series share one entry of the result
       const isGrouped = booleanOf(form.first('group') || 'false')
       if (isGrouped === null) throw invalidParameter('group', 'must be a boolean')
 
@@ -44,9 +47,11 @@ export function changesRoute(edge: Edge): Route {
       const options = await queryOptions(edge, request, limit)
       // The limits of query-cost apply, but there is no estimate to show
       const cost = options.cost && { ...options.cost, isShown: false }
+      // The declared types of metrics, and the monitoring's own targets, which rank last unless `about_job` names them
       const context = await changesContext(edge.backend.targets, form.first('about_job'))
       const query = { ...options, ...times, ...context, cost, selectors, isGrouped }
       const { data, hold, warnings, infos } = await changesWithinLimits(edge, query, cancellation)
+      // `hold` keeps the query's memory reserved until the response has been sent
       return { ...successBytes(data, warnings, infos), hold }
     },
   }

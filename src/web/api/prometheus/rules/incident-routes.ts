@@ -35,8 +35,10 @@ type Filter = Readonly<{
   startMs: number
   endMs: number
   selectors: readonly (readonly Matcher[])[]
+  /** Only incidents of which this receiver was notified; '' for all. */
   receiver: string
   states: readonly IncidentState[]
+  /** Only incidents with a receiver that could not be notified. */
   isUndelivered: boolean
 }>
 
@@ -89,6 +91,7 @@ export function incidentRoutes(
       const limit = limitOf(request.form) || limitDefault
       if (limit > limitMax)
         throw invalidParameter('limit', `must be at most ${limitMax}; use "after" for further pages`)
+      // The list continues after the incident whose id is `after`; '' gives the first page
       return incidents.list(request, filterOf(request.form, language), { limit, after: request.form.first('after') })
     }),
     route('/summary', (request) => incidents.summary(request, filterOf(request.form, language), zoneOf(request.form))),
@@ -109,6 +112,7 @@ function filterOf(form: Form, language: QueryLanguage): Filter {
     return state
   })
   const selectors = selectorsOf(form.all('match[]'), language)
+  // `cleared` incidents ended while they were pending, and are only listed on request
   const shownStates = states.length > 0 ? [...new Set(states)] : incidentStates.filter((state) => state !== 'cleared')
 
   const undelivered = form.first('undelivered')
@@ -122,6 +126,7 @@ function selectorsOf(texts: readonly string[], language: QueryLanguage): Filter[
   if (texts.length > selectorsMax) throw invalidParameter('match[]', `there are more than ${selectorsMax}`)
   try {
     const selectors = texts.map((text) => language.selector(text))
+    // Throws if the regular expressions would take too much memory
     checkPatterns(selectors.flat())
     return selectors
   } catch (thrown) {

@@ -1,4 +1,6 @@
 // Saving rule groups: Mimir's ruler API, and what the web application needs besides it. Source: mimir pkg/ruler/api.go.
+//
+// `request.audited` has the fields of a request's line in the audit log. `ownerOf` gives the request's tenant.
 import type { VersionData } from '../../../../../protocols/http/dashboards/edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../../protocols/http/saved-rules.ts'
 import { errorCodes, PromhiveError } from '../../../../core/base/errors.ts'
@@ -86,6 +88,7 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
       methods: ['GET'],
       path: own,
       right: 'read',
+      // A restricted request has a scope, and sees only the groups whose tenant passes it as a value of `scopeLabel`
       handler: async ({ scope, caller }) =>
         success(
           (await backend.ruler.list()).filter(
@@ -140,6 +143,7 @@ const saveGroup: Handle = async (ruler, request) => {
 const saveRule: Handle = async (ruler, request) => {
   const change = changeOf(request)
   const position = request.form.first('index')
+  // A position is only meaningful in one version of the group, so `If-Match: *` is not enough
   if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string' || change.expected === '*'))
     throw badRequest('index must be the position of a rule in the version that If-Match names')
   const { name, version, index } = await ruler.saveRule(

@@ -28,7 +28,9 @@ export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
 export interface CardinalityBackend {
   /** Counts the series that were created within the last `windowMs`. */
   growth(query: CardinalityQuery, windowMs: number, signal: Cancellation): Promise<GrowthData>
+  /** The rules and dashboards that read each metric, and when it was last queried. */
   use(metrics: readonly string[], signal: Cancellation): Promise<WithWarnings<MetricUseData>>
+  /** The metrics that nobody has read for a week or longer. */
   unused(signal: Cancellation): Promise<WithWarnings<UnusedMetricsData>>
 }
 
@@ -39,6 +41,7 @@ const hourMs = 3_600_000
 /** Reads Prometheus' parameter `limit`, and VictoriaMetrics' `topN`, `match[]` and `focusLabel`. */
 export function cardinalityQuery(form: Form, language: QueryLanguage): CardinalityQuery {
   const name = form.first('limit') === '' ? 'topN' : 'limit'
+  // A text that is not an integer becomes 0, which the next line refuses
   const limit = form.first(name) === '' ? 10 : integerOr(form.first(name), 0)
   if (limit < 1) throw badRequest(`${name} must be a positive number`)
   if (limit > limitMax) throw badRequest(`${name} must not exceed ${limitMax}`)

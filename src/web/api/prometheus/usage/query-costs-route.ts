@@ -14,6 +14,10 @@ import type { Route } from '../../edge/routes.ts'
 import { invalidParameter, limitOf } from '../parameters.ts'
 import { timeText } from '../time-text.ts'
 
+/**
+ * Adds up the finished queries in the last `range`, with one row for each dashboard, caller or other value of `by`. A
+ * `limit` of 0 gives all rows. `scope` restricts the rows to those of a tenant.
+ */
 export type QueryCostsBackend = (
   request: Readonly<{ by: CostGrouping; range: CostRange; limit: number; scope?: Scope }>,
 ) => Promise<Readonly<{ report: Omit<QueryCostsData, 'since'>; sinceMs: number; warnings: readonly string[] }>>

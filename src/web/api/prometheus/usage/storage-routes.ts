@@ -20,8 +20,11 @@ export type StoredMetric = Readonly<{ series: number; headSeries: number; bytes:
 export type TriedFile = Readonly<{ name: string; text: string }>
 
 export interface StorageBackend {
+  /** The space in use, the blocks, and a forecast. */
   usage(signal: Cancellation): Promise<StorageData>
+  /** Estimates the largest metrics and jobs. */
   contents(query: Scoped, signal: Cancellation): Promise<StorageContentsData>
+  /** Estimates what these retention rules would keep and remove. Changes nothing. */
   preview(file: TriedFile, signal: Cancellation): Promise<RetentionPreviewData>
   /** What each metric takes on the disk of this server or node, by its name. */
   metrics(signal: Cancellation): Promise<ReadonlyMap<string, StoredMetric>>
@@ -42,6 +45,7 @@ export function storageRoutes({ backend }: EdgeOf<Readonly<{ storage: StorageBac
       ...own,
       path: '/api/promhive/storage/contents',
       forTenants: true,
+      // The query is empty, because a tenant's backend adds the restriction itself
       handler: async ({ cancellation }) => success(await backend.storage.contents({}, cancellation)),
     },
     {

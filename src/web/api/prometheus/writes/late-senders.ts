@@ -5,7 +5,9 @@ import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
 
 const sendersMax = 20
+/** A longer User-Agent is cut. */
 const agentCharsMax = 80
+/** How long a sender stays listed after its last refusal. */
 const shownForMs = 6 * 3_600_000
 const expireEveryMs = 60_000
 
@@ -34,6 +36,7 @@ export class LateSenders {
       this.#clock.monotonicMs(),
     )
     if (this.#refusedMs.size > size) this.#show()
+    // The first entry starts the timer, which `#expire` renews while there are entries
     if (size === 0) this.#clock.after(expireEveryMs, () => this.#expire())
   }
 

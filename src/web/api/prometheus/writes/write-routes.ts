@@ -15,7 +15,10 @@ import type { ApiRoute, Operation } from '../openapi-operation.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 
 export interface OtlpBackend {
-  /** `body` is decompressed, and does not change until the promise resolves. */
+  /**
+   * `body` is decompressed, and does not change until the promise resolves. `scope` restricts what a tenant's request
+   * may write; null for no restriction.
+   */
   receive(contentType: string, body: Uint8Array, scope: Scope | null): Promise<OtlpOutcome>
 }
 
@@ -56,6 +59,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
   const others = receiving.flatMap(({ openapi: _, ...route }) =>
     pathAliases[route.path]!.map((path) => ({ ...route, path })),
   )
+  // `alsoAtRoot`: these paths also work without the route prefix
   return [...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))
 }
 
