@@ -27,8 +27,8 @@ export function alertListOf(options: Json): AlertListOptions {
 /** Grafana's other states do not occur in the alerts of Prometheus. */
 function statesOf(filter: Json): readonly string[] {
   // Grafana's legacy alerting calls the firing state `alerting`, and shows all states if none is chosen
-  const isEarlier = 'alerting' in filter && !('firing' in filter)
-  if (isEarlier && !Object.values(filter).includes(true)) return ['firing', 'pending']
+  const isLegacy = 'alerting' in filter && !('firing' in filter)
+  if (isLegacy && !Object.values(filter).includes(true)) return ['firing', 'pending']
 
   // A state is shown unless the filter turns it off
   const chosen: Json = { firing: filter['alerting'], ...filter }

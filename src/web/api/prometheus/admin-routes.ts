@@ -36,7 +36,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
   const { backend, options } = edge
   const change = ['POST', 'PUT']
   // Throws unless the server runs with --web.enable-admin-api
-  const enabled = (): void => {
+  const demandAdminApi = (): void => {
     if (!options.enableAdminApi) throw new PromhiveError('UNAVAILABLE', 'admin APIs disabled')
   }
   return [
@@ -57,7 +57,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form }) => {
-        enabled()
+        demandAdminApi()
         // Throws if a parameter is malformed
         form.demand()
         const texts = form.all('match[]')
@@ -90,7 +90,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async () => {
-        enabled()
+        demandAdminApi()
         const warnings = await backend.admin.cleanTombstones()
         return warnings.length === 0 ? noContent : success(null, warnings)
       },
@@ -108,7 +108,7 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form }) => {
-        enabled()
+        demandAdminApi()
         const text = form.first('skip_head')
         const skipHead = text === '' ? false : booleanOf(text)
         if (skipHead === null) {

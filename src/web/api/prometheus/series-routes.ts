@@ -205,7 +205,7 @@ export function seriesRoute(edge: Edge): ApiRoute {
       // Throws if a parameter is malformed
       form.demand()
       if (form.all('match[]').length === 0) throw badRequest('no match[] parameter provided')
-      const { query, warnings } = seriesQuery(edge, form, { nameMatch: true })
+      const { query, warnings } = seriesQuery(edge, form, { namesParameter: true })
       return listResponse(backend.series, { ...query, kind: 'series', name: '' }, warnings, cancellation)
     },
   }
@@ -228,11 +228,11 @@ export function matcherSets(language: QueryLanguage, texts: readonly string[]): 
   return sets
 }
 
-/** With `nameMatch`, errors in selectors name the parameter match[]. */
+/** With `namesParameter`, errors in selectors name the parameter match[]. */
 function seriesQuery(
   { backend, options, clock }: Edge,
   form: Form,
-  { nameMatch = false } = {},
+  { namesParameter = false } = {},
 ): Readonly<{ query: SeriesQuery; warnings: readonly string[] }> {
   const limit = limitOf(form)
   const given = { startMs: timeOr(form, 'start', minTimeMs), endMs: timeOr(form, 'end', maxTimeMs) }
@@ -242,7 +242,7 @@ function seriesQuery(
     const matchers = matcherSets(backend.language, form.all('match[]'))
     return { query: { matchers, startMs, endMs, limit, ...thanos }, warnings }
   } catch (thrown) {
-    if (nameMatch && thrown instanceof PromhiveError) throw invalidParameter('match[]', thrown.message)
+    if (namesParameter && thrown instanceof PromhiveError) throw invalidParameter('match[]', thrown.message)
     throw thrown
   }
 }
