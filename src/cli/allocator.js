@@ -25,6 +25,7 @@ const restarted = 'PROMHIVE_RESTARTED'
  * @returns {Record<string, string>}
  */
 export function missingSettings(env, command = 'serve') {
+  // Only servers get the settings. A flag in place of a command means `serve`
   if (!servers.includes(command) && !command.startsWith('-')) return {}
   const missing = Object.fromEntries(Object.entries(allocatorSettings).filter(([name]) => !env[name]))
   const options = env['NODE_OPTIONS'] ?? ''

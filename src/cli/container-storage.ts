@@ -10,6 +10,7 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
   if (process.env['PROMHIVE_CONTAINER'] !== '1') return
   let existing = resolve(path)
   while (!existsSync(existing)) existing = dirname(existing)
+  // `ifUsable` gives null if a file cannot be read, so there is no warning then
   const storage = ifUsable(() => temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')))
   if (typeof storage === 'string')
     logger.warn(
@@ -24,6 +25,7 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
  * @param mountinfo the text of /proc/self/mountinfo; see proc_pid_mountinfo(5).
  */
 export function temporaryStorage(path: string, mountinfo: string): string | null {
+  // Finds the mount with the longest mount point that contains the path. mountinfo escapes spaces in octal: \040
   let holder = { source: '', mountPoint: '/', type: '' }
   for (const [, source, escaped, type] of mountinfo.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .*? - (\S+)/gm)) {
     const mountPoint = escaped!.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))

@@ -4,6 +4,7 @@ import { setThreadFlags, threadLimits } from '../core/ports/node/heap-flags.js'
 
 const [command = 'serve'] = process.argv.slice(2)
 export const isHelp = command === '--help' || command === '-h' || command === 'help'
+/** A flag in place of a command means `serve`. */
 export const isServe = command === 'serve' || command === 'start' || (command.startsWith('-') && !isHelp)
 
 function startThread() {
@@ -15,4 +16,5 @@ function startThread() {
   })
 }
 
+/** The threads that were started in advance. Empty for other commands, which need no storage worker at once. */
 export const threads = isServe ? [startThread()] : []

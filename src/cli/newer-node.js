@@ -22,6 +22,7 @@ function installCommand() {
   if (!hasNodePackage()) return null
   const isLinux = process.platform === 'linux'
   if (existsSync(join(root, 'package-lock.json'))) return isLinux ? `cd ${quoted(root)} && npm ci` : null
+  // The directory whose node_modules has this package: a project, or `lib` for a global installation
   const owner = join(root, '../..')
   if (existsSync(join(owner, 'package.json')))
     return `cd ${isLinux ? quoted(owner) : `"${owner}"`} && npm install node@24`
@@ -60,5 +61,6 @@ export async function runOnNewerNode(isLaunched) {
     child.once('error', reject)
     child.once('exit', (...how) => resolve(how))
   })
+  // 137 is what shells report for a killed process
   process.exit(code ?? (signal === 'SIGKILL' ? 137 : 1))
 }

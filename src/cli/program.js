@@ -12,9 +12,11 @@ import { loadProgram } from '../core/ports/node/load-built.js'
 const { existsSync } = process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 
+// V8 discards optimized code when the first ArrayBuffer is detached, so this does it before there is any
 detachFirstBuffer()
 
 const [command = 'serve', ...rest] = process.argv.slice(2)
+// V8 settings that favour little memory over speed
 if (command === 'alertmanager') setLightFlags()
 
 // Without a handler, an early SIGHUP would end the program. No reload is needed yet, because the configuration has not

@@ -17,7 +17,9 @@ export function serverAccess(
   hiveSecret: () => string | null,
   logger: Logger,
 ): Promise<AccessFile | null> {
+  // The labels that tell the two servers of an HA pair apart. They cannot serve as the tenant label
   const replicaLabels = [...flags['web.remote-write-receiver.replica-label'], ...flags['query.replica-label']]
+  // The secret for login cookies, unless the file names one: that of the hive, or else the one stored at `path`
   const ownSecret = { shared: hiveSecret, path: `${dataDirectory}/promhive/cookie-secret` }
   return openAccess(flags['web.access.file'], { clock: nodeClock(), logger, replicaLabels, ownSecret })
 }

@@ -18,6 +18,7 @@ export function dialMetrics(registry: MetricsRegistry): (name: string) => DialCo
   const failed = counter('failed', 'failed to dial by the dialer a given name.', 'reason')
   return (name) => {
     const cells = [attempted, established, closed].map((metric) => metric.labels(name))
+    // Makes the series appear with 0 before the first connection
     for (const cell of cells) cell.inc(0)
     const [attempts, successes, ends] = cells
     const failures = Object.fromEntries(reasons.map((reason) => [reason, failed.labels(name, reason)]))

@@ -51,6 +51,7 @@ export function savedFiles(directory: string): DashboardFiles {
  * @param path '' for the directory itself.
  */
 function whyReadOnly(directory: string, path: string): string {
+  // `ifUsable` gives null if an access below is denied, or the file is missing
   const why = ifUsable(() => {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
@@ -67,6 +68,7 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
   const names = readdirSync(join(directory, folder)).toSorted()
   return names.flatMap((name) => {
     // Kubernetes stores the versions of a ConfigMap in hidden directories. The visible names link to their files
+    // "Foreign" files are those that operating systems and file managers leave behind
     if (name.startsWith('.') || isForeignFile(name)) return []
     const path = folder === '' ? name : `${folder}/${name}`
     const found = ifUsable(() => {

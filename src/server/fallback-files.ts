@@ -41,7 +41,7 @@ export const withoutFallback: FallbackFiles = {
   applied() {},
 }
 
-/** @param directory '' for no fallback. */
+/** `directory` is '' for no fallback. `name` is that of the program, and names the copy's file. */
 export function fallbackFiles(directory: string, name: string, logger: Logger): FallbackFiles {
   if (directory === '') return withoutFallback
 

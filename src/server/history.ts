@@ -121,6 +121,7 @@ export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void
     throw new PromhiveError('CONFIG_INVALID', 'cannot use both --objstore.config-file and --objstore.config')
   objstoreConfigOf(file === '' ? flags['objstore.config'] : decodeText(disk.read(file)), file || '--objstore.config')
 
+  // The bucket's retention for each resolution, in milliseconds; 0 keeps the samples for ever
   const { raw, fiveMinutes, hour } = retentionOf(settings)
   if (flags['history.compact'] === 'off' && raw + fiveMinutes + hour > 0)
     throw new PromhiveError(
@@ -207,6 +208,7 @@ export async function openHistory(
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
+  // The name of the bucket that this data directory has used last
   const lastBucket = usedBuckets({ disk, dataDirectory }).last
   const options = {
     directory,
@@ -276,11 +278,13 @@ async function startParts(
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
+  // The latest status that the bucket's thread has reported. `firstList` has set it
   const status = (): HistoryStatus => client.status!
 
   // Local samples that match a missed deletion are kept and reported, because they may have been written after it
   const kept = new KeptSamples('storage', { ...ports, externalUrl })
   kept.report(member?.missedDeletions ?? [])
+  // The same report for matching samples in the bucket
   const keptInBucket = new KeptSamples('bucket', { ...ports, externalUrl })
 
   // The stored comparison of storage and bucket, and the known deletions, which reads of the bucket must apply

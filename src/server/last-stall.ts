@@ -11,6 +11,7 @@ import { stallRecordPath, type StallRecord } from '../core/ports/stall-record.ts
 
 type Dependencies = Readonly<{ disk: Disk; clock: Clock; notices: Notices; logger: Logger }>
 
+/** How long the notice stays on the pages. */
 const shownMs = 24 * 3_600_000
 
 /** Removes the record, so that only one start reports it. */

@@ -19,6 +19,7 @@ export function reloadProblems(thrown: unknown): string[] {
   return starts.length > problemsMax ? [...shown, `${starts.length - problemsMax} more problems are in the log`] : shown
 }
 
+/** Shortens a line, and removes the YAML values, anchor names and URLs that it quotes. A tag such as `!!str` stays. */
 function withoutValues(line: string): string {
   return line
     .slice(0, lineLengthMax)

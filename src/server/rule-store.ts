@@ -28,6 +28,7 @@ export type RuleStoreDependencies = Readonly<{
   logger: Logger
   dataDirectory: string
   hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated' | 'clocks'>; gossip: GossipHive }> | null
+  /** Records the history of alerts. The store only passes it on to the rules. */
   incidents?: RuleRecorder | undefined
   /** Further states that nodes exchange in the same messages. */
   companions?: readonly SharedState[]
@@ -99,9 +100,11 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.records = new RuleRecords({
       publish: (entry) => {
         const writing = (this.#writing = this.#publish(encodeEntry(entry)))
+        // Clears `#writing`, unless a later write has replaced it
         void writing.then(() => (this.#writing = this.#writing === writing ? null : this.#writing))
       },
       isShared: hive !== null,
+      // False while some node of the hive runs an older release, which has no such records
       allWriteRecords: () => hiveSupports(hive, 'ruleRecords'),
     })
     if (disk.exists(this.#path)) this.#open()
@@ -145,7 +148,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     return this.#exchanging
   }
 
-  /** Why this node's clock makes the results of an evaluation at this time meaningless; null if it does not. */
+  /** Why this node's clock makes an evaluation for the time `slotMs` meaningless; null if it does not. */
   clockProblem(slotMs: number): string | null {
     const { clock, hive } = this.#deps
     if (this.#hasWrongClock) return hive!.membership.clocks.problem
@@ -181,6 +184,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (last === undefined) return null
     // Use the downtime's original start if another rule group has since shortened it
     const { startMs } = this.#shortened !== undefined && last.startMs < this.#shortened.endMs ? this.#shortened : last
+    // A start of -Infinity marks the time before the server's first start
     return startMs === -Infinity ? null : [startMs + unrecordedMsMin, last.endMs]
   }
 
@@ -213,12 +217,14 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   merge(data: Uint8Array): void {
     splitDelimited(data, ({ whole, message }) => {
       const entry = decodeEntry(message)
+      // `merge` tells whether it has adopted the record. `whole` is the message with its length prefix
       if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
       if (entry.kind !== 'uptime') return
 
       this.uptime.merge(entry)
       if (!entry.isWorking) this.#shareUptime()
       // While the sender works, the hive has no downtime, even if this node is not working
+      // The argument is the end of the sender's last period of work
       if (entry.isWorking && !this.#hasWrongClock) this.uptime.extend(entry.periods.at(-1)?.[1])
     })
   }
@@ -247,6 +253,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     ].map(encodeEntry)
   }
 
+  /** Returns the file. The first call reads its entries into `records` and `uptime`. */
   #open(): StateFile {
     const { clock, logger, disk } = this.#deps
     const read = (message: Uint8Array): void => {
@@ -309,12 +316,14 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     // Infinity: links to other nodes are not probed merely because they are idle
     this.#peer?.poll(Infinity)
 
+    // Publishes the records that were withheld while some node ran a release without records
     this.records.publishAfterUpgrade()
     // The tolerance of half a poll keeps a slightly early poll from missing its turn
     if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
 
     if (monotonicMs - this.#sweptMs < sweepEveryMs) return
     this.#sweptMs = monotonicMs
+    // Forgets the records of removed rules, if they were last written over an hour ago
     this.records.sweep(wallMs - sweepEveryMs)
   }
 

@@ -12,6 +12,7 @@ import { limitThreadCaches } from '../core/base/memory/thread-caches.ts'
 import { labelTexts } from '../core/model/label-texts.ts'
 import { limitDecodedChunks } from '../storage/tsdb/head/decoded-chunks.ts'
 
+/** The largest size of each of the two caches of decoded samples: that for open chunks, and that for full ones. */
 const decodedBytesMax = 4 << 20
 
 export function worker(port: WorkerPort, setup: unknown): void {

@@ -43,6 +43,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
       `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`,
     )
 
+  // Called for exporters too, because it throws if no job reads the files of this kind
   const job = files.jobOf(kind)
   // In a hive, a target on loopback means this node's machine, on which it is checked. Null for all other targets
   const nodeName = isLoopbackUrl(argument.url.href) ? files.nodeName : null
@@ -57,12 +58,14 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
 
   const listed = files.list()
   for (const target of targets) {
+    // The path is '' for a target that uses its job's metrics path, both here and in `listed`
     const { instance, __metrics_path__: path = '' } = target.labels
     // Another node's target is no duplicate. Targets that releases up to 0.9 have added lack the node label, so only an
     // exporter's name shows which node it belongs to
     const isOfOtherNode = (other: ListedTarget): boolean => {
       if (nodeName === null) return false
       if (other.node !== null) return !files.isOwnNode(other.node)
+      // So an exporter that `promhive add` wrote is another node's if its name is neither the new name nor its address
       return kind === 'machines' && files.isAdded(other) && ![instance, other.address].includes(other.instance)
     }
     const existing = listed
@@ -197,6 +200,7 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   const nodeName = argument !== null && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const onAllNodes = listed.filter(isMatching)
   const hasOwnTarget = onAllNodes.some(({ node }) => files.isOwnNode(node))
+  // A target without the node label counts if it is a site, has no name of its own, or is named after this node
   const isOfThisNode = ({ address, instance, node }: ListedTarget): boolean => {
     if (nodeName === null) return true
     if (node !== null) return files.isOwnNode(node) || (instance === address && !hasOwnTarget)

@@ -22,6 +22,7 @@ export function parseArgument(given: string): Argument {
       'BAD_REQUEST',
       'cannot use a target with a user or a password: pages and notifications would show them',
     )
+  // The URL must be HTTP(S) with a plain host. A path, query or fragment is allowed only together with a scheme
   if (url === null || !/^https?:\/\/[\w.:[\]-]+\//.test(url.href) || (!hasScheme && /[/?#]/.test(text)))
     throw new PromhiveError(
       'BAD_REQUEST',

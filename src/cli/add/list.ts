@@ -8,6 +8,7 @@ import { TargetFiles } from './target-files.ts'
 
 export function list(directory: string | undefined, io: ToolIo): void {
   const files = new TargetFiles(directory, io, { access: 'read' })
+  // `job` is the target's own label, or ''. `scrapeJob` is the name of the job that reads the target
   const rows = files
     .list()
     .map(({ instance, job, scrapeJob, address, file }) => [

@@ -11,6 +11,7 @@ export type SiteCheck = Readonly<{ isUp: boolean; detail: string }>
 
 export async function checkSite(site: string, { options }: ScrapeJob, http: Http): Promise<SiteCheck> {
   const { relabelRules, scheme, metricsPath, params, timeoutMs } = options
+  // The job's last rule that sets `__address__` names the blackbox exporter
   const exporter =
     relabelRules.findLast(({ targetLabel }) => targetLabel === '__address__')?.replacement ?? defaultBlackboxAddress
   // With `debug`, the log of the probe precedes its metrics
@@ -41,6 +42,7 @@ export async function checkSite(site: string, { options }: ScrapeJob, http: Http
   }
 }
 
+/** Summarizes the exporter's response. A missing metric counts as 0: no HTTP response, or no certificate. */
 function resultOf(text: string): SiteCheck {
   const valueOf = (metric: string): number => Number(new RegExp(`^${metric} (.+)$`, 'm').exec(text)?.[1] ?? 0)
   const status = valueOf('probe_http_status_code')

@@ -36,6 +36,7 @@ import { serviceEnvironment } from '../init/service-environment.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 import { externalNodeName } from './external-node.ts'
 
+/** `machines` for exporters, or `sites` for probed web sites. Each kind has its own folder of target files. */
 type Kind = keyof typeof targetDirectories
 
 export type NewTarget = Readonly<{ address: string; labels: Readonly<{ instance: string } & Record<string, string>> }>
@@ -116,6 +117,7 @@ export class TargetFiles {
     return [...ofConfig, ...[...jobsByFile].flatMap(([file, job]) => targetsOf(this.#read(file), file, job))]
   }
 
+  /** Parses a file of file_sd_configs. `String` gives each group a source name, which is not used here. */
   #read(file: string): TargetGroup[] {
     try {
       return parseTargetGroups(this.#io.readFile(file), /\.json$/i.test(file) ? 'json' : 'yaml', String)
@@ -196,6 +198,7 @@ export class TargetFiles {
     return this.#readMarker(sharedMarker)
   }
 
+  /** The text of a marker file, which a node of a hive writes beside the targets. Null if there is none. */
   #readMarker(name: string): string | null {
     const marker = join(this.#directory, targetDirectories.machines, name)
     const file = unlessAbsent(() => openSync(marker, constants.O_RDONLY | constants.O_NOFOLLOW))

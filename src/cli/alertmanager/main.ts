@@ -41,7 +41,9 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null
   try {
+    // GOMEMLIMIT, or else all (a share of 1) of the memory of the container or machine
     const limitBytes = memoryLimit(1)
+    // This global limits the memory for compiling one regular expression
     compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
     // By default, alerts may take up to half of the memory
     server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
@@ -50,6 +52,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
       'Starting Alertmanager',
     )
     warnOfTemporaryStorage(flags['storage.path'], logger)
+    // These are the given flags that are accepted only for compatibility with the original Alertmanager
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
     onShutdownSignal((signal) => {
       logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
@@ -64,6 +67,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     await server.stop()
     return 0
   } catch (thrown) {
+    // Expected failures and failed system calls are logged without a stack
     if (thrown instanceof PromhiveError || errnoOf(thrown) !== '')
       for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
     else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))

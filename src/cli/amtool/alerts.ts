@@ -5,6 +5,7 @@ import type { ListedAlert } from './client.ts'
 import { filtersOf, pairsOf } from './matchers.ts'
 import type { Session } from './session.ts'
 
+/** The states of the alerts to list. `receiver` is a regular expression, or '' for all receivers. */
 export type AlertQuery = Readonly<{
   inhibited: boolean
   silenced: boolean
@@ -29,6 +30,7 @@ export async function queryAlerts(words: readonly string[], query: AlertQuery, s
   session.io.write(session.printer.alerts(alerts))
 }
 
+/** A flag that is not given is ''. `annotation` has the `name=value` words of the repeated flag. */
 export type AlertToAdd = Readonly<{ generatorUrl: string; start: string; end: string; annotation: readonly string[] }>
 
 export async function addAlert(

@@ -20,6 +20,7 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
       failed++
       continue
     }
+    // A server would load a file with time zones that tzdata lacks, but this check fails
     if (config.unknownZones.length > 0) {
       io.print(`Checking '${file}'  FAILED: ${config.unknownZones.join('\n  ')}\n`)
       failed++
@@ -51,6 +52,7 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
 function templateMistakes({ receivers }: AlertmanagerConfig, templates: Templates, clock: Clock): string[] {
   const data = templateData(sampleNotification(clock.nowMs()))
   const found: string[] = []
+  // Executes every string with {{ in a receiver's settings, except in `http_config`. `path` names it in the message
   const visit = (value: unknown, path: string): void => {
     if (value instanceof Secret) return visit(value.reveal(), path)
     if (typeof value === 'string') {

@@ -37,6 +37,7 @@ export type Status = Readonly<{
   uptime: string
   versionInfo: Readonly<Record<string, string>>
 }>
+/** The query parameters of a request, as pairs of name and value. */
 export type Parameters = readonly (readonly [string, string])[]
 
 export interface Client {
@@ -80,6 +81,7 @@ export class Refusal extends PromhiveError {
   }
 }
 
+/** `httpConfigFile` is the value of --http.config.file, or '' if it is not given. */
 export type Server = Readonly<{
   url: string
   httpConfigFile: string

@@ -7,6 +7,8 @@ const padding = 2
 
 export function layOutColumns(text: string): string {
   const lines = text.split('\n').map((line) => line.split('\t').map((cell) => ({ cell, width: 0 })))
+  // Sets the widths of one column in the lines from `from` up to `to`, and then those of the columns to its right. Each
+  // run of consecutive lines that have the column gets its own width
   const widen = (from: number, to: number, column: number): void => {
     for (let start = from; start < to; start++) {
       let end = start

@@ -5,6 +5,7 @@ import { completionScript, treeOfCommand } from '../completion/script.ts'
 
 const names = { command: 'amtool', function: '_promhive_amtool' }
 
+/** For each flag that only prints a text, the function that makes this text. */
 const asked: Readonly<Record<string, (program: Command) => string>> = {
   '--completion-script-bash': (program) => completionScript('bash', names, treeOfCommand(program)),
   '--completion-script-zsh': (program) => completionScript('zsh', names, treeOfCommand(program)),
@@ -19,6 +20,7 @@ export function generated(program: Command, argv: readonly string[]): string | n
 
 function manPage(program: Command): string {
   const pages = (command: Command): string[] => [command.helpInformation(), ...command.commands.flatMap(pages)]
+  // Escaped for roff, in which a backslash, and a dot or quote at the start of a line, begin commands
   const text = pages(program)
     .join('\n')
     .replaceAll('\\', '\\e')

@@ -8,6 +8,7 @@ import { Refusal } from './client.ts'
 import { filtersOf } from './matchers.ts'
 import type { Session } from './session.ts'
 
+/** `words` are matchers for alerts. `group` is the key of an alert group, or '' for any group. */
 export async function explain(words: readonly string[], group: string, json: boolean, session: Session): Promise<void> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
   if (filters.length === 0 && group === '')
@@ -33,6 +34,7 @@ export async function explain(words: readonly string[], group: string, json: boo
   if (found.groupsLeftOut > 0) session.io.print(`\n… and ${found.groupsLeftOut} more groups: use narrower matchers`)
 }
 
+/** `nextLookAt` is when the alert group next decides whether to notify; null if the group no longer exists. */
 function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse['groups'][number]): string {
   const state =
     nextLookAt === null
@@ -41,6 +43,7 @@ function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse
   return [`Group ${oneLine(group)}`, `  ${oneLine(state)}`, ...decisions.map(decisionText)].join('\n')
 }
 
+/** How many alerts are listed below one decision. */
 const namesMax = 3
 
 /** One line for the decision, followed by a line for each of its first alerts. */

@@ -24,6 +24,7 @@ export function printerOf(format: Format, dateFormat: string): Printer & Readonl
   const date = (text: string): string => {
     const moment = parseMoment(text)
     if (moment === null) return text
+    // `formatTime` takes nanoseconds. The time keeps the offset from UTC with which the server wrote it
     return formatTime(
       BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos),
       dateFormat,

@@ -1,5 +1,6 @@
 // `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded
 // Alertmanager both offer.
+// An incident is one episode of an alert, from its start to its end. `words` are the matchers on the command line.
 import { dataEndText } from '../../../protocols/http/incident-text.ts'
 import {
   incidentsPath,
@@ -28,6 +29,7 @@ export type IncidentFlags = Readonly<{
   timezone: string
 }>
 
+/** Gets a path below that of the incidents, and prints the response's warnings. Parameters that are '' are left out. */
 async function request<T>(session: Session, path: string, parameters: Parameters): Promise<T> {
   try {
     const given = parameters.filter(([, value]) => value !== '')
@@ -96,6 +98,8 @@ export async function queryIncidents(
   ] as const
   const list = await request<IncidentList>(session, '', [...filterOf(words, flags, session), ...page])
   if (json) return session.io.print(JSON.stringify(list))
+  // `firedMs` is null if the alert has only been pending. `dataEnd` is set if the alert resolved because its data
+  // stopped, and not by a recovery. Setting `alertname` to '' removes that label from the last column
   const rowOf = ({
     id,
     labels,
@@ -154,6 +158,7 @@ export async function showIncident(
   json: boolean,
   session: Session,
 ): Promise<void> {
+  // `summary` and `notifications` are other endpoints below the same path
   if (!/^[\w-]+$/.test(id) || ['summary', 'notifications'].includes(id))
     throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
   if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`, [])))

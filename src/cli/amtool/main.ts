@@ -76,6 +76,7 @@ export async function amtool(argv: readonly string[]): Promise<number> {
 /** For `promhive completion`. */
 export const commandLine = (): Command => commands(toolIo(), () => {})
 
+/** `timeout` is in milliseconds. A text flag that is not given and has no default is ''. */
 type GlobalFlags = Readonly<{
   'alertmanager.url': string
   output: Format
@@ -151,6 +152,7 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
       .description(about)
       .action(async (...given: unknown[]) => {
         // Commander passes the positional arguments if the command declares any, then the flags, then the command
+        // So only a command with positional arguments gets more than two values
         const [words, flags] = given.length > 2 ? [given[0], given.at(-2)] : [[], given[0]]
         const readsFile = Boolean((given.at(-1) as Command).optsWithGlobals()['config.file'])
         const session = sessionOf(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)

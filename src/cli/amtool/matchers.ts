@@ -12,6 +12,7 @@ export function filtersOf(words: readonly string[], mode: MatcherMode): string[]
   const [first, ...others] = words
   if (first === undefined) return []
   const read = readMatcher(first, mode)
+  // `matchers` is null if the word does not parse as a matcher
   if (read.matchers !== null) return [first, ...others]
   // An invalid matcher must not be used as a name: a silence for an alert with this name would have no effect
   if (operator.test(first)) throw new PromhiveError('BAD_REQUEST', read.problem)

@@ -22,11 +22,13 @@ import type { Session } from './session.ts'
 import { templatesOf } from './templates.ts'
 
 export type ReceiverTest = Readonly<{
+  /** '' lets the server send the test. */
   configFile: string
   /** Which integrations of the receiver to test, such as `slack` or `slack[1]`; '' for all. */
   integration: string
   resolved: boolean
   externalUrl: string
+  /** The `name=value` words of the repeated flag. */
   annotation: readonly string[]
   timeoutMs: number
 }>
@@ -42,6 +44,7 @@ export async function testReceiver(
   deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
 ): Promise<boolean> {
   if (test.configFile === '') return testByServer(name, words, test, session)
+  // `hasServer: false` avoids the warning that the file overrides the server's URL
   const config = await configurationOf(test.configFile, { ...session, hasServer: false })
   return sendTest(config, name, words, test, session, deps)
 }
@@ -91,6 +94,7 @@ export async function sendTest(
   const opened = templatesOf(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
+  // This has one entry for each integration. Of their log, only errors are printed
   const receivers = openReceivers(options, {
     ...deps,
     templates: opened.templates,

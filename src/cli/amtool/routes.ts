@@ -46,6 +46,7 @@ export async function showRoutes(configFile: string, session: Session): Promise<
   session.io.print(`Routing tree:\n${drawTree(wholeTree(new Route(route)))}`)
 }
 
+/** `configFile` is '' to ask the server. `receivers` are the expected ones, separated by commas; '' accepts any. */
 export type RouteTest = Readonly<{ configFile: string; receivers: string; tree: boolean }>
 
 /** Prints the receivers of an alert with these labels. @returns whether they are the expected ones. */

@@ -92,9 +92,11 @@ export async function listSchedules(
   for (const schedule of schedules) printWarnings(schedule, session, `schedule ${schedule.id}: `)
 }
 
+/** The skipped windows except `next[0]`, the current or next window, which the column "Window" already shows. */
 const laterSkips = ({ next, skipped = [] }: ScheduleResponse): WindowResponse[] =>
   skipped.filter(({ startsAt }) => startsAt !== next[0]?.startsAt)
 
+/** For a window that is skipped, names the silences that mute its alerts nevertheless; '' if there are none. */
 const stillMutedText = ({ stillMutedBy }: WindowResponse): string =>
   stillMutedBy === undefined ? '' : `, but muted by the silence ${stillMutedBy.join(' and ')}`
 

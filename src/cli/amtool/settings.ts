@@ -42,6 +42,7 @@ export function readSettings(
         'CONFIG_INVALID',
         `could not load config file: ${file}:${problem.line}: ${problem.message}`,
       )
+    // An empty file parses as an empty scalar
     if (root.kind === 'scalar' && root.text === '') continue
     if (root.kind !== 'map')
       throw new PromhiveError(
@@ -51,6 +52,7 @@ export function readSettings(
     const written = new Set(root.pairs.map(({ key }) => key.text))
     for (const { key, value } of root.pairs) {
       const name = oldNames[key.text] ?? key.text
+      // If a file has both the earlier and the current name, the current one counts
       if (name !== key.text && written.has(name)) continue
       if (value.kind === 'scalar' && !settings.has(name)) settings.set(name, value.text)
     }

@@ -17,6 +17,7 @@ const refuse = (message: string): never => {
 const msOf = (time: string): number => parseMoment(time)!.ms
 const timeAt = (ms: number): string => printMoment(momentOf(ms))
 
+/** The filters `createdBy` and `id` are off if they are '', and `withinMs` if it is 0. `quiet` prints only ids. */
 export type SilenceQuery = Readonly<{
   expired: boolean
   quiet: boolean
@@ -88,6 +89,7 @@ async function post(client: Client, silence: SilenceToPost): Promise<string> {
   return (await client.post<{ silenceID: string }>('/api/v2/silences', silence)).silenceID
 }
 
+/** A text flag that is not given is '', and leaves that part of the silence unchanged. */
 export type SilenceChange = Readonly<{ quiet: boolean; duration: string; start: string; end: string; comment: string }>
 
 export async function updateSilences(ids: readonly string[], flags: SilenceChange, session: Session): Promise<void> {
@@ -136,6 +138,7 @@ export async function importSilences(
   const client = session.client()
   let next = 0
   let failed = 0
+  // Several of these loops run at once. Each takes the next silence from the shared list
   const work = async (): Promise<void> => {
     for (let silence = silences[next++]; silence !== undefined; silence = silences[next++]) {
       try {

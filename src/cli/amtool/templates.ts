@@ -26,11 +26,13 @@ export function templatesOf(globs: readonly string[], io: CheckIo, clock: Clock)
   return openTemplates(files, clock)
 }
 
+/** `glob` selects files with definitions, and `text` is the template. `data` is a JSON file, or '' for an example. */
 export type Rendering = Readonly<{ glob: readonly string[]; text: string; type: 'text' | 'html'; data: string }>
 
 export function renderTemplate({ glob, text, type, data }: Rendering, session: Session, clock: Clock): void {
   const opened = templatesOf(glob, session.io, clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
+  // The value of `.` in the template
   const dot =
     data === ''
       ? templateData(sampleNotification(clock.nowMs()))

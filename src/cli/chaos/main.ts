@@ -78,6 +78,7 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
     program.error('error: testing your own installation requires both --node and --pid')
   if (options.kill === true && pid.length === 0) program.error('error: --kill requires --pid')
   if (node.length > 0 && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
+  // `refusal` says why a process must not be suspended or killed, or gives null
   for (const why of pid.map(refusal)) if (why !== null) program.error(`error: ${why}`)
   try {
     // Finds out now whether the report can be written, and not after an hour of scenarios
@@ -120,6 +121,7 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   return report(results, options)
 }
 
+/** Prints the results, and returns the exit code. A result's `broken` lists the violated guarantees. */
 function report(results: readonly Result[], options: Options): number {
   console.log(printReport(results))
   if (options.html !== undefined) writeFileSync(options.html, printPage(results))
@@ -137,4 +139,5 @@ async function run(scenario: Scenario, options: Options): Promise<Result> {
   return result
 }
 
+/** `missing` says what this machine lacks to run a scenario; '' if it lacks nothing. */
 const withReason = (missing: string): string => (missing === '' ? '' : ` (cannot run here: ${missing})`)

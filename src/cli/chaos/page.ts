@@ -17,6 +17,7 @@ svg { width: 100%; height: auto; font-size: 12px; fill: currentColor }
 svg .grid { stroke: var(--line) }
 `
 
+// The sizes of a timeline, in the units of its SVG
 const width = 1100
 const laneHeight = 22
 const labelWidth = 60
@@ -60,6 +61,7 @@ function timeline({ events, startMs, endMs }: Result): string {
   const scale = (width - labelWidth) / Math.max(1, endMs - startMs)
   const x = (atMs: number): number => labelWidth + Math.max(0, atMs - startMs) * scale
   const height = (lanes.length + 1) * laneHeight
+  // The distance of the grid lines is the shortest that gives at most 16 intervals
   const stepMs = [5_000, 10_000, 30_000, 60_000, 300_000].find((step) => (endMs - startMs) / step <= 16) ?? 600_000
   const grid: string[] = []
   for (let atMs = 0; atMs <= endMs - startMs; atMs += stepMs) {
@@ -73,6 +75,7 @@ function timeline({ events, startMs, endMs }: Result): string {
   return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="what happened when">${[...grid, ...labels, ...marks].join('')}</svg>`
 }
 
+/** Draws an event as a dot if it has no duration, or else as a bar. `untilMs` is null if it lasted to the end. */
 function mark(
   { lane, text, atMs, untilMs }: TimelineEvent,
   top: number,
@@ -83,8 +86,10 @@ function mark(
   const from = x(atMs)
   if (untilMs === atMs)
     return `<circle cx="${from.toFixed(1)}" cy="${top + 11}" r="5" fill="var(--note)">${title}</circle>`
+  // A bar is a phase of the scenario in the lane `all`, missing data in those of hosts and rules, and else a fault
   const colour = lane === 'all' ? 'phase' : /^h\d|^rules/.test(lane) ? 'gap' : 'fault'
   const length = Math.max(2, x(untilMs ?? endMs) - from)
+  // The text is drawn only if it fits into the bar, at about 6.5 units for each character
   const label =
     length > text.length * 6.5 ? `<text x="${(from + 4).toFixed(1)}" y="${top + 15}">${html(text)}</text>` : ''
   return `<g><rect x="${from.toFixed(1)}" y="${top + 2}" width="${length.toFixed(1)}" height="${laneHeight - 4}" rx="3" fill="var(--${colour})" fill-opacity=".6"/>${label}${title}</g>`

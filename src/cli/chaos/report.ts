@@ -4,6 +4,10 @@ import { largest } from '../../core/base/extremes.ts'
 import type { Figures } from '../../simulation/chaos/findings.ts'
 import type { Result } from '../../simulation/chaos/scenario.ts'
 
+/**
+ * The figures that the report shows, with their titles. `silent` counts responses that lacked samples without a
+ * warning. `pages` are notifications.
+ */
 const names: readonly (readonly [name: keyof Figures, title: string])[] = [
   ['acknowledged', 'acknowledged'],
   ['lost', 'lost'],
@@ -21,6 +25,7 @@ const names: readonly (readonly [name: keyof Figures, title: string])[] = [
 ]
 /** Titles of the columns, here and on the HTML page. */
 export const titles: readonly string[] = names.map(([, title]) => title)
+/** One text for each column. A figure that is missing is shown as a dash. */
 export function cells(figures: Partial<Figures> | null): string[] {
   return names.map(([name]) => {
     const figure = figures?.[name]
@@ -37,6 +42,7 @@ export function printReport(results: readonly Result[]): string {
   const lines = rows.map((row) =>
     row.map((cell, column) => (column < 2 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!))).join('  '),
   )
+  // `broken` lists the violated guarantees. `kept` is the directory that --keep has preserved, or ''
   for (const { name, broken, kept } of results) {
     if (broken.length === 0) continue
     appendAll(lines, ['', `${name}:`, ...broken.map((problem) => `  ${problem}`)])

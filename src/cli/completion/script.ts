@@ -27,6 +27,7 @@ export function treeOfTable(table: readonly FlagSpec[]): CommandTree {
 
 export const shells = ['bash', 'zsh'] as const
 
+/** All commands of the tree, each with a path such as `/silence/add`. The root comes first, and has the path ''. */
 function levelsOf(tree: CommandTree, path = ''): (readonly [path: string, tree: CommandTree])[] {
   return [[path, tree], ...Object.entries(tree.commands).flatMap(([name, child]) => levelsOf(child, `${path}/${name}`))]
 }
@@ -47,6 +48,8 @@ export function completionScript(
       flag.values === undefined ? [] : [`    "${path} ${flag.name}") choices="${flag.values.join(' ')}" ;;`],
     ),
   )
+  // The function follows the typed words to a command's path (`level`). It then offers the values of the preceding
+  // flag, or else the command's flags or subcommands
   const script = `${name.function}() {
   local level="" word verbs="" flags="" choices="" prefix=""
   local current="\${COMP_WORDS[COMP_CWORD]}" flag="\${COMP_WORDS[COMP_CWORD-1]}"

@@ -11,6 +11,7 @@ import { allAddresses, defaultPeerPort } from '../../../cluster/generations/addr
 
 const nodes = 3
 const firstPort = 9090
+/** The distance between the nodes' cluster ports. Each node also uses the two ports after its own. */
 const peerPortStep = 10
 const directory = 'data/hive'
 const launcher = fileURLToPath(new URL('../promhive.js', import.meta.url))
@@ -28,6 +29,7 @@ const duplicateSignalMs = 1_000
 
 /** Resolves at the first signal. */
 const stopRequested = new Promise<void>((resolve) => {
+  // Infinity until the first signal, which therefore never counts as a second one
   let firstSignalMs = Infinity
   const end = (): void => {
     if (performance.now() - firstSignalMs > duplicateSignalMs) process.exit(1)
@@ -46,6 +48,7 @@ async function main(flags: readonly string[]): Promise<number> {
   if (nats !== null) children.push(nats)
   const hiveFlags = isNatsGiven ? [] : await (nats === null ? managedNatsFlags() : separateNatsFlags(nats))
 
+  // The web port of each node is the first free one after that of the previous node
   const ports: number[] = []
   for (let number = 0; number < nodes; number++) ports.push(await freePort((ports.at(-1) ?? firstPort - 1) + 1))
 

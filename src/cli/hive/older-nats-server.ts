@@ -27,6 +27,7 @@ export function startSeparateNats(directory: string): Child {
   if (pid > 0 && isNatsServer(pid))
     throw new Error(`A nats-server runs on ${store} already, as process ${pid}. End it first: kill ${pid}`)
 
+  // The port -1 lets the server choose one, which `urlOf` reads from its log
   const flags = ['--addr', '127.0.0.1', '--port', '-1', '--jetstream', '--store_dir', store, '--pid', pidFile]
   return new Child('nats-server', program, flags, join(store, 'nats-server.log'))
 }
@@ -45,6 +46,7 @@ export async function urlOf(server: Child): Promise<string> {
 /** Without /proc, every running process counts as a nats-server. */
 function isNatsServer(pid: number): boolean {
   try {
+    // Signal 0 only tests whether the process exists
     process.kill(pid, 0)
   } catch {
     return false

@@ -14,6 +14,7 @@ const escapes = {
   teams: ' | reReplaceAll "][(]" "] ("',
 }
 
+/** An alert's summary, or else its name and instance. `escape` is one of `escapes`, or '' for none. */
 const summary = (escape: string): string =>
   `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
 const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\n{{ end }}`
@@ -52,6 +53,7 @@ const texts: Readonly<Record<string, object>> = {
   pagerduty: { description: title, client_url: link, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
 }
 
+/** Sends the alert Watchdog, which always fires, every minute to an outside service that reports when it stops. */
 const heartbeatRoute = `routes:
     - matchers: [alertname=Watchdog] # keep this route first
       receiver: heartbeat

@@ -39,10 +39,12 @@ export type DestinationFlags = Readonly<
   >
 >
 
+/** `user` is '' if the server needs no login. If `from` is '', the sender is the user or the first recipient. */
 type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
 
 const defaultMailServer = 'localhost:25'
 
+/** @param password either `auth_password` or `auth_password_file`, or empty without a user. */
 function mailTo({ to, server, user, from }: Mail, password: Destination['options']): Destination {
   const { host, port } = splitHostPort(server)
   const smarthost = printAddress({ host, port: port || 587 })

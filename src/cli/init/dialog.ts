@@ -17,6 +17,7 @@ export interface Dialog {
  * @param unanswered the message of the error if the input ends.
  */
 export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => void, unanswered: string): Dialog {
+  // True while a secret is typed, so that readline's echo of it is dropped
   let isMuted = false
   const open = (): Readonly<{ reader: Interface; lines: AsyncIterator<string> }> => {
     const output = new Writable({

@@ -12,12 +12,14 @@ export type EnvironmentFile = Readonly<{
   undecodableLine?: number
 }>
 
+/** In these patterns, `\\[^]?` is a backslash with the character after it, which may be a line end. */
 const comment = /[#;](?:\\[^]?|[^\\\r\n])*/
 /** A quote that is not closed extends to the end of the file. */
 const quotedPart = /'[^']*'?|"(?:\\[^]?|[^"\\])*"?/g
 const barePart = /(?:\\[^]?|[^\\\r\n])*/
 /** A value is any number of quoted parts, and then the rest of the line, in which quotes are ordinary characters. */
 const assignment = `=[ \\t]*(?<quoted>(?:(?:${quotedPart.source})[ \\t]*)*)(?<bare>${barePart.source})`
+/** Matches a comment, or a key with an optional assignment. The group `bare` is undefined without an assignment. */
 const statements = new RegExp(`${comment.source}|(?<key>[^ \\t\\r\\n][^=\\r\\n]*)(?:${assignment})?`, 'g')
 
 export function decodeEnvironmentFile(bytes: Uint8Array): EnvironmentFile {
@@ -48,6 +50,7 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
     const report = (message: string, { isCorrupted = false } = {}): void =>
       void mistakes.push({ line: lineAt(text, index), name, message, isCorrupted })
 
+    // The statement is a comment, or only a byte order mark
     if (/^\ufeff?([#;]|$)/.test(statement)) {
       if (/\n[ \t]*[^#;\s]/.test(statement))
         report('systemd before 254 ignores the line after a comment that ends in a backslash')
@@ -75,6 +78,7 @@ function unquote(part: string): string {
 /** Removes continuations, escaping backslashes, and white space at the end. */
 const unescapeBare = (bare: string): string => bare.replace(/\\[\r\n]|\\([^]?)|[ \t]+$/g, '$1')
 
+/** Why systemd would read another value than the intended one, from a value's quoted parts and its rest; or null. */
 function corruptionOf(quoted: string, bare: string): string | null {
   const withoutEscapedBackslashes = (text: string): string => text.replaceAll('\\\\', '')
 

@@ -73,6 +73,7 @@ export async function identifyExporter(url: URL, http: Http): Promise<Identity |
       bodyBytesMax,
     })
     if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }
+    // The added line end lets the searches for a line's start match the first line too
     const text = `\n${decodeJsonText(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
     const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
@@ -87,6 +88,7 @@ export async function identifyExporter(url: URL, http: Http): Promise<Identity |
   }
 }
 
+/** The mount points of the writable file systems that are not in memory, from a node exporter's metrics. */
 function watchedDisks(metrics: string): string[] {
   const writable = metrics.match(/^node_filesystem_readonly\{.*\} 0$/gm) ?? []
   const stored = writable.filter((line) => !/fstype="(tmpfs|ramfs)"/.test(line))
@@ -97,6 +99,7 @@ export const mountsAdvice = `On Debian and Ubuntu, the node exporter leaves out 
 /etc/default/prometheus-node-exporter on its machine, and run \`sudo systemctl restart prometheus-node-exporter\`:
   ARGS="--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys|var/lib/(docker|containers)/.+)($|/)"`
 
+/** Lines for the user that list the disks. If none is below /mnt or /media, they say how to include those. */
 export function describeDisks(instance: string, disks: Identity['disks']): string[] {
   if (disks === null) return []
   const list = `Disks with alerts on ${instance}: ${disks.map(showHidden).join(', ') || 'none'}`

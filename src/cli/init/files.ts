@@ -12,6 +12,7 @@ import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 /** Users' scripts rely on these names, so they stay. Only a service has rules/machines.yml in place of rules.yml. */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
+/** An entry whose `text` is null is a directory. */
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
   const backtest = `${setup.isService ? 'sudo ' : ''}promhive tool backtest`
   const files: NewFile[] = [

@@ -37,6 +37,7 @@ export const readDownAfter = (text: string): number => readDuration(text, 1_000,
 export const readRetention = (text: string): number =>
   readDuration(text, 86_400_000, Infinity, 'of at least a day, such as 90d or 1y')
 
+/** Returns milliseconds. `range` describes the bounds for the error message. */
 function readDuration(text: string, minMs: number, maxMs: number, range: string): number {
   const { ms, problem } = parseDuration(text)
   if (problem !== null || ms < minMs || ms > maxMs) throw new InvalidArgumentError(`It must be a duration ${range}.`)

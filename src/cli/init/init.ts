@@ -36,12 +36,15 @@ export type InitFlags = DestinationFlags &
     service?: true
     yes?: true
     dryRun?: true
+    /** False with --no-password. `notifications` and `test` are likewise false with their --no-… flags. */
     password: boolean
     passwordFile?: string
+    /** In milliseconds, like `interval` and `downAfter`. */
     retention?: number
     notifications: boolean
     test: boolean
     ports: readonly number[]
+    /** In percent. */
     diskThreshold: number
     interval: number
     downAfter: number
@@ -87,11 +90,13 @@ export async function initialize(given: string | undefined, flags: InitFlags, io
 function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: ToolIo): void {
   const files = configurationFiles(directory, setup)
   if (flags.dryRun) return printContents(files, io)
+  // Null means that no service's group needs to read the files
   writeAll(files, null)
   const main = mainFiles.map((name) => join(directory, name))
   io.print(`\nWrote ${main.join(', ')}.`)
   io.print(`Also ${files.flatMap(({ path }) => (main.includes(path) ? [] : [path])).join(', ')}.`)
   io.print('Start the server:\n')
+  // `cd` would take a name that begins with a dash for an option
   if (join(directory, '.') !== '.') io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
   io.print('  promhive start')
   io.print(`\nThen open ${loginOf(setup)}`)
@@ -126,6 +131,7 @@ const loginOf = ({ externalUrl, password }: Setup): string =>
 /** Asks for what the flags leave open. Without --service, that is only the destination. */
 async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<Setup> {
   const isService = flags.service === true
+  // Asks until `read` accepts the answer. Without --service, or with --yes, it takes the default without asking
   const choose = async <T>(question: string, otherwise: string, read: (text: string) => T): Promise<T> => {
     if (!isService || flags.yes) return read(otherwise)
     for (;;) {
@@ -148,6 +154,7 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
   const isSent = (destinations: readonly Destination[]): Promise<boolean> =>
     tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
   const heartbeat = flags.heartbeat?.trim()
+  // A heartbeat URL is tested like a destination, with a test notification
   const isReached = (webhook: string): Promise<boolean> => isSent(destinationsOf({ webhook }))
   // Ask for a heartbeat URL only on a terminal, because scripts that pipe their answers do not expect the question
   const offersHeartbeat = isService && !flags.yes && process.stdin.isTTY

@@ -9,6 +9,9 @@ import { serviceArguments } from './service-arguments.ts'
 import { serviceDirectory } from './setup.ts'
 import { flagsIn, isOfOtherUser, startFile } from './start-file.ts'
 
+/**
+ * For `readText`, which gives null for an unreadable file. Its last argument collects problems, which are ignored here.
+ */
 type Files = Pick<ConfigFiles, 'readFile'>
 
 type LocalServer = Readonly<{
@@ -84,6 +87,7 @@ function directoryServer(files: Files): LocalServer | null {
 function serviceServer(files: Files): LocalServer | null {
   const flags = serviceArguments(files)
   if (flags === null) return null
+  // The service runs as the user `promhive`
   const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
   return { flags, directory: serviceDirectory, uid: uid === undefined ? null : Number(uid) }
 }

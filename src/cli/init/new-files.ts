@@ -45,6 +45,7 @@ export function writeAll(files: readonly NewFile[], groupId: number | null, chec
       created.push(path)
       writeFileSync(path, text, { flush: true })
       if (groupId === null) continue
+      // -1 keeps the owner
       if (isSecret) chownSync(path, -1, groupId)
       chmodSync(path, isSecret ? 0o640 : 0o644)
     }

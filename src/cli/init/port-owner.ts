@@ -4,6 +4,7 @@ import { readText, type ConfigFiles } from '../../config/config-files.ts'
 type Socket = Readonly<{ port: number; isListening: boolean; uid: number }>
 
 const socketTables = ['/proc/net/tcp', '/proc/net/tcp6']
+/** TCP_LISTEN, as the tables write it. */
 const listenState = '0A'
 
 /** False also if the tables cannot be read, as on other systems. */

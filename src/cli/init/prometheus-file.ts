@@ -37,6 +37,7 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
     `  - ${[`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(groupOf)].join('\n    ')}\n`
 
   const prefix = prefixOf(externalUrl)
+  // The settings of the two jobs that scrape this server itself
   const own = [
     ...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]),
     ...(password === null ? [] : [ownCredentials]),

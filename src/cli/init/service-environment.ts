@@ -24,6 +24,9 @@ export type ServiceEnvironment = Readonly<{
   running: Variables | null
 }>
 
+/**
+ * The variables that systemd gives a service by itself. The running process, or else this one, supplies their values.
+ */
 const setBySystemd =
   /^(HOME|INVOCATION_ID|LANG|LOGNAME|PATH|SHELL|USER|(CACHE|CONFIGURATION|CREDENTIALS|LOGS|RUNTIME|STATE)_DIRECTORY)$/
 
@@ -35,12 +38,14 @@ export function unitProperty(name: string): string {
 
 /** Complete only for root, because others cannot read the private files. */
 export function serviceEnvironment(disk: ConfigFiles): ServiceEnvironment {
+  // systemd prints a line such as `PATH (ignore_errors=no)` for each file. Without any, the files of `init` are used
   const listed = unitProperty('EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm)
   const paths = listed?.flatMap((pattern) => disk.glob(pattern, () => {})) ?? [flagsFile, variablesFile]
   const files = new Map(paths.map((path) => [path, readEnvironmentFile(path, disk)]))
 
   // Files override Environment=, and later files override earlier ones
   const variables = variablesOf(splitWords(unitProperty('Environment')))
+  // systemd takes no variables from a file with an assignment that is not valid UTF-8
   const acceptedFiles = [...files.values()].filter(({ undecodableLine }) => undecodableLine === undefined)
   for (const file of acceptedFiles) for (const [name, value] of file.variables) variables.set(name, value)
 
@@ -58,5 +63,6 @@ export function runningVariables(pid: string): Variables | null {
   return variables.has('ARGS') ? variables : null
 }
 
+/** Splits each NAME=value at its first equals sign. */
 const variablesOf = (assignments: readonly string[]): Map<string, string> =>
   new Map(assignments.map((assignment) => assignment.split(/=(.*)/s, 2) as [string, string]))

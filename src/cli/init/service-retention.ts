@@ -22,12 +22,14 @@ export function storageOptionsOf(flags: ServeFlags, readFile: ReadFile): Storage
 }
 
 export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedRetention {
+  // With a bucket, samples outlast the local retention, so there is nothing to warn of
   if (flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '') return unlimitedRetention
   const path = flags['storage.retention.file']
   const rules = path === '' ? null : parseRetentionRules(textOf(path, readFile), { path }).rules
   return retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
 }
 
+/** '' if the file is missing or cannot be read. */
 function textOf(path: string, readFile: ReadFile): string {
   return ifUsable(() => decodeText(readFile(path))) ?? ''
 }

@@ -83,6 +83,7 @@ export const blackbox = {
   dropIn: {
     path: dropInFile,
     purpose: 'keeps that exporter on loopback',
+    // The empty ExecStart= clears the command of Debian's unit
     text: `[Service]\nExecStart=\nExecStart=${exporter} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`,
   },
 }

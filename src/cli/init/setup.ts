@@ -7,6 +7,7 @@ import type { Exporter } from './exporters.ts'
 import { isLoopback } from './loopback.ts'
 
 export { serviceDirectory }
+/** The systemd environment file whose variable ARGS has the flags of the service. */
 export const flagsFile = `${serviceDirectory}/promhive.env`
 /** For secrets: this file is private. `flagsFile` is readable by all, so that every user's tools find the service. */
 export const variablesFile = `${serviceDirectory}/variables.env`
@@ -14,6 +15,7 @@ export const dataDirectory = '/var/lib/promhive'
 export const defaultBlackboxAddress = '127.0.0.1:9115'
 
 export type Setup = Readonly<{
+  /** True for a systemd service, and false for a directory in which `promhive start` runs. */
   isService: boolean
   /** Replaces the loopback address in the label `instance`, so that notifications name this machine. */
   machineName: string | null
@@ -28,6 +30,7 @@ export type Setup = Readonly<{
   downAfterMs: number
   /** Null leaves it to the server's flags. */
   retentionMs: number | null
+  /** The password of the user admin; null if the server needs no login. */
   password: string | null
   /** Where the server and its Alertmanager listen. */
   address: string

@@ -10,11 +10,13 @@ import { receiverName } from './alertmanager-file.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
 import { sitesJob } from './prometheus-file.ts'
 
+/** How full a disk may be, and how long a target or site may be down, without an alert. */
 export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
 
 /** A link to the manual of the server that evaluates the rule, as a YAML value. */
 const runbook = (target: string): string => `'{{ $externalURL }}/${manualLink(target)}'`
 
+/** The end of an expression, which keeps only writable file systems that are not in memory. */
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
 
 /** A Pushgateway keeps the metrics of a job that has stopped, so only their age shows it. */
@@ -29,6 +31,10 @@ const stalePushRule = `
           runbook_url: ${runbook('runbook-targets#a-push-is-stale')}
 `
 
+/**
+ * The server warns of rules whose metrics do not exist. `checkAnnotation` names the annotation that controls this for a
+ * rule. `found` are the exporters of this machine.
+ */
 export function machineRules(
   { diskPercent, downAfterMs }: Thresholds,
   backtestCommand: string,
@@ -40,6 +46,7 @@ export function machineRules(
     found.some((exporter) => exporter.job === job)
       ? ''
       : `\n          ${checkAnnotation}: 'false' # no warning if you do not run this exporter`
+  // One rule for each exporter whose `upMetric` is 0 while it cannot reach its program, such as pg_up
   const serviceRules = knownExporters
     .filter(({ upMetric }) => upMetric !== undefined)
     .map(

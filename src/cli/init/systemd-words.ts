@@ -9,6 +9,7 @@ export function splitWords(value: string): string[] {
 
 /** Where systemd splits a variable into words, a backslash escapes the next character, even within single quotes. */
 function unquoted(word: string): string {
+  // Replaces each quoted part by its content ($3), and keeps escaped characters ($1) for the next step
   const withoutQuotes = word.replace(/(\\.)|(["'])((?:\\.|[^\\])*?)\2/g, '$1$3')
   return withoutQuotes.replace(/\\(.)/g, '$1')
 }

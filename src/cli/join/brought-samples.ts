@@ -21,7 +21,7 @@ export type BroughtSamples = Readonly<{
   warnings: readonly string[]
 }>
 
-/** `flags` are those of the new service. */
+/** `flags` are those of the new service. `fetched` are the configuration files that a member of the hive has sent. */
 type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles; table: ClusterTable }>
 
 const dayMs = 86_400_000
@@ -31,6 +31,7 @@ export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, fil
   if (metas.length === 0) return { problem: null, warnings: [] }
 
   const sent = [...fetched.files, ...(fetched.outside?.files ?? [])]
+  // Reads a file as the new service will see it: the member's copy if there is one, or else this machine's
   const readFile = (path: string): Uint8Array => {
     const file = sent.find((one) => resolve(serviceDirectory, one.path) === path)
     return file === undefined ? files.readFile(path) : contentOf(file)
@@ -46,6 +47,10 @@ export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, fil
   }
 }
 
+/**
+ * Why samples would be removed right after the join, or null. `timeMs` is the hive's retention time, or 0 for none.
+ * `rules` give some series another time, and wait `delayMs` before they apply to newly brought blocks.
+ */
 function immediateLoss(
   metas: readonly BlockMeta[],
   { timeMs, rules, delayMs }: StatedRetention,
@@ -65,6 +70,7 @@ function immediateLoss(
   if (!isRemovedByRules) return null
   if (delayMs === 0) return `${brought}, to which the retention rules would apply at once, so give their file a delay`
 
+  // The advice to upgrade the nodes whose release lacks that delay; null if there are none
   const upgrade = upgradeForArrivals(table)
   if (upgrade === null) return null
   return `${brought}, to which older nodes would apply the retention rules without a delay, so ${upgrade}`

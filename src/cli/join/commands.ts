@@ -7,6 +7,7 @@ import type { JoinFlags } from './join.ts'
 import type { CommandDependencies } from './node-service.ts'
 import type { PullFlags } from './pull.ts'
 
+/** Adds the flags that describe this machine as a node. */
 const withNodeChoices = (command: Command): Command =>
   command
     .option('--cluster.name <name>', 'name of this node, default the host name')
@@ -51,6 +52,7 @@ export function joinCommand(io: ToolIo): Command {
     })
 }
 
+/** Adds `invite` and `pull` to `promhive cluster`. Both act on this machine's systemd service. */
 export function addServiceVerbs(cluster: Command, io: ToolIo): void {
   const refuseUrl = (command: Command): void => {
     if (cluster.getOptionValueSource('url') === 'cli')

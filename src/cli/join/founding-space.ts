@@ -13,7 +13,7 @@ const logBytes = 64e6
 
 /** Describes a lack of space, and its remedy; null if there is enough. */
 export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolean): string | null {
-  // The heads may be written as blocks
+  // The heads may be written as blocks. Their size is estimated from that of the snapshots and logs
   const headBytes = sizeOf(directory, ['promhive/shards', 'promhive/log'])
 
   // A hive with several shards rewrites the blocks of a Prometheus ("foreign" blocks), one at a time, so it needs room
@@ -26,6 +26,7 @@ export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolea
   const unlinkedSizes = blocks.map((name) => sizeOf(directory, [name], ({ nlink }) => nlink === 1))
   const rewrittenBytes = linkedBytes + largest([0, ...unlinkedSizes])
 
+  // The bytes that the disk lacks to take this much and keep its reserve
   const missingBytes = lackingBytes(disk, directory, { kind: 'addition', bytes: logBytes + headBytes + rewrittenBytes })
   if (missingBytes === 0) return null
   const remedy = linkedBytes > 0 ? 'run `sudo promhive migrate --finish`, or make room' : 'make room'

@@ -63,6 +63,7 @@ export async function invite(options: InviteFlags, deps: CommandDependencies): P
   printInvitation(flags, secret, io)
 }
 
+/** The arguments to add to those of a single server (`before`), so that its next start creates a hive. */
 function foundingWords(before: readonly string[], { host, files }: NodeService): string[] {
   const flags = flagsOf(before)
   const words = [initFlag]
@@ -88,6 +89,7 @@ async function checkFounding(words: readonly string[], { yes }: InviteFlags, dep
 
   const migration = readMigration(host)
   if (migration === null) return
+  // `moved` means that the move from a Prometheus has completed, and can still be undone
   if (migration.phase !== 'moved') throw refusal('`promhive migrate` was interrupted, so repeat that command first')
   deps.io.print(
     'This ends `promhive migrate --back`. From a hive, the way to Prometheus leads through a backup: see docs/hive-settings.md.',
@@ -107,6 +109,7 @@ async function foundHive(
   const flags = flagsOf(words)
   const original = { text: singleServerText(service), access: files.stat(flagsFile) }
   const added = [...nodeFiles(secret), ...ruleFiles(flags)].filter(({ path }) => !files.exists(path))
+  // The files are removed again if the check of the service fails
   await files.createAll(added, service.groupOf(flags), () => service.check())
   io.print('Restarting the service as the first node of a hive …')
   io.flush()

@@ -82,6 +82,7 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
   if (service.isMember(flags)) {
     await service.start()
   } else {
+    // The prober is the blackbox exporter
     await service.restartProber()
     await service.restart()
   }
@@ -148,6 +149,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   // The member describes its hive: the table, and its own release, time and disk usage
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
+  // The data directory may not exist yet. The free space is then measured in its parent
   const existing = files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)
   const freeBytes = freeBytesOf(disk, files.locate(existing))
   const applicant = { ...node, release: buildInfo.version, nowMs: clock.nowMs(), skewMsMax: toleranceMs, freeBytes }
@@ -165,7 +167,9 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   await checkWebPorts(flagsOf(words))
 
   // --force turns these problems into warnings
+  // `plan.writes` are the member's files to write outside the service's directory
   const plan = await planOutside(fetched, new Set(), options, deps)
+  // The addresses that the member uses, such as targets and receivers, which this machine must reach too
   const endpoints = await client.send(member, 'endpoints', null)
   const environment = await joinedEnvironment(fetched, service)
   const tester = nodeRouteTester(environment.variables)

@@ -34,7 +34,9 @@ const proxyFile = join(serviceDirectory, localDirectory, 'proxy.env')
 export async function joinedEnvironment(fetched: MemberFiles, service: NodeService): Promise<JoinedEnvironment> {
   const own = await ownVariables(service)
   const present = Object.fromEntries([...own, ...copiedVariables(fetched)])
+  // `present` is what the service already has: this machine's own variables, and those in the copied files
   const unchanged = { variables: present, files: [], unitSettings: [], notices: [] }
+  // A member before release 0.9 does not report its variables
   if (fetched.variables === null) return { ...unchanged, warnings: olderMemberWarnings(fetched, present) }
 
   const isLacking = (name: string): boolean => !Object.hasOwn(present, name)

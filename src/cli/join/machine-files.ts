@@ -9,6 +9,7 @@ import type { Host } from '../../core/ports/host.ts'
 import { configFilesBelow } from '../../server/hive/managed/service-files.ts'
 import type { NewFile } from '../init/new-files.ts'
 
+/** The permissions and owners of a file. Without `uid`, it belongs to this process' user (-1 for chown). */
 export type Access = Readonly<{ mode: number; gid: number; uid?: number }>
 
 export const modeOf = ({ isSecret }: Pick<NewFile, 'isSecret'>): number => (isSecret ? 0o640 : 0o644)
@@ -80,6 +81,7 @@ export class MachineFiles implements ConfigFiles {
   async createAll(files: readonly NewFile[], gid: number, check: () => Promise<void>): Promise<void> {
     try {
       for (const file of files) {
+        // An entry without text is a directory
         if (file.text === null) this.makeDirectory(file.path)
         else this.replace(file.path, file.text, { mode: modeOf(file), gid })
       }

@@ -1,5 +1,6 @@
 // Fetches the configuration of a hive's member for `join` and `cluster pull`, and finds what this machine would still
 // lack. The files are written as root, so the paths that the member sends are checked.
+// `serviceDirectory` is /etc/promhive. An "outside" file is one that the configuration names at another place.
 import { basename, join, resolve } from 'node:path'
 import type {
   FileElsewhere,
@@ -57,6 +58,7 @@ export async function fetchFiles(
     outside = null,
     variables = null,
   } = await client.send(member, 'serviceFiles', null)
+  // A path must be one of those that are copied from the service's directory, or a normalized absolute one outside it
   const forbidden =
     files.find(({ path }) => !isCopied(path)) ??
     outside?.files.find(({ path }) => path !== resolve(path) || !isOutside(path))
@@ -86,6 +88,7 @@ export async function fetchFiles(
   }
 }
 
+/** The paths that a service with these command-line arguments names in its flags and configuration. */
 export function namedByService(words: readonly string[], files: ConfigFiles): NamedPaths {
   const variables = new Map(
     [flagsFile, variablesFile].flatMap((path) => [...readEnvironmentFile(path, files).variables]),

@@ -35,8 +35,10 @@ export type CommandDependencies = Readonly<{
 
 export const serviceUnit = 'promhive.service'
 const pollEveryMs = 1_000
+/** The directories with the target files of `promhive add`. */
 export const targetPaths = Object.values(targetDirectories).map((path) => join(serviceDirectory, path))
 
+/** Additions to the unit. A minus before a path allows it to be missing. */
 const dropIn = `[Service]
 # The node stops its NATS server itself, after its last writes
 KillMode=mixed
@@ -54,6 +56,7 @@ export const nodeFiles = (secret: string, unitSettings: readonly string[] = []):
   },
 ]
 
+/** The absolute path of the service's data directory. */
 export const dataOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
 
 export class NodeService {
@@ -98,6 +101,7 @@ export class NodeService {
     return this.files.exists(join(dataOf(flags), 'promhive/member.json'))
   }
 
+  /** Lets the service's group write to `targetPaths`, because nodes exchange these files. The owner stays (-1). */
   allowWritingTargets(flags: ServeFlags): void {
     for (const path of targetPaths.filter((one) => this.files.exists(one))) {
       chownSync(this.files.locate(path), -1, this.groupOf(flags))
@@ -132,6 +136,7 @@ export class NodeService {
   async status(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
     const { systemd } = this.host
     for (;;) {
+      // Asks the node on this machine. The request has no body (null). A failure gives null, and is retried
       const status = await client
         .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
         .catch((thrown: unknown) => {

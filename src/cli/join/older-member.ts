@@ -10,6 +10,7 @@ export function olderMemberWarnings(
   { files, outside }: MemberFiles,
   variables: Readonly<Record<string, string>>,
 ): string[] {
+  // Searches the member's files, in /etc/promhive (`files`) and elsewhere (`outside`), except for their comments
   const usesProxy = [...files, ...(outside?.files ?? [])].some((file) =>
     /^[^#\n]*proxy_from_environment["']?\s*:\s*(true|yes|on)/im.test(String(contentOf(file))),
   )

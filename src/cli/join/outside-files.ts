@@ -36,8 +36,11 @@ export async function planOutside(
   options: OutsideOptions,
   deps: CommandDependencies,
 ): Promise<OutsidePlan> {
+  // `outside` has the member's files, and is null if its release does not send them. `named` has the paths that its
+  // configuration names. `elsewhere` lists the files with jobs, rules or routes, which must be equal on all nodes
   if (outside === null) return { writes: [], removals: [], problems: [], warnings: [] }
   const { files } = deps.service
+  // Whether a new file may be created at this path
   const isFree = (path: string): boolean => files.entry(path) === null && !isWithin(path, temporaryDirectories)
   // Whether an existing file may be replaced. Certificates may not, because a machine may have its own, and neither may
   // a symbolic link, which somebody else manages
@@ -60,6 +63,7 @@ export async function planOutside(
     const flags = directoriesOf(refused).map((directory) => `--copy-into=${directory}`)
     problems.push(`the configuration includes ${refused.join(', ')}, so give ${flags.join(' ')}`)
   }
+  // The surplus files that may not be removed
   const foreign = surplus.filter((path) => !isOurs(path))
   if (foreign.length > 0)
     problems.push(`this machine would also load ${foreign.join(', ')}, which the member lacks, so move that away`)
@@ -77,6 +81,7 @@ export async function planOutside(
   return { writes, removals: surplus.filter((path) => changed.has(path)), problems, warnings }
 }
 
+/** The paths that the operator has not allowed, either by --copy-into or by answering the question. */
 async function withoutConsent(
   paths: readonly string[],
   { copyInto = [], yes }: OutsideOptions,

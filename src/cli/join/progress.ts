@@ -42,16 +42,22 @@ function isComplete(status: ClusterStatus): boolean {
   // A partitioned node knows only an outdated status
   if (status.cutOff) return false
 
-  // A hive with a dead member may never settle
+  // A hive with a dead member may never settle. It is then enough that this node has replicas (`shards`), and is
+  // copying no further one
   const own = ownEntry(status)
   const hasDeadMember = status.nodes.some(({ state, alive }) => state === 'member' && !alive)
   return status.settled || (hasDeadMember && own?.copying === 0 && own.shards > 0)
 }
 
+/** Whether the verdict may be better once the NATS servers have changed. `managedNats.nodes` run such a server. */
 function mayVerdictImprove({ machineLoss, managedNats }: ClusterStatus): boolean {
   return machineLoss!.survives === 'unknown' || (machineLoss!.survives === 'degraded' && managedNats!.nodes.length > 1)
 }
 
+/**
+ * `shards` counts this node's in-sync replicas, and `copying` those that it still builds. `underWay` describes the
+ * hive's pending changes.
+ */
 function progressOf(status: ClusterStatus): string {
   const { shards = 0, copying = 0, disk } = ownEntry(status) ?? {}
   if (copying > 0)

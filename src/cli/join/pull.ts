@@ -59,6 +59,7 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
   const address = parsePeerAddress(findNode(status?.nodes ?? [], node)?.address ?? node, JSON.stringify(node))
   const fetched = await fetchFiles(client, await findMember(client, address), deps)
 
+  // `plan` has the writes and removals outside the service's directory. It replaces only files that the service uses
   const used = new Set(pathsToRead(namedByService(words, files), files))
   const plan = await planOutside(fetched, used, options, deps)
   warnOfFlags(words, fetched, deps)
@@ -118,6 +119,7 @@ function changesTo({ files, skipped }: MemberFiles, machine: MachineFiles): Chan
     .filter(({ before, after }) => before?.base64 !== after?.base64)
 }
 
+/** Adds the present content to each planned change outside the service's directory, without a size limit (Infinity). */
 function changesOutside({ writes, removals }: OutsidePlan, root: string): Change[] {
   const changeOf = (path: string, after?: ServiceFile): Change => ({
     path,
@@ -165,6 +167,8 @@ async function applyChecked(changes: readonly Change[], gid: number, service: No
   const { files } = service
   // Other programs may write the files outside the service's directory too, so these keep their owners
   const oldAccess = new Map(changes.map(({ path }) => [path, isAbsolute(path) ? files.entry(path) : null]))
+  // Writes the file, or removes it if `file` is undefined. Without `access`, it gets the usual mode and the service's
+  // group
   const write = (path: string, file: ServiceFile | undefined, access?: Access | null): void => {
     if (file !== undefined) files.replace(absolute(path), contentOf(file), access ?? { mode: modeOf(file), gid })
     else if (files.entry(absolute(path))?.isDirectory() === false) files.remove(absolute(path))

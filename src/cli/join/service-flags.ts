@@ -70,9 +70,11 @@ export function inheritedWords(words: readonly string[], host: string, memberHos
     return isWildcard(before) || isLoopback(address) ? address : printAddress({ host, port })
   }
 
+  // Gives a URL that names a member directly the new machine's host. Other URLs stay
   const ownUrl = (text: string): string => {
     const [, address = '', path = ''] = /^http:\/\/([^/]+:\d+)(.*)$/.exec(text) ?? []
     const { host: before, port } = splitHostPort(address)
+    // The host is a member's name, with or without a domain after it
     const namesMember = memberHosts.some((name) => `${before}.`.startsWith(`${name}.`))
     // The URL stays if it has another port, which must be a proxy's. It also stays with HTTPS or an access file,
     // because certificates and single sign-on are tied to the old name
@@ -88,6 +90,7 @@ export function inheritedWords(words: readonly string[], host: string, memberHos
 
 /** Replaces $ARGS in the text of the file, and keeps its comments and other variables. */
 export function withArguments(text: string, words: readonly string[]): string {
+  // The last assignment is the one that counts
   const { index, 0: old } = Array.from(text.matchAll(argsAssignment)).at(-1)!
   return text.slice(0, index) + argumentsText(words) + text.slice(index + old.length)
 }

@@ -7,6 +7,7 @@ import { directRoute, type ServerRoute } from '../../core/model/net/server-route
 import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import type { RouteTester } from '../../core/ports/route-tester.ts'
 
+/** How many unreachable targets a message lists. */
 const namedMax = 5
 
 /** Describes the first problem and its remedy; null if all targets accept a connection. */
@@ -16,6 +17,7 @@ export async function unreachedTargets(endpoints: readonly Endpoint[], tester: R
   const listOf = (kind: Endpoint['kind']): string[] =>
     closed.filter((one) => one.kind === kind).map((one) => describe(one, tester))
 
+  // `prober` and `nodeExporter` are programs that each node needs on its own machine. `remote` are other targets
   const [prober] = listOf('prober')
   if (prober !== undefined)
     return `this machine has no prober at ${prober}, so install it (for web sites, prometheus-blackbox-exporter)`
@@ -55,6 +57,7 @@ function isOnLoopback(endpoint: Endpoint): boolean {
   return isLoopbackUrl(`tcp://${printAddress(endpoint)}`)
 }
 
+/** How the server is reached, including any proxy settings. An endpoint without a route is contacted directly. */
 const routeOf = (endpoint: Endpoint): ServerRoute => endpoint.route ?? directRoute(endpoint)
 
 function describe(endpoint: Endpoint, tester: RouteTester): string {
@@ -63,6 +66,7 @@ function describe(endpoint: Endpoint, tester: RouteTester): string {
   return printAddress(route.server) + (proxy === null ? '' : ` through the proxy ${printAddress(proxy)}`)
 }
 
+/** The endpoints that accept no connection. */
 async function closedAmong(endpoints: readonly Endpoint[], tester: RouteTester): Promise<Endpoint[]> {
   const areOpen = await Promise.all(endpoints.map((endpoint) => tester.isOpen(routeOf(endpoint))))
   return endpoints.filter((_, i) => !areOpen[i])

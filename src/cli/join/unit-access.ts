@@ -13,8 +13,10 @@ const unprivilegedPortMin = 1024
 export const creatableLogs = ({ logs }: NamedPaths): string[] =>
   logs.filter((path) => /^\/var\/(log|lib\/prometheus)(\/\w[\w.-]*)+$/.test(path))
 
+/** `named` has the paths that the configuration names, and `ports` are those on which the service listens. */
 export function unitSettingsFor(named: NamedPaths, ports: readonly number[]): string[] {
   const directories = new Set(named.logs.map((path) => dirname(path)))
+  // In a unit, a minus allows the directory to be missing, and %% stands for %
   const settings = Array.from(
     directories,
     (path) => `ReadWritePaths=${JSON.stringify(`-${path}`).replaceAll('%', '%%')}`,

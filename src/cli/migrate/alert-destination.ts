@@ -5,8 +5,9 @@ import type { Sockets } from '../../core/ports/sockets.ts'
 
 type Network = Pick<Sockets, 'lookUp' | 'ownAddresses'>
 
-/** @param urls the Alertmanagers that Prometheus has discovered. */
+/** `localUrl` is that of this machine's Alertmanager, and `urls` are those that Prometheus has discovered. */
 export async function sendsAlertsTo(localUrl: string, urls: readonly string[], network: Network): Promise<boolean> {
+  // The third part of `scheme://host:port/path`
   const addressOf = (url: string) => splitHostPort(url.split('/')[2] ?? '')
   const isOwn = (ip: string): boolean => ip.startsWith('127.') || ip === '::1' || network.ownAddresses().includes(ip)
 

@@ -46,6 +46,7 @@ export function mergeEntries(
   return { bytes: Buffer.concat(Array.from(newest.values(), ({ whole }) => whole)), isDamaged }
 }
 
+/** Merges the files of `from` into those of `to`. Each side is accessed as its own user. */
 export function transferAlertmanagerState(context: Context, from: Side, to: Side): void {
   const { disk, print } = context
   for (const name of stateFiles) {

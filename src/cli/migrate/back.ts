@@ -56,6 +56,7 @@ export async function checkWayBack(context: Context, plan: Plan): Promise<void> 
   }
 
   const { samples } = ownDirectories(context, plan)
+  // Throws if the data directory belongs to a node of a hive
   refuseHive(samples)
   if (context.disk.list(`${samples}/saved`).length > 0)
     context.print(
@@ -79,7 +80,10 @@ function argumentsAtMove({ files }: Plan): string[] {
   return splitWords(parseEnvironmentFile(text).variables.get('ARGS') ?? '')
 }
 
-/** Rewriting dense blocks can take hours, so it is done before monitoring stops. If it fails, nothing has changed. */
+/**
+ * Dense blocks have Promhive's own, smaller format, which Prometheus cannot read. Rewriting them can take hours, so it
+ * is done before monitoring stops. If it fails, nothing has changed.
+ */
 export function preparingSteps(context: Context, plan: Plan): Step[] {
   if (!hasDenseBlocks(context.disk, ownDirectories(context, plan).samples)) return []
 
@@ -90,7 +94,10 @@ export function preparingSteps(context: Context, plan: Plan): Step[] {
   return [{ title: "Copy the dense blocks in Prometheus' format, while Promhive still runs", run }]
 }
 
-/** In a process of its own, so that the old services also start if it runs out of memory. */
+/**
+ * Exports Promhive's samples to Prometheus' directory. This has a process of its own, so that the old services also
+ * start if it runs out of memory.
+ */
 function runExport(context: Context, plan: Plan, ...flags: string[]): ReturnType<Context['run']> {
   const directories = [ownDirectories(context, plan).samples, plan.prometheus.dataDirectory]
   return context.run([...program, 'tool', 'tsdb', 'export', ...flags, ...directories], { account: plan.account })

@@ -9,7 +9,8 @@ import { makeDurableDirectory, replaceFile } from '../../core/ports/disk.ts'
 import type { Host } from '../../core/ports/host.ts'
 import { backCommand, oldServices, ownUnit, type Plan } from './plan.ts'
 
-// `systemctl status` and the journal show the description
+// `systemctl status` and the journal show the description. The assertion (with `!`) fails while the link exists that
+// enables Promhive
 const dropIn = `# Written by promhive migrate: this service would take the ports of Promhive.
 [Unit]
 Description=Blocked: ${ownUnit} has replaced %n. To return: ${backCommand}

@@ -4,6 +4,7 @@ import { Command, Option } from 'commander'
 import type { MigrateFlags } from './plan.ts'
 
 export function migrateCommand(): Command {
+  // A flag that applies only to the move itself, and not to --back or --finish
   const forMove = (flags: string, help: string): Option => new Option(flags, help).conflicts(['back', 'finish'])
   return new Command('promhive migrate')
     .description(

@@ -11,6 +11,7 @@ import { toolPorts } from '../tool/tool-io.ts'
 export type Context = Host &
   Readonly<{
     print: (text: string) => void
+    /** `otherwise` is the default answer. */
     ask: (question: string, otherwise: string) => Promise<string>
     /** From this call on, the process ignores a closed terminal and the first Ctrl-C. */
     outliveTerminal: () => void
@@ -26,6 +27,7 @@ export function processContext(): Context {
 
 function print(text: string): void {
   try {
+    // 1 is standard output. `forTerminal` makes control characters harmless
     writeSync(1, forTerminal(`${text}\n`))
   } catch {
     // The terminal is gone, but the migration must continue

@@ -1,5 +1,5 @@
 // Decides whether `promhive migrate --finish` may remove a block of Prometheus. Looking for the same name in Promhive's
-// directory is not enough: the copy gets a new name when it is merged, or converted to the dense format.
+// directory is not enough: the copy gets a new name when it is merged, or converted to Promhive's denser block format.
 import { smallest } from '../../core/base/extremes.ts'
 import { ifUsable } from '../../core/base/file-errors.ts'
 import { expiredUntilMs, wasEmptied } from '../../storage/retention/expiry-record.ts'
@@ -23,9 +23,11 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
 
   return function isDispensable(ulid): boolean {
     const original = ifUsable(() => readMeta(disk, `${old}/${ulid}`))
+    // Promhive renames a block that it has found damaged to `damaged-‹ULID›`. The original is then still needed
     if (original === null || disk.exists(`${own}/damaged-${ulid}`)) return false
 
     const copies = disk.exists(`${own}/${ulid}`) ? [original] : successorsOf(original, readableMetas(disk, own), isHive)
+    // Without a copy, Promhive must have recorded that it expired the block or removed all of its samples
     if (copies.length === 0) return original.maxTime <= expiredUntilMs(disk, own) || wasEmptied(disk, own, original)
 
     const failed = copies.find((copy) => !isIntact(copy))
@@ -40,6 +42,7 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
  */
 export function probablyExpired(disk: Disk, old: string, own: string): string[] {
   const fromMs = smallest(readableMetas(disk, own).map(({ minTime }) => minTime))
+  // Infinity means that `own` has no blocks
   if (fromMs === Infinity) return []
 
   const names = disk.list(own)
@@ -48,6 +51,7 @@ export function probablyExpired(disk: Disk, old: string, own: string): string[] 
     .map(({ ulid }) => ulid)
 }
 
+/** The blocks that have replaced the copy of `original`. They are recognized by the sources in their meta.json. */
 function successorsOf(original: BlockMeta, blocks: readonly BlockMeta[], isHive: boolean): BlockMeta[] {
   const rewritten = blocks.filter((block) => hasSourcesOf(block, original))
   if (rewritten.length > 0 || !isHive) return rewritten

@@ -9,6 +9,8 @@ type Part = Readonly<{ name: string; health: string; error: string }>
 export function differencesOf(before: Observation, after: Observation): string[] {
   const silenceIds = new Set(after.silences.map(({ id }) => id))
   const lostSilences = before.silences.filter(({ id, isExpired }) => !isExpired && !silenceIds.has(id))
+  // `oldResults` are those of fixed queries for a time before the move. `selectors` are those of the rules, each with
+  // the jobs in which it finds series
   const results = new Set(after.oldResults)
   const jobsNow = new Map(after.selectors.map(({ selector, jobs }) => [selector, jobs]))
   // The last samples of a slow job may have left the lookback before Promhive's first scrape

@@ -17,6 +17,7 @@ export const stateDirectory = ({ root }: Host): string => root + dataDirectory
 export const nearestExisting = (host: Host, path: string): string =>
   host.disk.exists(path) ? path : nearestExisting(host, dirname(path))
 
+/** Whether two paths are on the same mount, which hard links require. They need not exist yet. */
 export async function shareMount(host: Host, a: string, b: string): Promise<boolean> {
   const mountPointOf = (path: string): Promise<string> => host.mountPointOf(nearestExisting(host, path))
   return (await mountPointOf(a)) === (await mountPointOf(b))
@@ -26,7 +27,10 @@ export async function shareMount(host: Host, a: string, b: string): Promise<bool
 export const isTemporary = ({ root }: Pick<Host, 'root'>, path: string): boolean =>
   ['/tmp/', '/var/tmp/', '/run/', '/var/run/'].some((prefix) => `${path}/`.startsWith(root + prefix))
 
-/** Keeps the data on the file system that was sized for it. */
+/**
+ * Keeps the data on the file system that was sized for it: the usual directory if it is a mount of its own or shares
+ * Prometheus' mount, and otherwise a directory beside or within Prometheus'.
+ */
 export async function defaultDataDirectory(host: Host, oldDirectory: string): Promise<string> {
   const usual = stateDirectory(host)
   const hasOwnDisk = !(await shareMount(host, usual, dirname(usual)))
@@ -64,6 +68,7 @@ export function ownDirectories(host: Host, plan: Plan): Readonly<{ samples: stri
   return { samples, alertmanager: pathOf('alertmanager.storage.path', `${samples}/alertmanager`) }
 }
 
+/** A server creates the folder `promhive` in its data directory at its first start. */
 export const hasPromhiveRun = (host: Host, plan: Plan): boolean =>
   host.disk.exists(`${ownDirectories(host, plan).samples}/promhive`)
 

@@ -26,6 +26,7 @@ export async function finish(context: Context, migration: Migration | null, opti
   const unchanged = takenOver(context, migration)
   if (unchanged.length > 0) print(`Checking the copies in ${own} …`)
   const isDispensable = dispensableTest(disk, old, own)
+  // The folders to remove: those of the head, and the blocks that have an intact copy or have expired in Promhive
   const names = unchanged.filter((name) => headFolders.includes(name) || isDispensable(name))
   const kept = sampleFolders(disk, old).filter((name) => !names.includes(name))
   if (kept.length > 0)
@@ -40,11 +41,13 @@ export async function finish(context: Context, migration: Migration | null, opti
     )
   for (const name of disk.list(own).filter((one) => one.startsWith(formerPrefix)))
     print(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)
+  // `migrationSourceFile` marks Promhive's directory as a copy of the old one, until this command removes the marker
   if (names.length === 0 && !disk.exists(`${old}/${trashName}`) && !disk.exists(migrationSourceFile(own)))
     return print('There is nothing to remove.')
 
   // Only warn, because Promhive may have stopped for lack of the space that this command frees
   if (!(await isRunning(systemd, ownUnit))) print(`WARNING: ${ownUnit} does not run.`)
+  // Files that are hard-linked with Promhive's blocks free no space yet
   const laterBytes = sharedBytes(old, names)
   print(
     `This frees ${mebibytes(sizeOf(old, names) - laterBytes)} now, and ${mebibytes(laterBytes)} as Promhive rewrites or expires the blocks that it shares.`,
@@ -76,6 +79,7 @@ function takenOver(context: Context, migration: Migration): string[] {
   // If Promhive's directory has been emptied or replaced since the move, the old one may have the only copy
   if (migration.copied !== undefined && !disk.exists(migrationSourceFile(own))) return []
 
+  // `copied` has a fingerprint of each copied folder. Release 0.7 did not record it, so it is inferred then
   const copied = migration.copied ?? inferCopied(context, migration)
   const isUnchanged = (name: string): boolean => isAmong(copied, entryOf(disk, `${old}/${name}`))
 
@@ -102,5 +106,6 @@ function remove(context: Context, migration: Migration, names: readonly string[]
     }
     disk.remove(marker)
   })
+  // The phase stays. This records that nothing is left to remove
   enterPhase(context, { ...migration, copied: [] }, 'moved')
 }

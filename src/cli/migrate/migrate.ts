@@ -39,6 +39,7 @@ export async function migrate(context: Context, options: MigrateFlags): Promise<
 
   const lock = context.disk.lock(`${context.root}/run/promhive-migrate.lock`)
   try {
+    // Rejects if another `promhive migrate` holds the lock
     await lock.settled
     // Null unless an earlier command has begun a migration
     const recorded = readMigration(context)
@@ -81,6 +82,7 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   const migration = hasNewData ? recorded : await fromTheStart(context, recorded, options)
   if (recorded !== null) context.print('Continuing the interrupted migration.')
 
+  // If the old services may have stored data since the copy too, both sides are merged and then copied again
   const needsMerge = hasNewData && !(await isCopyCurrent(context, migration))
   if (needsMerge) {
     await checkWayBack(context, migration.plan)
@@ -128,6 +130,7 @@ async function confirmMoved(context: Context, migration: Migration, options: Mig
     )
   context.print(`Promhive has already replaced ${oldUnitsText(migration.plan)}. To return: ${backCommand}`)
 
+  // The blocking of the old units, or the reminder to run --finish, may still be missing
   const steps = missingProtections(context, migration)
   if (steps.length > 0 && (await confirm(context, steps, options))) await runSteps(context, steps)
 }

@@ -17,6 +17,7 @@ import { copyBlocks, copyRest } from './samples.ts'
 import type { Step } from './steps.ts'
 import { enableOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
 
+/** The time that Promhive gets to discover its targets, before their scrape intervals count. */
 const discoveryMs = 20_000
 const comparisonMsMax = 3 * 60_000
 /** After a longer interruption, differences are more likely to be real changes than faults of the move. */
@@ -57,6 +58,7 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
         context.asUser(account, () => copyRest(context.disk, prometheus.dataDirectory, dataDirectory))
         if (alertmanager)
           transferAlertmanagerState(context, alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` })
+        // This marker makes the server remind the operator to run --finish
         await markAsCopy(context, plan, dataDirectory)
         writeFiles(context, plan)
         enterPhase(context, migration, 'checking')
@@ -98,6 +100,7 @@ export function mergeStep(context: Context, migration: Migration): Step {
       enterPhase(context, migration, 'copying')
       await handOver(context, plan)
 
+      // The blocks that only Promhive's directory has are set aside, in a dated folder
       const ownBlocks = blockNames(disk, plan.dataDirectory).filter(
         (ulid) => !disk.exists(`${plan.prometheus.dataDirectory}/${ulid}`),
       )

@@ -35,6 +35,7 @@ export function namedFiles(configFile: string): NamedFile[] {
  * secrets that the old configuration does not name.
  */
 export function checkNamedFiles(host: Pick<Host, 'asUser'>, before: Service, after: Service): void {
+  // `ifUsable` gives null if the file cannot be opened. O_NONBLOCK keeps a named pipe from blocking
   const canRead = (account: Account, path: string): boolean =>
     host.asUser(
       account,

@@ -66,6 +66,7 @@ export async function observe(
     ? await getJson<{ id: string; status: { state: string } }[]>(host, alertmanager, '/api/v2/silences')
     : []
 
+  // The longest interval or timeout of any target; 0 without targets
   const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
     largest([0, ...activeTargets.map((target) => parseDuration(target[key] ?? '1m').ms)])
   // Scrapes that began before this time have ended, so query results at this time no longer change
@@ -114,6 +115,7 @@ async function readOldResults(host: Host, prometheus: OldService, pastMs: number
  * `readSelectors` fails on series that differ only in their names.
  */
 function selectorsOf(rules: Observation['rules']): string[] {
+  // `needOf` finds the selectors without which the expression has no result, and `selectorNeeds` lists them
   const needs = rules.flatMap(({ query }) => {
     const { expr } = parseExpr(query, allFeatures)
     return expr === null ? [] : selectorNeeds(needOf(expr))

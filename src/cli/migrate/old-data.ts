@@ -41,6 +41,7 @@ export const isAmong = (entries: readonly DataEntry[], { path, fingerprint }: Da
 
 /** Whether the old services are known to have no data that Promhive lacks. */
 export async function isCopyCurrent(host: Host, { phase, plan, copied }: Migration): Promise<boolean> {
+  // The copy is incomplete, or release 0.7 has made it and recorded no fingerprints
   if (phase === 'copying' || copied === undefined) return false
   for (const { unit } of oldServices(plan)) if (await isRunning(host.systemd, unit)) return false
   return listOldData(host.disk, plan).every((entry) => isAmong(copied, entry))

@@ -12,10 +12,12 @@ export function inferCopied(host: Host, { plan, before }: Migration): DataEntry[
   const { disk } = host
   const old = plan.prometheus.dataDirectory
   const own = ownDirectories(host, plan).samples
-  // Without this file, Promhive's directory has been emptied or replaced since the move
+  // Promhive writes this file when it imports Prometheus' head. Without it, Promhive's directory has been emptied or
+  // replaced since the move
   if (!disk.exists(`${own}/promhive/takeover.json`)) return []
 
-  // The copy was completed after the last observation, so it had every block that has not changed since then
+  // The copy was completed after the old services were last observed (`before`), so it had every block that has not
+  // changed since then. The head counts if it is still the one that Promhive has imported (`hasTakenOver`)
   const wasCopied = (name: string): boolean =>
     headFolders.includes(name) ? hasTakenOver(disk, own, old) : statSync(`${old}/${name}`).ctimeMs < before.atMs
   return sampleFolders(disk, old)

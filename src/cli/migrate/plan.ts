@@ -39,11 +39,13 @@ const accountShape = object({ uid: count, gid: count, groups: list(count) })
 
 const serviceShape = object({
   unit: text,
+  /** Whether the unit started with the machine before the move. */
   isEnabled: flag,
   executable: text,
   account: accountShape,
   dataDirectory: text,
   url: text,
+  /** The HTTP client settings for its API; '' if there are none. */
   httpConfigFile: text,
 })
 export type OldService = ReturnType<typeof serviceShape>
@@ -92,6 +94,7 @@ const format = {
     version: (value, path): 1 => (value === 1 ? value : fail(path, 'is that of a newer release')),
     phase: textOf((value) => phases.includes(value as Phase), 'a phase') as Shape<Phase>,
     plan: planShape,
+    /** The last observation of the old services. */
     before: observationShape,
     /** The old data that was copied to Promhive. Empty after `--finish`, and missing in records of release 0.7. */
     copied: withDefault<DataEntry[] | undefined>(list(entryShape), undefined),
@@ -117,6 +120,7 @@ export function readMigration(host: Host): Migration | null {
   return migration
 }
 
+/** Sets the phase, and saves the whole record durably. So it is also called to save other changes. */
 export function enterPhase(host: Host, migration: Migration, phase: Phase): void {
   migration.phase = phase
   mkdirSync(dirname(recordFile(host)), { recursive: true, mode: 0o700 })

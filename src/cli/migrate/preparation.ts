@@ -103,6 +103,7 @@ export async function prepare(
     })),
   )
 
+  // The Alertmanager's configuration file and its directory, if only its own user may read them
   const privateFiles =
     alertmanager === null
       ? []
@@ -110,7 +111,8 @@ export async function prepare(
   if (privateFiles.length === 0) {
     await checkPromhiveWouldStart(context, words, { account, environment, oldDirectory })
   } else {
-    // Until the move, only root can read the files of both services
+    // Until the move, only root can read the files of both services. So check Prometheus' flags alone as the future
+    // user, and all flags as root
     await checkPromhiveWouldStart(context, translations[0]!.words, { account, environment, oldDirectory })
     await checkPromhiveWouldStart(context, words, { account: { ...account, uid: 0 }, environment, oldDirectory })
   }
@@ -132,6 +134,7 @@ export async function prepare(
   const writableDirectories = [dataDirectory, ...logFiles.map(({ path }) => dirname(path))].filter(
     (path) => path !== stateDirectory(context),
   )
+  // The unit runs these before each start, to let the Alertmanager's group read the private files
   const commands = grantCommands({ ...services, privateFiles })
   const files = serviceFilesFor(found, { account, words, writableDirectories, commands }).map((file) => ({
     ...file,

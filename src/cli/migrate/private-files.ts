@@ -16,6 +16,7 @@ export function privateFilesOf(configFile: string, owner: Account, reader: Accou
   const file = realpathSync(configFile)
   return [dirname(file), file].flatMap((path) => {
     const { uid, gid, mode } = statSync(path)
+    // 0o077 are the rights of group and others. The group and the mode are recorded, to restore them on the way back
     return uid === owner.uid && (mode & 0o077) === 0 ? [{ path, gid, mode: mode & 0o7777 }] : []
   })
 }

@@ -16,14 +16,17 @@ export function missingProtections(host: Host, migration: Migration): Step[] {
     async run() {
       // With Restart=always, a unit may be waiting for Promhive's ports already
       await stopOld(host, plan)
+      // This also writes the drop-ins that block the old units
       await enablePromhive(host, plan)
     },
   }
   const remind: Step = {
     title: 'Let Promhive remind you of the old data before the disk is full',
     async run() {
+      // `copied` lists the old data that Promhive has. It is undefined only if release 0.7 made the migration
       migration.copied = inferCopied(host, migration)
       await markAsCopy(host, plan, ownDirectories(host, plan).samples)
+      // The phase stays. This saves the list
       enterPhase(host, migration, 'moved')
     },
   }

@@ -8,7 +8,9 @@ import { parseUnitFile, type Directives } from './unit-file.ts'
 
 export type RunningService = MainProcess &
   Readonly<{
+    /** The output of `systemctl show`, which includes defaults. */
     properties: Readonly<Record<string, string>>
+    /** Only what is written in the unit and its drop-ins. */
     directives: Directives
     /** The output of --help, which shows the default paths. Debian's builds have other defaults than upstream's. */
     help: string

@@ -28,6 +28,7 @@ export function copyRest(disk: Disk, from: string, to: string): void {
 
   for (const ulid of blockNames(disk, to))
     if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
+  // An interrupted attempt may have left a head. It is copied anew below, without hard links
   for (const name of headFolders) disk.remove(`${to}/${name}`)
 
   // Monitoring is down until this copy is done, so it may use more of the disk (`order`)

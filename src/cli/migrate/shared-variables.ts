@@ -58,6 +58,7 @@ function affectedBy(name: string, newNames: readonly string[], { variables, conf
   if (/_proxy$/i.test(name) && 'AWS_CA_BUNDLE' in variables && configuration.includes('sns_configs'))
     return 'sns_configs'
 
+  // The first group of a pattern is the key to name in the message
   const keys = readers
     .filter(({ variable }) => variable.test(name))
     .flatMap(({ key }) => key.exec(configuration)?.[1] ?? [])

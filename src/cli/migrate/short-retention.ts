@@ -11,7 +11,10 @@ import { mebibytes, sizeOf } from './space.ts'
 
 const dayMs = 86_400_000
 
-/** @param words Promhive's first flags, which were translated from those of Prometheus. */
+/**
+ * `samples` is Promhive's data directory. `words` are its first flags, which were translated from those of Prometheus,
+ * and so still have Prometheus' retention. A limit of 0 means none.
+ */
 export function shortRetentionWarnings(disk: Disk, samples: string, words: readonly string[]): string[] {
   const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags') return []

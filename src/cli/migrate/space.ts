@@ -16,7 +16,9 @@ import { nearestExisting, shareMount } from './directories.ts'
 import { finishCommand, refusal } from './plan.ts'
 import { headFolders } from './samples.ts'
 
+/** The least space that must stay free after a copy. */
 const marginBytes = 64 << 20
+/** The size of the page cache for reading blocks while an export is planned. */
 const cacheBytes = 8 << 20
 
 export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
@@ -73,6 +75,7 @@ export async function checkSpaceForMove(host: Host, { from, to, owner, retention
   }
 
   const linkedBytes = sizeOf(from, blocks, (file) => !isCopied(file))
+  // The linked blocks will take their space twice, once Promhive has replaced its own with newer ones
   const laterBytes = Math.max(neededBytes + linkedBytes, retentionBytes)
   return [
     summary,
@@ -100,6 +103,7 @@ export async function checkSpaceForReturn(
   const blockBytes = bytesToCopy(plan, { canLink: await shareMount(host, from, to) })
   const { summary, neededBytes, freeBytes } = estimate(host, to, blockBytes, headBytes)
   if (neededBytes > freeBytes) throw refusal(`${summary} Make room there`)
+  // Dense blocks have Promhive's own, smaller format, and are rewritten for Prometheus
   if (!plan.some(({ block }) => isDense(block.meta))) return [summary]
 
   const presentBytes = sizeOf(to, [...blockNames(disk, to), ...headFolders])
@@ -120,6 +124,7 @@ function plannedBlocks(disk: Disk, from: string, to: string): PlannedBlock[] {
   }
 }
 
+/** The needed and the free space at `to`. The need includes a reserve. Unknown free space counts as Infinity. */
 function estimate(host: Host, to: string, blockBytes: number, headBytes: number) {
   const space = host.disk.space(nearestExisting(host, to))
   const copyBytes = space === null ? 0 : neededFreeBytes(space, { kind: 'addition', bytes: blockBytes })

@@ -21,7 +21,7 @@ export async function stopOld({ systemd }: Host, plan: Plan): Promise<void> {
   for (const { unit } of oldServices(plan)) await systemd.stop(unit)
 }
 
-/** Makes the old services the side that starts with the machine, as far as they did before. */
+/** Enables those old services that were enabled before the move, and disables Promhive. */
 export async function enableOld({ systemd }: Host, plan: Plan): Promise<void> {
   await systemd.setEnabled(unitsOf(oldServices(plan).filter(({ isEnabled }) => isEnabled)), true)
   if ((await systemd.properties(ownUnit))['LoadState'] === 'loaded') await systemd.setEnabled([ownUnit], false)
@@ -61,6 +61,7 @@ export async function startPromhive(context: Context, plan: Plan): Promise<void>
 /** Waits until `unit` is ready at the URL of `service`. Promhive listens at the addresses of the old services. */
 async function untilReady(context: Context, unit: string, service: OldService): Promise<void> {
   const { systemd, clock, print } = context
+  // systemd gives each start of a unit a new id, so a changed id shows a restart
   const { InvocationID } = await systemd.properties(unit)
   const failure = async (what: string): Promise<PromhiveError> =>
     new PromhiveError('UNAVAILABLE', `${unit} ${what}. The end of its log:\n${await systemd.log(unit, 10)}`)

@@ -21,6 +21,7 @@ const msByUnit: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1e3, m
 
 /** Lines for the section [Unit]. */
 export function inheritedDependencies(units: readonly Unit[]): string[] {
+  // Dependencies on Promhive's unit, on the old units or on their aliases (`Names`) are dropped
   const replaced = [ownUnit, ...units.flatMap(({ unit, properties }) => [unit, ...wordsOf(properties['Names'])])]
   const targetsOf = (name: string): string[] =>
     [...new Set(units.flatMap((unit) => dependenciesOf(unit, name)))].filter((target) => !replaced.includes(target))
@@ -51,6 +52,7 @@ function restartsForEver({ properties }: Unit): boolean {
   const { Restart = 'no', RestartUSec = '', StartLimitBurst = '', StartLimitIntervalUSec = '' } = properties
   if (Restart !== 'always' && Restart !== 'on-failure') return false
 
+  // A burst of 0 turns the limit off
   const starts = Number(StartLimitBurst)
   return starts === 0 || starts * spanMs(RestartUSec) >= spanMs(StartLimitIntervalUSec)
 }

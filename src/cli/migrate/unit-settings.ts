@@ -94,8 +94,9 @@ export function checkTemporaryDirectories(service: Unit, settings: readonly stri
     ...`${ExecStartPre} ${ExecStartPost}`.split(/\s/).filter((word) => isTemporary({ root: '' }, word)),
   ]
   const texts = [...settings, ...Object.values(sharedEnvironment([service]))]
+  // Everything in these texts that looks like an absolute path
   const named = texts.flatMap((text) => text.match(/\/[^\s"',\]}]+/g) ?? [])
-  // /var/run is a link to /run
+  // Gives a path one slash at each end, and replaces /var/run by /run, to which it is a link
   const asPrefix = (path: string): string => path.replace(/^\/+(var\/(?=run))?/, '/').replace(/\/*$/, '/')
 
   const used = created.find((directory) => named.some((path) => asPrefix(path).startsWith(asPrefix(directory))))
@@ -154,6 +155,7 @@ export function serviceFilesFor(
   const needsHome =
     valuesOf('ProtectHome').some((value) => value !== 'yes') ||
     writableDirectories.some((path) => /^\/(home|root)\//.test(path))
+  // In ExecStartPre=, the prefix `-` ignores a failure, and `+` runs the command as root
   const dropIn = [
     '# Written by `promhive migrate`: the service has the same access as those that it has replaced.',
     '[Unit]',

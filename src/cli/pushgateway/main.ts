@@ -32,6 +32,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
   loadMachineZones()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
+  // GOMEMLIMIT, or else all (a share of 1) of the memory of the container or machine
   const limitBytes = memoryLimit(1)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'pushes') }
   const server = new PushgatewayServer(flags, logger, () => ended.resolve(), { memory })
@@ -44,6 +45,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     await server.start()
     logger.info({ address: server.addresses.join(', '), version: buildInfo.version }, 'Pushgateway is ready')
     setSmallHeapFlags()
+    // V8 normally collects garbage once the heap has grown by 50 %, and earlier near the memory limit
     limitGarbage(limitBytes, 50)
     await ended.promise
     await server.stop()

@@ -8,5 +8,6 @@ export function tuneHeap({ limitBytes }: Readonly<{ limitBytes: number }>): void
   setHeapFlags()
   // By default, V8 lets each thread keep more than a hundred megabytes of garbage
   if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
+  // `growthPercent` is the usual growth of the heap between collections. Near the limit, they come earlier
   limitGarbage(limitBytes, growthPercent)
 }

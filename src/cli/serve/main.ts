@@ -123,6 +123,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   let alertmanager: EmbeddedAlertmanager | null = null
   try {
     settings = settingsOf(parsed)
+    // These two throw if the flags contradict each other or the data directory
     checkPartsRun(settings)
     checkHiveMode(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
@@ -131,6 +132,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
     // Loads --web.access.file. The hive's secret for login cookies is read later, once the node has joined
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
+    // The history is the samples in an object storage bucket
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history.ts')
       checkHistory(settings, nodeDisk())

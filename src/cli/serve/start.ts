@@ -66,6 +66,7 @@ const readIfPresent = (path: string): string | null => unlessAbsent(() => readFi
 
 /** Whether only this machine can reach the server. An external URL on another host means that a proxy exposes it. */
 function isPrivate(flags: ServeFlags): boolean {
+  // `isLoopback` expects a colon after the host, so one is added below
   const externalHost = URL.parse(flags['web.external-url'])?.hostname ?? 'localhost'
   return [...flags['web.listen-address'], `${externalHost}:`].every(isLoopback)
 }

@@ -18,7 +18,8 @@ export function workersOf(
   const fixed = flags['storage.workers']
   if (fixed > 0) return { workers: fixed, first: fixed }
 
-  // By default, cores and memory set the maximum, and the storage starts with the number that it has recorded
+  // By default (0), cores and memory set the maximum, and the storage starts with the number that it has recorded.
+  // `scaling: {}` turns scaling on with its default settings
   const workers = Math.min(cores, workersWithin(budgetOf(flags)))
   return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
 }

@@ -108,6 +108,7 @@ export async function sim(argv: readonly string[]): Promise<number> {
   let failed = 0
   let written = 0
   for (const { name, plan } of plansOf(options)) {
+    // Runs one simulation. `life` has its events, the broken promises, and the number of acknowledged samples
     const life = options.joined ? await liveManagedHive({ seed: plan.seed }) : await liveHive(plan)
     runs++
     written += life.written
@@ -117,6 +118,7 @@ export async function sim(argv: readonly string[]): Promise<number> {
     if (!options.events) console.log(around(life).join('\n'))
     for (const { promise } of life.broken) console.log(`${name}: ${promise}`)
     if (options.shrink) {
+      // Repeats the run with fewer faults, to find those that the failure needs
       const small = await shrink(plan)
       console.log(`${name}: it takes ${small.faults.length === 0 ? 'no fault' : 'these faults'}\n${printScript(small)}`)
     }
@@ -157,6 +159,7 @@ function flagsOf({ hours, natsAway, sending, large, joined, script }: Options): 
 function around({ broken, events }: HiveLife): string[] {
   const times = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
   const at = times.length > 0 ? smallest(times) : Infinity
+  // Each event's line begins with its time in seconds. If no broken promise has a time, the last events are shown
   const near = events.filter(
     (line) => Math.abs(Number.parseFloat(line) - at) < shownSeconds && !line.includes(' planned: '),
   )

@@ -43,6 +43,7 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 
       const { checkService } = await import('../tool/check/service.ts')
+      // Without flags from this directory, the empty list makes it check the service
       ended(checkService(directoryArguments(io) ?? [], io, { isStrict: true }))
     })
 }

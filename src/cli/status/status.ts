@@ -41,6 +41,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const { activeTargets } = await get<{ activeTargets: readonly Target[] }>('/api/v1/targets', { state: 'active' })
     const { result: probes } = await get<{ result: readonly Probe[] }>('/api/v1/query', { query: 'probe_success' })
     const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownMax) })
+    // Only its `total` is used: the number of firing alerts whose notification has failed
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
     const blindSpots = await blindSpotsOf(client)
@@ -63,6 +64,8 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
     const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
     printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
 
+    // A blind spot is something that has stopped being monitored unnoticed, such as a job that has lost its targets.
+    // `omitted` counts those that the response leaves out
     if (blindSpots !== null && blindSpots.data.length > 0) {
       const { data, omitted, suggestedRule } = blindSpots
       const total = data.length + omitted
@@ -94,6 +97,7 @@ async function blindSpotsOf(client: ApiClient): Promise<BlindSpotsResponse | nul
   }
 }
 
+/** The error is shown without the request's URL at its start. */
 function targetLine({ labels: { instance = '', job = '' }, lastError }: Target): string {
   return `${instance} (${job}) is down: ${lastError.replace(/^Get "[^"]*": /, '')}`
 }

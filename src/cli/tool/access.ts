@@ -1,4 +1,5 @@
 // `promhive tool token` generates a token for the access file, and `promhive tool check access` validates that file.
+// The access file (--web.access.file) defines logins, and grants that give rights to users and tokens.
 import { hash, randomBytes } from 'node:crypto'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
@@ -30,6 +31,7 @@ export function makeToken(name: string, io: CheckIo): ExitCode {
 export function checkAccess(files: readonly string[], io: CheckIo): ExitCode {
   let failed = false
   for (const file of files) {
+    // If the file cannot be read, `readText` adds the problem to this list and returns null
     const unread: ConfigProblem[] = []
     const source = readText(file, io, unread)
     const { config, problems } = source === null ? { config: null, problems: unread } : parseAccessConfig(source, file)

@@ -79,6 +79,7 @@ export async function backtestFiles(
       routing,
       evaluationsMax: backtestLimits.toolEvaluationsMax,
     }
+    // An `Allowance` ends the backtest after --timeout
     const found = await backtest(
       options,
       server,

@@ -25,10 +25,13 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
     makeDurableDirectory(disk, directoryOf(`${to}/${file}`))
     replaceFile(disk, `${to}/${file}`, merge(contents))
   }
+  // These files, such as the silences, consist of entries whose readers keep the newest version of each. So they can be
+  // concatenated
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
+  // This file says to which node each target on loopback belongs. The first node's copy is taken
   mergeFile(targetOwnersFile, ([first]) => first!)
-  // All nodes have the same origin file, so the first copy is taken
+  // The origin file identifies the storage that was backed up. All nodes have the same one, so the first is taken
   const [origin] = existing(originFile)
   if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
   for (const kind of Object.values(documentKinds))
@@ -43,10 +46,15 @@ function mergePushedGroups(contents: readonly Uint8Array[]): Uint8Array {
     const known = merged.get(key)
     merged.set(key, known === undefined ? one : mergeGroups(known, one))
   }
+  // `group` is null for a pushed group that has been deleted
   const groups = [...merged.values()].flatMap(({ group }) => group ?? [])
   return writeGroups(groups, [])
 }
 
+/**
+ * Merges the nodes' folders of one kind of saved documents, such as dashboards. The first folder is moved to `to`, and
+ * then gets the versions that only the others have.
+ */
 function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: readonly string[], to: string): void {
   if (first === undefined) return
   makeDurableDirectory(disk, directoryOf(to))

@@ -20,6 +20,7 @@ const startTimeoutMs = 660_000
 const attemptsMax = 3
 const retryMs = 1_000
 
+/** `node` is the node from which the block is downloaded; '' for the one at --url. */
 export type Block = Readonly<{ name: string; node: string; files: readonly BackupFile[] }>
 type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory: string }>
 export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
@@ -42,10 +43,13 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
 function backUpOnce(destination: string, deps: BackupDependencies): Promise<Written> {
   const { client, disk } = deps
   return fillDirectory(disk, destination, 'write a backup', async (directory) => {
+    // Each node writes a snapshot, its part of the backup. With `allow_gaps`, that goes ahead even if some samples are
+    // unavailable
     const backup = (await client.request('POST', `${path}/start`, [['allow_gaps', 'true']], startTimeoutMs))
       .data as Backup
     try {
       const blocks = distinctBlocks(backup)
+      // A node's `state` are its files other than blocks, such as silences. They are merged after the download
       const states = backup.parts.map(({ node, state = [] }, i) => ({
         node,
         files: state,
@@ -95,7 +99,9 @@ export async function fillDirectory<T>(
   disk.makePrivate?.(incomplete)
   try {
     const result = await write(incomplete)
+    // Prometheus cannot read dense blocks, which have Promhive's own format, so such a directory gets a mark
     if (hasDenseBlocks(disk, incomplete)) markDense(disk, incomplete)
+    // Makes the saved documents with secrets private
     protectSecrets(disk, incomplete)
     for (const name of disk.list(incomplete)) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
     return result
@@ -133,6 +139,7 @@ async function download(name: string, downloads: readonly Download[], deps: Back
   const { client, disk, progress } = deps
   const total = bytesOf(downloads.flatMap(({ files }) => files))
   let done = 0
+  // The first failure, which ends the downloads from all nodes
   let failure: PromhiveError | null = null
   const copy = async (node: string, { path: relative, bytes }: BackupFile, directory: string): Promise<void> => {
     const target = `${directory}/${relative}`

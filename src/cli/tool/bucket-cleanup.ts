@@ -6,6 +6,7 @@ import { changeMarks, removeDueBlocks, type CleanedBlock } from '../../storage/b
 import { exitCodes } from './check/io.ts'
 import { bytesText, timeText } from './tsdb/table.ts'
 
+/** `id` has the ULIDs of the blocks. `marker` is the name of the mark's file, such as deletion-mark.json. */
 export type MarkFlags = Readonly<{
   id: readonly string[]
   marker: Mark
@@ -13,6 +14,7 @@ export type MarkFlags = Readonly<{
   remove: boolean
   dryRun: boolean
 }>
+/** `deleteDelay` is how long a marked block stays, in milliseconds. */
 export type CleanupFlags = Readonly<{ deleteDelay: number; dryRun: boolean }>
 type Print = (line: string) => void
 

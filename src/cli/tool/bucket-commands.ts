@@ -18,6 +18,7 @@ function labelsOption(name: string, about: string): Option {
   return new Option(`--${name} <name=value>`, `${about}; may be repeated`).argParser(gatherPairs).default({}, 'none')
 }
 
+/** Collects repeated `name=value` flags, and refuses a second value for the same name. */
 function gatherDistinct(text: string, before: Readonly<Record<string, string>>): Record<string, string> {
   const pairs = gatherPairs(text, before)
   const changed = Object.keys(before).find((name) => before[name] !== pairs[name])
@@ -26,6 +27,8 @@ function gatherDistinct(text: string, before: Readonly<Record<string, string>>):
 }
 
 export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
+  // Adds a command that opens the bucket and reads its list of blocks (`catalog`) before it calls `run`. `flags` has
+  // the type `never`, so that each command can declare its own
   const bucketVerb = (
     name: string,
     about: string,

@@ -29,6 +29,8 @@ export async function purgeBucket(
     print(
       'some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers',
     )
+  // These are changes of a server's external labels that are not final yet. A `pending` one becomes final by itself,
+  // and any other needs the operator's command
   for (const { kind, from, to } of openChanges) {
     const when = `${kind === 'pending' ? 'a day after the change of labels, or ' : ''}after "${renameCommand(from, to)}"`
     print(

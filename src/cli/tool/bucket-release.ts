@@ -1,5 +1,6 @@
 // `bucket release`: releases the claim that a former server has on its external labels in the bucket. The next server
 // with these labels then takes over their blocks and deletions.
+// A claim is an object in the bucket that says which server uses a set of external labels.
 import { printLabels } from '../../core/model/labels.ts'
 import type { LivenessOptions } from '../../storage/bucket/tools/liveness.ts'
 import type { OpenedBucket } from '../../storage/bucket/tools/opened-bucket.ts'
@@ -18,6 +19,7 @@ export async function releaseLabels(
   const plan = await planRelease(opened, labels, livenessOptions(flags, print))
 
   const name = printLabels(labels)
+  // The successor is the same server under its latest labels, if it has changed them since
   const successor = printLabels(plan.successor.labels)
   if (plan.successor.liveness === 'unknown')
     print(
@@ -40,6 +42,7 @@ export async function releaseLabels(
   return exitCodes.success
 }
 
+/** The options of the check whether a server still runs, which may have to wait for a sign of life. */
 export function livenessOptions(
   { dryRun, force }: Pick<ReleaseFlags, 'dryRun' | 'force'>,
   print: (line: string) => void,

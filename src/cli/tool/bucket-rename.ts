@@ -27,6 +27,7 @@ export async function renameServer(
   if (flags.dryRun) {
     const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
     const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
+    // The bucket also records deletions of samples, each under the labels of the server that made it (`owner`)
     for (const { id, owner } of flags.copy ? [] : catalog.deletions)
       if (labelsEqual(owner, from) || labelsEqual(owner, to))
         print(`${deletionsPrefix}${id}.json would apply to the samples of both`)

@@ -24,6 +24,8 @@ export async function uploadDirectory(
       `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`,
     )
 
+  // `servers` are the label sets that the bucket already has. `deletions` are its records of deleted samples that apply
+  // to the upload
   const { counts, problems, servers, deletions } = await uploadBlocks(opened, from, {
     labels,
     dryRun,

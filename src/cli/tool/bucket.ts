@@ -14,6 +14,7 @@ import { alignColumns, bytesText, durationText, timeText } from './tsdb/table.ts
 export type BucketFlags = Readonly<{ 'objstore.configFile'?: string; 'objstore.config'?: string }>
 type Print = (line: string) => void
 
+/** Opens the bucket, reads its list of blocks (the catalog), runs `work`, and returns its exit code. */
 export async function withBucket(
   flags: BucketFlags,
   ports: BucketPorts,
@@ -60,6 +61,7 @@ export function listBucket({ entries }: Catalog, output: 'names' | 'json', print
 }
 
 export function inspectBucket({ entries, blocks, partial, problems }: Catalog, print: Print): number {
+  // `entries` has all blocks with a meta.json, including replaced ones. `blocks` has only those that queries read
   const read = new Set(blocks)
   const rows = entries.map((entry) => rowOf(entry, read.has(entry.block)))
   for (const line of alignColumns([header, ...rows])) print(line)

@@ -8,6 +8,7 @@ import { exitCodes } from './check/io.ts'
 import type { ToolIo } from './tool-io.ts'
 
 export function chartValues(file: string, io: ToolIo): number {
+  // `actedOnFlags` are the flags that `promhive serve` supports. `lost` lists the values without a counterpart
   const { values, lost } = convertValues(readValues(decodeText(io.readFile(file)), file), actedOnFlags)
   // A line break in a key would end the YAML comment that is printed here
   const comments = lost.map(({ path, why }) => `#   ${path}: ${why}`.replace(/[\p{Cc}\u2028\u2029]+/gu, ' '))

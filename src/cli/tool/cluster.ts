@@ -216,6 +216,8 @@ class Hive {
     names: readonly string[],
     { wait, force }: Readonly<{ wait: boolean; force: boolean }>,
   ): Promise<ExitCode> {
+    // `needsAssignment`: targets on loopback would lose their machine. `needsConfirmation`: the hive could no longer
+    // page
     const before = await this.#warnOfLosses(names)
     if (!force && needsAssignment(before, names)) {
       this.#io.printError('Nothing was drained. First assign or remove these targets, or give --force.')
@@ -247,6 +249,7 @@ class Hive {
     }
   }
 
+  /** Gives up nodes that are gone for good, without waiting for their data. */
   async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
     await this.#warnOfLosses(names)
     this.#io.printError(`Warning: ${aliveWarning(names)}.`)
@@ -306,6 +309,7 @@ class Hive {
     )
     if (hasDenseBlocks(toolPorts.disk, directory)) this.#io.print(denseNotice('DATA_DIRECTORY'))
 
+    // `gaps` is set only if queries had warnings of missing samples at the time of the backup
     if (gaps === undefined) return exitCodes.success
     const verdict = gaps.isComplete ? 'The backup has all samples of the running nodes' : 'The backup is incomplete'
     this.#io.print(`${verdict}. Queries warn: ${gaps.warnings.join('; ')}`)

@@ -6,6 +6,7 @@ import { parseDuration } from '../../core/model/duration.ts'
 type Run = (...args: never[]) => Promise<number> | number
 /** Adds a command whose action returns the exit code. */
 export type Verb = (parent: Command, usage: string, about: string, run: Run) => Command
+/** Adds a command that only has subcommands. */
 export type Group = (parent: Command, name: string, about: string) => Command
 
 export const httpConfigHelp = 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)'
@@ -20,10 +21,12 @@ export function headerOption(): Option {
     .default({}, 'none')
 }
 
+/** Collects the values of a repeated flag. `before` has the earlier ones. */
 export function gather(text: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), text]
 }
 
+/** Like `gather`, for `key=value`. A later value replaces an earlier one. */
 export function gatherPairs(text: string, before: Readonly<Record<string, string>>): Record<string, string> {
   const at = text.indexOf('=')
   if (at <= 0) throw new InvalidArgumentError(`expected KEY=VALUE got '${text}'`)

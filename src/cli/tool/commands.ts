@@ -328,6 +328,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
     .option('--time <time>', 'RFC 3339 or Unix seconds, default now', '')
     .addOption(matchOption().makeOptionMandatory())
 }
+/** In these types, durations that are numbers are in milliseconds. A `step` or `baseline` of 0 means the default. */
 type AnalyzeQueryFlags = { server: string; type: string; duration: number; time: string; match: string[] }
 type RangeFlags = { start: string; end: string; step: number; match: string[] }
 type CostsFlags = { by: string; range: string; limit: string; header: Record<string, string> }

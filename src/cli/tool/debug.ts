@@ -55,6 +55,7 @@ export async function debug(
       const bytes = isProfile ? unzippedProfile(body) : body
       appendAll(parts, tarEntry(file, bytes))
     }
+    // Two blocks of zeros end a tar archive
     io.write(archive, gzipSync(Buffer.concat([...parts, new Uint8Array(1024)])))
     io.print(`Compiling debug information complete, all files written in ${JSON.stringify(archive)}.`)
     return exitCodes.success
@@ -81,6 +82,7 @@ export async function debug(
 /** Throws if the answer is not a profile. */
 function unzippedProfile(body: Uint8Array): Uint8Array {
   try {
+    // These two bytes begin gzip data
     const bytes = body[0] === 0x1f && body[1] === 0x8b ? gunzipSync(body, { maxOutputLength: bodyBytesMax }) : body
     const problem = checkProfile(bytes)
     if (problem !== null) throw new Error(problem)

@@ -26,6 +26,7 @@ export function environmentOf(flags: ExpandEnvFlag, disk: ConfigFiles): FileEnvi
   const own = flags['config.expandEnv'] ? processEnvironment : undefined
   return (file) => {
     if (process.getuid?.() !== 0 || !isExpandedByService(file, disk)) return own
+    // `next` gives the variables that the service's next start would get
     const { next } = serviceEnvironment(disk)
     return (name) => own?.(name) ?? next(name)
   }

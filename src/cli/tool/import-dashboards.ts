@@ -7,6 +7,7 @@ import { exitCodes } from './check/io.ts'
 import { oneLine } from './terminal-text.ts'
 import { progressOf, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 
+/** A file that is not given is ''. */
 export type GrafanaAddress = Readonly<{ url: string; tokenFile: string; httpConfigFile: string }>
 
 export function openGrafana(address: GrafanaAddress, io: Pick<ToolIo, 'readFile'>): GrafanaApi {
@@ -22,6 +23,7 @@ export async function importDashboards(address: GrafanaAddress, directory: strin
   const grafana = openGrafana(address, io)
   const files = new ImportedFiles(toolPorts.disk, directory)
   const progress = progressOf(io)
+  // A file is `kept` if somebody has edited it since an earlier import
   const counts = { saved: 0, unchanged: 0, kept: 0 }
   for await (const dashboard of grafana.dashboards((text) => progress(() => text))) {
     const { path, result } = files.save(dashboard)

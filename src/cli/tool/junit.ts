@@ -49,6 +49,7 @@ const forms: Readonly<Record<string, string>> = {
   '\r': '&#xD;',
 }
 
+/** Characters that XML cannot contain, such as most control characters, become U+FFFD. */
 function escape(text: string): string {
   return text
     .toWellFormed()

@@ -73,6 +73,7 @@ export async function completion(
   )
 }
 
+/** Builds a command with `make`, and runs it. The command reports its exit code through `ended`; the default is 0. */
 async function run(
   make: (io: ToolIo, ended: (code: number) => void) => Command,
   argv: readonly string[],

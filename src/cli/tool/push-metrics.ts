@@ -23,6 +23,7 @@ export type PushOptions = Readonly<{
 export type PushIo = CheckIo &
   Readonly<{ readBytes(path: string): Uint8Array; http: Http; nowMs(): number; sleep(ms: number): Promise<void> }>
 
+/** The two versions of remote write, by the value of --protobuf_message. */
 const messages: Readonly<
   Record<string, Readonly<{ encode: typeof encodeWriteV1; contentType: string; version: string }>>
 > = {

@@ -26,6 +26,7 @@ const footer = `Aggregated bucket stats
 -----------------------
 Each line shows min/avg/max over the series above.`
 
+/** Of one histogram: the least, mean and most populated buckets at a time, and the `total` of all its buckets. */
 type Statistics = Readonly<{ min: number; avg: number; max: number; total: number }>
 
 export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, io: QueryIo): Promise<ExitCode> {
@@ -118,6 +119,8 @@ function classicStatistics(buckets: readonly WireSeries[]): Statistics | null {
   const samples = buckets[0]!.values!.length
   if (samples < 2) return null
   const columns = [...buckets].sort((a, b) => bound(a) - bound(b)).map(({ values }) => values!)
+  // `columns` has the samples of each bucket, by ascending bound. Buckets are cumulative, so at each time a bucket is
+  // populated if its value differs from that of the one before
   const counts = Array.from({ length: columns[0]!.length }, (_, at) => {
     let populated = 0
     let before = 0
@@ -164,6 +167,7 @@ class Distribution {
   }
 }
 
+/** The distribution of each figure of `Statistics` over many histograms. */
 class Aggregate {
   readonly #min = new Distribution()
   readonly #avg = new Distribution()

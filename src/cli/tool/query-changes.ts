@@ -1,4 +1,5 @@
 // The output of `query changes`: a line for each change, with the highest score first.
+// A change is a series that behaved differently in a time range than before it. Similar series share one line.
 import { changeSentence, nothingChangedText, type Changes, type SeriesChange } from '../../../protocols/http/changes.ts'
 import { labelsFromObject, printSeries } from '../../core/model/labels.ts'
 import { oneLine } from './terminal-text.ts'
@@ -23,6 +24,7 @@ export function changesText(changes: Changes): string {
 
 const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 19)}Z`
 
+/** The quantity `tail` is the share of a histogram's observations above a bound, and `observations` their rate. */
 function valueText(value: number, { quantity }: SeriesChange): string {
   if (quantity === 'tail') return `${Number((100 * value).toPrecision(3))}%`
   const isPerSecond = quantity === 'rate' || quantity === 'observations'

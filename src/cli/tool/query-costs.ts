@@ -1,4 +1,5 @@
 // The output of `query costs`: a line for each row, with the most expensive first, and below a dashboard its panels.
+// A row is a source of queries, such as a dashboard or a tenant, with the time that its queries have taken.
 import type { CostOfPanel, CostRow, QueryCostsData } from '../../../protocols/http/usage/query-costs.ts'
 import { layOutColumns } from '../amtool/columns.ts'
 import { oneLine } from './terminal-text.ts'
@@ -6,6 +7,7 @@ import { oneLine } from './terminal-text.ts'
 const panelsMax = 3
 
 export function costsText({ since, total, isApproximate, result }: QueryCostsData): string {
+  // `missedSeconds` is set if some of the row's time may not have been counted
   const line = ({ seconds, missedSeconds, queries, samples }: CostOfPanel, name: string): string => {
     const percent = total.seconds === 0 ? 0 : Math.min(100, Math.round((100 * seconds) / total.seconds))
     const time = `${missedSeconds === undefined ? '' : '>='}${seconds.toFixed(3)}`

@@ -15,6 +15,10 @@ import { costsText } from './query-costs.ts'
 
 export type QueryFormat = 'promql' | 'json'
 
+/**
+ * A `stepMs` or `baselineMs` of 0 means the default. `changes` lists the series that differ from the baseline period
+ * before the range. `costs` lists who loads the server with queries.
+ */
 export type QueryRequest =
   | Readonly<{ kind: 'instant'; expr: string; time: string }>
   | Readonly<{ kind: 'range'; expr: string; start: string; end: string; stepMs: number }>
@@ -85,6 +89,7 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
       const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
       const startMs = request.start === '' ? endMs - 300_000 : readNamedTime('start', request.start)
       if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
+      // By default, a 250th of the range, in whole seconds
       const stepMs =
         request.stepMs === 0 ? Math.max(1, Math.floor((endMs - startMs) / 1000 / 250)) * 1000 : request.stepMs
       return (client) =>

@@ -36,6 +36,7 @@ export async function restoreBackup(
     throw new PromhiveError('BAD_REQUEST', `cannot restore ${backup}: ${why}`)
   }
   if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
+  // A backup is written to this folder, and moved up at the end
   if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
   if (isUsedByServer(disk, source) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')
@@ -50,6 +51,7 @@ export async function restoreBackup(
     for (const path of paths)
       await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
+    // Lists the restored blocks, so that the next server can apply the deletions that were made after the backup
     recordRestoredBlocks(disk, directory)
 
     // The alerting state of an old backup is outdated: make repeated notifications due, and end acknowledgements
@@ -62,7 +64,10 @@ export async function restoreBackup(
   return blocks.length
 }
 
-/** Names the nodes for which a new hive on the restored directory keeps targets; null if the founder gets them all. */
+/**
+ * A backup records to which node each target on loopback belongs. This names the nodes for which a new hive on the
+ * restored directory keeps such targets; null if the node that founds it gets them all.
+ */
 export function targetOwnersNotice(disk: Disk, directory: string): string | null {
   const file = readTargetOwners(disk, `${directory}/${targetOwnersFile}`).value
   if (file === null) return null

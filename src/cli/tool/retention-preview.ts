@@ -45,6 +45,8 @@ async function ofServer(client: ApiClient): Promise<Found> {
   const { data } = await client.request('GET', '/api/promhive/storage', [])
   const { nowMs, retention, rules, rulesStatus, forecast } = data as StorageData
   // Release 0.9 sends neither `arrivals` nor `isDelayPaused`
+  // Rules remove samples only after a delay. `waiting` are changed rules whose delay still runs, and `arrivals` are
+  // imported samples with a delay of their own. `holds` say why expired samples stay
   const { waiting = null, arrivals = [], isDelayPaused = false, holds = [], warnings = [] } = rulesStatus ?? {}
   const dated = (ms: number): string => (isDelayPaused ? 'after their delay, which pauses' : `on ${minuteText(ms)}`)
   const notes = [
@@ -68,6 +70,7 @@ function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewDa
   yield ''
   if (forecast === null) return yield 'There is no forecast yet: it needs two scrapes, or other new samples.'
 
+  // `forecast` is for the previewed rules, and `presentForecast` for those that the server has
   const presentBytes = presentForecast?.neededBytes ?? null
   const comparison = presentBytes === null ? '' : `, instead of ${sizeText(presentBytes)} with the present retention`
   if (forecast.neededBytes !== null)
@@ -75,6 +78,9 @@ function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewDa
   yield limitText(forecast)
 }
 
+/**
+ * `others` names the row without a selector. `next` is the rule's next removal, and a `timeMs` of null means no limit.
+ */
 function cellsOf(rule: RulePreview, others: string, nowMs: number): string[] {
   const { match, timeMs, series, bytes, neededBytes, oldestMs, next } = rule
   const when = next === null || next.atMs <= nowMs ? 'now' : `on ${minuteText(next.atMs)}`
@@ -89,6 +95,7 @@ function cellsOf(rule: RulePreview, others: string, nowMs: number): string[] {
   ]
 }
 
+/** `fullInMs` is null if the disk will not fill up. `fitsMs` is the retention time that fits into `roomBytes`. */
 function limitText({ limit, roomBytes, fitsMs, fullInMs }: StorageForecast): string {
   if (fullInMs === 0) return 'The disk is almost full. Free some space, or new samples will be lost.'
   if (fullInMs !== null) return `The disk will be full in about ${roughDuration(fullInMs)}.`

@@ -46,6 +46,7 @@ function runFile(file: string): FileReport {
   const failures = outcome.evals.flatMap(({ line, expr, problem }) =>
     problem === null ? [] : [{ line, expr, message: problem }],
   )
+  // This is a problem of the script itself, and not of one evaluation. It counts as one more failed test
   if (outcome.problem !== null)
     failures.push({ line: outcome.problem.line, expr: '', message: outcome.problem.message })
   const total = outcome.evals.length + (outcome.problem === null ? 0 : 1)

@@ -58,6 +58,7 @@ async function testFile(
   options: TestRulesOptions,
   io: CheckIo,
 ): Promise<readonly string[]> {
+  // Records that the whole file could not be run
   const abort = (errors: string[]): string[] => {
     suite.errors++
     junitCase(suite, 'unknown').error = errors.join('\n')
@@ -74,6 +75,7 @@ async function testFile(
   }
   const intervalMs = parsed.evaluation_interval === 0 ? 60_000 : parsed.evaluation_interval
   const slash = file.lastIndexOf('/')
+  // The directory of the test file. At least one character stays, so that `/a.yml` gives `/`
   const directory = slash === -1 ? '' : file.slice(0, Math.max(1, slash))
   const ruleFiles = parsed.rule_files.flatMap((pattern) => {
     const path = joinDirectory(directory, pattern)

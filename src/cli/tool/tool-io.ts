@@ -49,6 +49,7 @@ export const isInteractive = (): boolean => process.stdin.isTTY === true && proc
  * the end.
  */
 export function toolIo(): ToolIo {
+  // Makes this machine's time zone data available to the commands
   loadMachineZones()
   let buffered = ''
   let unreadBytes = 0

@@ -6,6 +6,7 @@ import { sleep } from './tool-io.ts'
 const path = '/api/promhive/verification'
 const pollMs = 500
 
+/** With `acceptsLosses`, the nodes give up the samples that they cannot repair. */
 export async function verify(client: ApiClient, { acceptsLosses = false } = {}): Promise<Verification> {
   let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : []))
     .data as Verification
@@ -18,6 +19,8 @@ export async function verify(client: ApiClient, { acceptsLosses = false } = {}):
 
 export function printVerification(nodes: Verification): string[] {
   const lines = nodes.flatMap(({ node, error, found, accepted, losses }) => {
+    // `found` counts the time ranges in which the node lacked samples. `accepted` describes those that it has given up,
+    // and `losses` those that remain. `node` is '' for the node at --url
     const repaired = found - accepted.length - losses.length
     const texts = [
       ...(error === '' ? [] : [`not verified: ${error}`]),

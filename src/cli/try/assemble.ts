@@ -63,6 +63,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   // Each load of the configuration removes its outputs, such as remote write, and remembers them for the report
   let outputs: readonly Remark[] = []
   let configYaml = ''
+  // `before` is the configuration that was loaded last, and null at the start
   const read: ServerTrial['read'] = function* (before) {
     const whole = yield* loadConfigurationSteps(settings, before)
     outputs = outputsOf(whole)

@@ -17,8 +17,11 @@ export const helpText = (): string => printFlagHelp('promhive try <prometheus-ur
 
 export type CommandLine = Readonly<{
   url: string
+  /** All arguments, divided into URLs, the trial's own flags, and the flags of `promhive serve`. */
   given: TrialArguments
+  /** The values of the trial's own flags. */
   flags: FlagValues<typeof trialFlagTable>
+  /** The most samples to read from Prometheus; Infinity without --max-samples. */
   samplesMax: number
 }>
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { measureSpace } from '../../core/ports/node/disk-space.ts'
 
+/** The size to which the directory may grow on any file system. */
 const bytesAlwaysAllowed = 2 * 2 ** 30
 /** On a large disk, a trial may also take this share of the free space, so that it lasts for days. */
 const freeShareMax = 0.1

@@ -1,4 +1,5 @@
 // `promhive try`: its steps, signals and exit codes (0 orderly end, 1 failure, 2 invalid configuration or flags).
+// The command runs a trial: a temporary server beside a production Prometheus, which compares the two.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { every } from '../../core/ports/clock.ts'
 import { nameSourcesInStacks } from '../../core/ports/node/source-places.ts'
@@ -110,6 +111,7 @@ async function compareUntil(
   })
 
   try {
+    // `start` resolves after the first round of comparisons. The trial then goes on until it is ended
     const firstRound = running.trial.start().then(() => true)
     const interruption = ended.promise.then(() => false)
     const isComplete = await Promise.race([firstRound, interruption])

@@ -25,6 +25,8 @@ import { oneLine } from '../tool/terminal-text.ts'
  * @param shownMax the maximum number of items in each list.
  */
 export function reportText(report: TrialReport, url: string | null, shownMax: number): string {
+  // `obstacles` are what would not move to Promhive, and `problems` are failures of the trial itself. `progress` says
+  // what is still being compared, or is ''
   const { prometheus, comparisons, obstacles, problems, progress } = report
   const items = (all: readonly (Remark | Comparison)[]): string[] => [
     ...all.slice(0, shownMax).flatMap((one) => itemLines(one, url, prometheus.url)),

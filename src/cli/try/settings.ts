@@ -65,6 +65,7 @@ export async function trialSettings(
   const settings = settingsOf(parsed)
   checkPartsRun(settings)
 
+  // The trial's external URL is its own listener, with `localhost` in place of a wildcard host
   const address = settings.flags['web.listen-address'][0]!.replace(/^(0\.0\.0\.0|\[::\]|):/, 'localhost:')
   const names = new Set([...given.switchedOff, ...given.applied.filter(isOfProduction)].map(({ name }) => `--${name}`))
   return {

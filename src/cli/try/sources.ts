@@ -34,6 +34,7 @@ export async function openSources({ url, flags, samplesMax }: CommandLine, clock
   )
   const onPause = (ms: number): void =>
     printNotice(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
+  // `gentleClient` spaces the requests, and pauses while Prometheus is slow, to protect production
   const prometheus = new Prometheus(base, gentleClient(client, clock, onPause))
   // Fails early if the URL or the login is wrong
   await prometheus.get('query', { query: '1' })

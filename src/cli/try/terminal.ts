@@ -1,4 +1,5 @@
-// What a running trial prints. Progress goes to standard error, so that standard output has only the reports.
+// What a running trial prints: `promhive try`, which compares Promhive with a production Prometheus. Progress goes to
+// standard error, so that standard output has only the reports.
 import { isDifference, verdicts, type TrialReport } from '../../../protocols/http/trial.ts'
 import { samplesPerSecond } from '../../analysis/trial/source/pace.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -10,6 +11,7 @@ export const printNotice = (line: string): void => console.error(oneLine(line))
 export class Terminal {
   readonly #io = toolIo()
   readonly #url: string
+  /** The keys of the messages that `#sayOnce` has printed. */
   readonly #announced = new Set<string>()
 
   /** @param url the address of the trial's server. */
@@ -49,11 +51,13 @@ export class Terminal {
     }
   }
 
+  /** Shows at most five items of each list, with links to the trial's server. */
   printFirstReport(report: TrialReport): void {
     this.#print(`${reportText(report, this.#url, 5)}\n`)
     this.#invite()
   }
 
+  /** Has no links to the trial's server (null), because that ends now. A file or pipe gets the complete lists. */
   printLastReport(report: TrialReport): void {
     this.#print(reportText(report, null, process.stdout.isTTY ? 20 : Infinity))
   }

@@ -50,6 +50,7 @@ export type AlertmanagerPorts = Readonly<{
   sockets: Sockets
   logger: Logger
   metrics: MetricsRegistry
+  /** Where problems are shown to users, on the web pages. */
   notices?: Notices
   /** Default: no tenants. */
   tenancy?: () => Tenancy
@@ -159,6 +160,8 @@ export async function openAlertmanager(
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
 
+  // A node that was cut off from its hive may lack silences. Once the others respond again, the guard fails its sends
+  // until it has fetched them
   const rejoin = embedded?.hive?.rejoin
   const guard = rejoin && new SendGuard(rejoin, clock)
   const runtime = new ActorRuntime({ clock, random, logger, metrics })

@@ -11,6 +11,7 @@ export function alertmanagerBackend(
   notices: AlertmanagerBackend['notices'] = new Map(),
 ): AlertmanagerBackend {
   // The owner of a saved configuration is a tenant, or '' if it was saved without one
+  // Labels are a flat list of names and values, so this gives the tenant label or no label
   const labelsOf = (owner: string) => (owner === '' ? [] : [alertmanager.tenancy.label, owner])
   return {
     matcherMode: alertmanager.options.matcherMode,
@@ -28,6 +29,7 @@ export function alertmanagerBackend(
     schedules,
     peer: alertmanager.peer,
     decisions: alertmanager.decisions,
+    // The last results of each integration. An `owner` of null means the configuration file
     deliveries: () =>
       alertmanager.deliveries
         .list()

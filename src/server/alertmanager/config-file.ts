@@ -28,6 +28,7 @@ export function checked(path: string, { config, problems }: AlertmanagerLoadResu
 
 export type LoadedTemplates = Readonly<{ templates: Templates; paths: readonly string[]; warnings: readonly string[] }>
 
+/** @param localZone the time zone that templates use for local times. */
 export function loadTemplates(
   config: AlertmanagerConfig,
   templateFiles: ConfigFiles,
@@ -69,6 +70,7 @@ export function fingerprintOf(path: string, { templates }: AlertmanagerConfig, f
 export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigSource): AlertmanagerConfig {
   const path = flags['alertmanager.config.file']
   const env = flags['config.expand-env'] ? files.env : undefined
+  // The mode `fallback` accepts both the UTF-8 and the classic syntax of matchers
   const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
   const { warnings } = loadTemplates(config, files, nodeClock())
   return { ...config, warnings: [...config.warnings, ...warnings] }

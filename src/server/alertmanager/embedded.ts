@@ -29,6 +29,7 @@ export type EmbeddedAlertmanager = Readonly<{
   /** The servers to which the receivers connect. These are network routes, unrelated to the routes of alerts. */
   receiverRoutes: (disk: Disk) => ReceiverRoute[]
   reload: () => Promise<void>
+  /** Reads only the time zone data again. */
   reloadZones: () => Promise<void>
   stop: () => Promise<void>
 }>
@@ -40,6 +41,7 @@ export function embeddedAlertmanager(
   logger: Logger,
   trial?: AlertmanagerTrial,
 ): EmbeddedAlertmanager {
+  // Where the receivers that users save through the API may connect
   const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
 
   // Translates the server's --alertmanager.‹name› flags into the command line of a standalone Alertmanager
@@ -51,6 +53,7 @@ export function embeddedAlertmanager(
       name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
     const ownName = name.slice('alertmanager.'.length)
     if (typeof value === 'boolean') return value ? [`--${ownName}`] : []
+    // A list is the value of a repeatable flag
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${ownName}=${text}`)
   })
@@ -68,6 +71,7 @@ export function embeddedAlertmanager(
   const server = new AlertmanagerServer(settings, logger, access, trial)
 
   return {
+    // If tenants can save routes, shared routes also group alerts by the tenant label (`separatesGroups`)
     start: (host) => server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] }),
     own: () => server.own,
     handler: (key) => server.handler(key),

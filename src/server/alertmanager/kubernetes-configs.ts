@@ -73,6 +73,7 @@ export function withSections(text: string, sections: readonly AlertmanagerSectio
   if (sections.length === 0) return text
   const { root } = parseYaml(text, '')
   const route = valueAt(root, 'route')
+  // Prints the list at `key` of `map`, with the resources' items of the kind `added` in front
   const extended = (map: YamlNode | undefined, key: string, added: keyof AlertmanagerSections): string => {
     const own = valueAt(map, key)
     const items = [

@@ -24,6 +24,7 @@ export function alertmanagerOutside(
   metrics: MetricsRegistry,
   trial: AlertmanagerTrial | undefined,
 ): AlertmanagerOutside {
+  // `countsOf` counts the connections of each client in metrics
   const http = nodeHttp({
     environment: process.env,
     userAgent: `Alertmanager/${alertmanagerVersion}`,

@@ -36,6 +36,7 @@ export function receiverOpener(deps: ReceiverOpening): OpenReceivers {
     // An unreadable directory causes only a warning, unless it has template files that are in use
     const skipped = new SkippedDirectories(deps.templateFiles)
     const { templates, paths, warnings } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
+    // Throws if a file that was in use is now missing because its directory cannot be read
     skipped.refuseLoss(pathsInUse, paths)
     for (const warning of [...skipped.warnings, ...warnings]) deps.logger.warn({}, warning)
 
@@ -61,6 +62,7 @@ function openWithTemplates(
         .filter(({ name }) => used.has(name))
         .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates }).map(standIn)]),
     ),
+    // Expands the templates in a route's `labels` for one alert group
     routeLabels({ route, labels }, alerts) {
       const labelTemplates = labelsFromObject(route.labels)
       if (labelTemplates.length === 0) return labelTemplates

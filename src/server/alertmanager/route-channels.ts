@@ -19,6 +19,7 @@ export function handleRouteChannels(
   clock: Clock,
 ): void {
   const groups = (): AlertGroup[] => alertmanager?.groups() ?? []
+  // `own` are the route's alert groups. `dueMs` is the time of a group's next flush
   const statusOf = (route: Route, own: readonly AlertGroup[] = []): RouteStatus => ({
     node,
     route: route.id,

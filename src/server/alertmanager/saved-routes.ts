@@ -1,5 +1,5 @@
 // Runs the Alertmanager configurations that users have saved, on this node or on another, and checks new ones.
-// The owner of a configuration is the tenant that it belongs to.
+// The owner of a configuration is the tenant that it belongs to, or '' if it was saved without one.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
 import type { Destinations } from '../../alerting/alertmanager/receivers/destinations.ts'
@@ -19,9 +19,11 @@ import type { Notices } from '../../alerting/alertmanager/storage-problems.ts'
 export type SavedRoutesDependencies = Readonly<{
   store: DocumentStore
   alertmanager: Alertmanager
+  /** Where saved receivers may connect. */
   destinations: Destinations
   clock: Clock
   logger: Logger
+  /** Where problems are shown on the web pages. */
   notices: Notices
 }>
 
@@ -52,6 +54,7 @@ export class SavedRoutes implements SavedRoutesBackend {
     const current = this.get(owner)
     const text = version === '' ? current?.text : store.text({ owner, name }, version)
 
+    // `conflict` describes another current version, which a partitioned node has saved
     const problems = current?.conflict === undefined ? [] : [current.conflict]
     try {
       if (current !== null) appendAll(problems, this.#parse(current.text, destinations).warnings)
@@ -68,7 +71,7 @@ export class SavedRoutes implements SavedRoutesBackend {
     }
   }
 
-  /** Checks and saves a configuration. A `text` of null removes it. */
+  /** Checks and saves a configuration, and returns the new version. A `text` of null removes it. */
   async change({ text, ...change }: RoutesChange): Promise<string> {
     if (text !== null) this.#parse(text, this.#deps.destinations)
     return this.#deps.store.change({ ...change, name, edit: () => text })

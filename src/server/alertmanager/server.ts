@@ -184,6 +184,7 @@ export class AlertmanagerServer {
     const clock = this.#clock
     const logger = this.#logger
     const metrics = this.#metrics
+    // The file with the secret for login cookies, unless the access file names one
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
@@ -219,6 +220,7 @@ export class AlertmanagerServer {
       clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
     })
     const { alertmanager, runtime } = this.#open
+    // Shows a notice if the previous process was ended because its main thread was stuck. A host does that itself
     if (host === undefined)
       reportLastStall(this.#settings.dataDirectory, { disk, clock, notices: this.#notices, logger })
     const usesCopy = this.#files.usesCopy()
@@ -247,6 +249,7 @@ export class AlertmanagerServer {
 
     const getRequestsMax =
       flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
+    // Starts the HTTP listeners. A `connectionsMax` or `responseBytesMax` of 0 means no limit
     this.#api = await startEdge(
       {
         listenAddresses: listenAddresses(flags),
@@ -353,6 +356,7 @@ export class AlertmanagerServer {
       this.#kubernetesConfigs?.refresh()
       const config = this.#withResources()
       this.#open.alertmanager.apply(config)
+      // Works out the windows of scheduled silences anew, because the time zones were read again
       await this.#open.schedules.replan()
       await this.#finishApplying(config)
       this.#notices.remove(reloadFailed)

@@ -33,6 +33,9 @@ import type { DurableRuleStore } from '../rule-store.ts'
 import { scrapeJobsOf } from './scrape-jobs.ts'
 
 export type CheckedParts = Readonly<{
+  /**
+   * One record for each watched subject, such as a job or a sender. The checks update them, and all nodes share them.
+   */
   records: BlindSpotRecords
   queries: QueryService
   rules: RuleManager
@@ -42,6 +45,7 @@ export type CheckedParts = Readonly<{
 
 const ticksPerLookback = 20
 const tickMsRange = [1_000, 15_000] as const
+/** The checks that read samples run at every fourth tick. */
 const ticksPerRead = 4
 /** How long senders get to reconnect, in lookbacks. */
 const graceLookbacks = 2
@@ -49,6 +53,7 @@ const graceLookbacks = 2
 const settlingMs = 60_000
 /** If a tick is late by more than this, the process was frozen or the wall clock has jumped. */
 const lateMsMax = 30_000
+/** How often outdated records are removed. */
 const sweepEveryMs = 3_600_000
 /** In a hive, only the node that is assigned this task checks the senders. */
 const sendersTask = taskItem('blind-spots')
@@ -64,6 +69,7 @@ export class BlindSpotChecks {
   readonly #tickMs: number
   #timer: Timer | null = null
   #ticks = 0
+  /** The wall time of the last tick. */
   #tickedMs = 0
   // The next three times are on the monotonic clock.
   #startedMs = 0
@@ -144,8 +150,10 @@ export class BlindSpotChecks {
     this.#jobs.check(scrapeJobsOf(loaded().config.scrapeJobs, scrapes, disk), round)
 
     if (++this.#ticks % ticksPerRead !== 0) return
+    // The rules with the results of their selector checks; null while these are not known
     const checked = rules.checked()
     if (checked !== null) this.#read(this.#rules, () => this.#rules.check(checked, round))
+    // Every node checks the senders while older members of the hive do not know this task
     const checksSenders = hive === null || !hiveSupports(hive, 'blindSpots') || hive.membership.work.isOwn(sendersTask)
     if (checksSenders) this.#read(this.#senders, () => this.#senders.check(round))
     else this.#senders.reset()
@@ -171,6 +179,10 @@ export class BlindSpotChecks {
     listFaults(records, 'failing-receiver', faults, round)
   }
 
+  /**
+   * What the checks of one tick need to know. `isSteady` says that this node has been undisturbed for so long that
+   * missing data is not its own fault.
+   */
   #round(): Round {
     const { settings, ports } = this.#context
     const nowMs = Math.floor(ports.clock.nowMs())
@@ -206,6 +218,10 @@ export class BlindSpotChecks {
       .finally(() => this.#reading.delete(check))
   }
 
+  /**
+   * Runs queries as the rule group would: with its query offset, and restricted to its tenant (`owner`). A result that
+   * may lack samples throws.
+   */
   #queryOf({ file, name, owner, queryOffsetMs }: RuleGroup): JoinQuery {
     const offsetMs = queryOffsetMs ?? this.#context.loaded().config.global.ruleQueryOffsetMs
     const scope = owner && Array.from(labelPairs(owner), ([label, value]) => equals(label, value))

@@ -1,4 +1,5 @@
 // The list of blind spots as users see it: in the API and as metrics, without what the configuration exempts.
+// A blind spot is a failure of the monitoring itself, such as a sender that has stopped or a job without targets.
 import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import type { BlindSpot } from '../../../protocols/http/blind-spots.ts'
 import { blindSpotRuleFile } from '../../alerting/blind-spots/alert-rule.ts'
@@ -86,6 +87,7 @@ export class BlindSpots implements BlindSpotsBackend {
     return this.#exemptions.get(selectors)!.some((exemption) => exemption.includes(withKind))
   }
 
+  /** Which of the loaded rules already alert on blind spots. `list` is set if one alerts on the whole list. */
   #existingAlerts(): ExistingAlerts {
     const { groups } = this.#loaded()
     if (!this.#alerts.has(groups)) this.#alerts.set(groups, existingAlerts(groups))

@@ -14,8 +14,11 @@ export function scrapeJobsOf(
   scrapes: Pick<ScrapeManager, 'hasTargets' | 'targetGroups'>,
   disk: Disk,
 ): ScrapeJobs {
+  /** The jobs, and the pairs of file and job, that have targets now. Labels are flat lists of names and values. */
   const withTargets: Labels[] = []
+  /** The ordinary jobs that should have targets. */
   const names = new Set<string>()
+  /** The directories of `promhive add` that some job reads. */
   const directories = new Set<string>()
   /** The jobs that have targets in each file. */
   const jobsByFile = new Map<string, Set<string>>()
@@ -38,6 +41,7 @@ export function scrapeJobsOf(
 
   return {
     withTargets,
+    // Whether a job or file that once had targets should still have some
     isConfigured(labels) {
       const job = labelValue(labels, 'job')
       const file = labelValue(labels, 'file')

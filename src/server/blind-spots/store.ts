@@ -1,5 +1,6 @@
 // Stores the records of blind spots in a file, and replicates them to every node of a hive. They are sent in the same
 // messages as the records of rules (../rule-store.ts). Release 0.9 ignores both the file and this part of the messages.
+// A blind spot is a failure of the monitoring itself. A record has what is known of one subject, such as a job.
 import type { SharedState } from '../../../cluster/shared-state/state.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeBlindSpotRecord, encodeBlindSpotRecord } from '../../../protocols/bus/blind-spot-records.ts'
@@ -16,12 +17,14 @@ export type BlindSpotStoreDependencies = Pick<RecordsDependencies, 'node' | 'isE
 export class BlindSpotStore implements SharedState {
   /** Names this state in messages between nodes. */
   readonly key = 'bli'
+  /** Sends a change to the other nodes. In a hive, the replication replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly records: BlindSpotRecords
   readonly #deps: BlindSpotStoreDependencies
   readonly #path: string
   /** Null while there is nothing to store. */
   #file: StateFile | null = null
+  /** The result of the latest write. */
   #written: Promise<boolean> = Promise.resolve(true)
   #isClosed = false
 
@@ -46,11 +49,13 @@ export class BlindSpotStore implements SharedState {
     await this.#written
   }
 
+  /** The records that have changed since this time, by default all. A record's `version` is the time of its change. */
   encode(sinceMs = -Infinity): Uint8Array {
     const records = this.records.all().filter(({ version }) => version >= sinceMs)
     return Buffer.concat(records.map(encodeBlindSpotRecord))
   }
 
+  /** Takes records from another node, and stores those that change something. `whole` includes the length prefix. */
   merge(data: Uint8Array): void {
     splitDelimited(data, ({ whole, message }) => {
       if (this.records.merge(decodeBlindSpotRecord(message))) this.#append(new Uint8Array(whole))
@@ -67,6 +72,7 @@ export class BlindSpotStore implements SharedState {
     if (!this.#isClosed) this.#written = this.#open().append(bytes)
   }
 
+  /** The first call reads the file into `records`. The second callback gives all records when the file is rewritten. */
   #open(): StateFile {
     const { clock, logger, disk } = this.#deps
     return (this.#file ??= new StateFile(

@@ -28,6 +28,7 @@ export type SubjectDependencies = Omit<ControlDependencies, 'request'> &
 type Subject = readonly [parameters: readonly string[], respond: (form: Form) => Promise<unknown>]
 
 const requestBytesMax = 64 << 10
+/** The most requests that are handled at a time. */
 const pendingMax = 32
 
 /**
@@ -64,6 +65,7 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   }
 
   let pending = 0
+  // `name` is the subject, and `bytesMax` the largest reply that NATS accepts. Replies have the HTTP API's envelope
   return async (name, body, bytesMax) => {
     pending++
     try {
@@ -117,6 +119,7 @@ function subjectsOf(
     routesData((await request(channels.routes, null)).filter((one) => selects(form, 'receiver', one.receiver)))
 
   const flush = async (form: Form) => {
+    // `demanded` returns the parameter, and throws if it is missing
     const found = await request(channels.flushGroup, demanded(form, 'group'))
     if (found.length === 0) throw new PromhiveError('NOT_FOUND', `there is no group ${form.first('group')} now`)
     return routesData(found)

@@ -20,15 +20,18 @@ export type StatusSources = NodeDetails &
     /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
     natsFull: () => string | null
     warnings: () => readonly string[]
+    /** Why this node cannot do its work now; null if it can. */
     whyNotAvailable: ClusterBackend['whyNotAvailable']
+    /** Has the nodes test which receivers of notifications they can reach. */
     testReceivers: ClusterBackend['testReceivers']
+    /** Asks each node about its replicas, for the check whether a node may be stopped. */
     nodeReports: () => Promise<StopFacts['reports']>
     natsHealth: NatsHealth
     /** Whether the nodes run in Kubernetes pods, whose addresses do not tell machines apart. */
     isInPods: boolean
   }>
 
-/** @param replicas asks all nodes for their replicas. */
+/** `hive` is the hive's name. `replicas` asks all nodes for their replicas, which the API calls `copies`. */
 export function clusterBackend(
   hive: string,
   membership: NodeMembership,
@@ -59,6 +62,7 @@ export function clusterBackend(
     async okToStop(nameOrNumber) {
       // Without a name, the question is about this node
       const number = nameOrNumber === '' ? membership.number : find(nameOrNumber).number
+      // The test of receivers is awaited only for its effect: its results appear in `status` below
       const [reports = new Map(), laggingServers = null] = await Promise.all([
         sources?.nodeReports(),
         sources?.natsHealth.laggingNow(),

@@ -55,12 +55,15 @@ export async function prepareExistingData(node: StartingNode): Promise<ExistingD
   const { disk } = deps
   const storedShards = shardsOf(disk, dataDirectory)
   const hasStorageRun = storedShards !== null
+  // A node writes this file when it has founded or joined a hive
   const isNewMember = !disk.exists(`${dataDirectory}/promhive/member.json`)
 
   // A failed --cluster.init or --cluster.join may have left this file, which marks a hive that runs NATS itself
   if (isNewMember && managed === null) disk.remove(`${dataDirectory}/cluster/roster.json`)
   if (isNewMember && hasStorageRun) await finishSingleServerLog(node)
 
+  // Blocks at the top of the directory, or the file that names the storage of a backup (its origin), come from
+  // elsewhere
   const isRestored = blockNames(disk, dataDirectory).length > 0 || disk.exists(`${dataDirectory}/${originFile}`)
   const bringsSamples = isNewMember && (hasStorageRun || isRestored)
 

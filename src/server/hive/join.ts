@@ -96,6 +96,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       credentials:
         flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
       tls: natsTlsOf(flags, tls),
+      // These two flags are 0 by default, which leaves the choice to `openNatsHive`
       replicas: flags['cluster.nats-replicas'] || null,
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
@@ -152,6 +153,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       'Member of a hive',
     )
 
+    // The table has one row for each shard, and each shard has a stream
     const natsHealth = streams.watchServers(() => membership.table.rows.length)
     return {
       name,

@@ -31,6 +31,7 @@ export async function readObject(
   { disk, http, environment }: PodDependencies,
 ): Promise<KubernetesObject> {
   const namespaces = { ownNamespace: typeof path !== 'string', names: [] }
+  // Finds the API server and the credentials: in the kubeconfig file or, if that is '', from the pod's service account
   const access = kubernetesAccess(
     { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces },
     { disk, environment },

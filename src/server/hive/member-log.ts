@@ -25,7 +25,10 @@ export type LocalRecords = Readonly<{
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
 
-/** @param replicas lets the spool show its records to queries, and see how far the local replicas have got. */
+/**
+ * `status` caches what NATS reports of each log. `replicas` lets the spool show its records to queries, and see how far
+ * the local replicas have got.
+ */
 export async function openMemberLog(
   deps: MemberStorageDependencies,
   status: LogStatus,
@@ -38,6 +41,7 @@ export async function openMemberLog(
   const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
   const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
   // Only shards with spooled records need their labels
+  // The table has one row for each shard. A spool is empty if its first offset lies after its end
   await series.load(
     [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
     logger,
@@ -45,6 +49,7 @@ export async function openMemberLog(
 
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
+  // `logOf` gives the first offset of a shard's current log, which identifies that log
   const hiveLog = new HiveLog({
     log,
     status,
@@ -72,7 +77,8 @@ async function checkLog(shard: ShardId, status: LogStatus, deps: MemberStorageDe
   await status.refresh(shard)
   const row = membership.table.rows[shard]!
 
-  // `row.logs` is undefined until the shard's first log has been replaced by another
+  // Only the node with the shard's sole replica (`isAlone`) creates the log, and only if there has never been another:
+  // `row.logs` is undefined until the shard's first log has been replaced
   const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
   if (!mayCreateLog || (await log.isThere(shard))) return
   // If this node founds a hive with existing data, the log continues after its snapshots

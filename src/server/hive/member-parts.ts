@@ -1,5 +1,8 @@
 // Starts and connects the parts of replication on a node of a hive, once its storage is open.
 // Each part is explained at the head of its file in src/replication/.
+//
+// The spool has this node's records that NATS has not accepted yet. Foreign blocks have series of all shards, such as
+// those of a Prometheus or a backup, and each replica imports its part of them.
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Disk } from '../../core/ports/disk.ts'
@@ -82,6 +85,7 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     peers: Peers
     /** Tells this hive's blocks from those of another storage. */
     origins: BlockOrigins
+    /** Whether the last run of this node ended without an orderly shutdown. */
     hasCrashed: boolean
     /** Replicas that could not follow their log at the start, and must be rebuilt. */
     outdated: Iterable<ShardId>
@@ -120,6 +124,7 @@ export type MemberParts = Readonly<{
   stop(): void
 }>
 
+/** The speed limit for downloading the files of replicas. */
 const copyBytesPerSecond = 50_000_000
 
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
@@ -134,6 +139,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, so `syncTimer` probes it
     syncMs: () => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs),
     isNatsRefusing: () => hiveLog.status.isDown || hiveLog.status.isFull,
+    // Writes that this node has acknowledged to clients, although no replica has confirmed them yet
     unapplied: () => hiveLog.newestUnapplied(deps.appender.hidden().unacked),
     // A draining node must stay until its foreign blocks are imported
     holdsDrain: (node) => imports.mayHaveBlocks(node),
@@ -159,7 +165,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   holders.noteBacklog(absentPeerMs)
   const hints = new HintSender(deps)
 
-  // Keeps the spooled samples of an earlier run that the hive has given up
+  // `fenced` resolves when this process must exit, because it may no longer act as a member. `refused` keeps the
+  // spooled samples of an earlier run that the hive has given up
   const fenced = fencedExit({ ...deps, origin: () => originOf(deps, workers) })
   const refused = new RefusedRecords({ ...deps, fenced })
   deps.acks.onSuperseded((shard, epoch) => refused.noteRefusal(shard, epoch))
@@ -196,6 +203,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     checkBacklog({ ...deps, own }),
     // Offers this node's brought blocks to the other nodes
     distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),
+    // Removes the records from the logs that nobody needs any more
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
     // Frees the series that removed nodes have left open
     releaseDepartedWriters(deps),

@@ -67,7 +67,9 @@ export class MemberStorage implements HivePart {
   readonly held: readonly ShardId[]
   /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
+  /** Lets the nodes agree on their retention rules, through the table. */
   readonly retentionRules: TableRuleAgreement
+  /** Makes this node's replicas follow their logs, and handles those that cannot. */
   readonly recovery: ReplicaRecovery
   readonly #partsStarted = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
@@ -78,6 +80,7 @@ export class MemberStorage implements HivePart {
   /** Sends and receives acks, which tell a writer that its record was applied. */
   readonly #acks: RecordAcks
   readonly #peers: Peers
+  /** Notices when this node was cut off, so that it fetches the silences before it notifies again. */
   readonly #rejoin: Rejoin
   /** Tells this hive's blocks from those of another storage. */
   readonly #origins: BlockOrigins
@@ -194,7 +197,11 @@ export class MemberStorage implements HivePart {
     return membership.number * publisherEpochs + membership.incarnate(newestEpoch, hasEndedCleanly)
   }
 
-  /** Called when a replica on this node has applied a record, whose writer may be waiting for an ack. */
+  /**
+   * Called when a replica on this node has applied a record, whose writer (`publisher`) may be waiting for an ack.
+   * `refusals` describes the rejected samples, if any. The replica has the series whose hash modulo `modulus` is
+   * `shard`.
+   */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
     const deps = { membership: this.#deps.membership, acks: this.#acks, received: this.#localRecords!.received }
     acknowledge(deps, { shard, offset, refusals, publisher, modulus })
@@ -308,7 +315,10 @@ export class MemberStorage implements HivePart {
     return this.#remoteWrite
   }
 
-  /** Closes the hive to releases that cannot read dense blocks. Returns null, or what the operator must do first. */
+  /**
+   * Closes the hive to releases that cannot read dense blocks, which have Promhive's own format. Returns null, or what
+   * the operator must do first.
+   */
   async allowDenseBlocks(): Promise<string | null> {
     const { membership } = this.#deps
     const canRaiseFormat = withDenseFormat(membership.table) !== null
@@ -457,6 +467,7 @@ export class MemberStorage implements HivePart {
     return clocks.problem
   }
 
+  /** Whether this node's clock may be wrong, compared with those of the other nodes. */
   get isClockDoubted(): boolean {
     return this.#deps.membership.clocks.isDoubted
   }
@@ -464,6 +475,7 @@ export class MemberStorage implements HivePart {
   /** The newest method for counting the memory of series that all members support. */
   accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
+  /** The memory that the table allows for the series of a shard; null if a member's release has no such limits. */
   shardHeadBytes(shard: ShardId): number | null {
     return shardHeadBytes(this.#deps.membership.table, shard)
   }

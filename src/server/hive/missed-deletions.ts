@@ -31,6 +31,7 @@ import type { Settings } from '../prometheus/settings.ts'
 
 type Dependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 
+/** The size of the page cache for reading the restored blocks. */
 const cacheBytes = 8 << 20
 
 /**

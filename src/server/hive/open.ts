@@ -56,7 +56,8 @@ export async function openHiveNode(
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
   checkHiveFlags(flags)
-  // If the last run ended just after it had sealed its samples, reset the data directory to the sealed blocks
+  // A node seals its samples, writing them all as blocks, to bring them into another hive. If the last run ended just
+  // after that, this resets the data directory to these blocks. Otherwise it does nothing
   startOver(deps.disk, dataDirectory)
 
   const managed =
@@ -66,6 +67,7 @@ export async function openHiveNode(
 
   const existingData = await prepareExistingData({ settings, loaded, openAlone, managed, deps })
 
+  // The empty environment keeps proxy variables away from requests to other nodes and to Kubernetes
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
   const statefulSet = flags['cluster.stateful-set']
   const kubeconfig = flags['kubernetes.monitors.kubeconfig-file']
@@ -84,6 +86,7 @@ export async function openHiveNode(
     },
     deps,
   )
+  // If this node has founded the hive with another number of shards than its data had, this completes the change
   finishResharding(deps.disk, dataDirectory, firstShardsOf(hive.membership.table))
 
   const storage = new MemberStorage({

@@ -71,6 +71,7 @@ export async function respondToPeer(
   try {
     const refusal = secretRefusal(secret, membership.table.secret)
     if (refusal !== null) return refusal
+    // A fenced process may no longer act as a member, for example because a newer one has replaced it
     const { fence } = membership
     if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
     const response = handle(decodePeerRequest(body))

@@ -29,6 +29,7 @@ export async function sendRest(
   const userAgent = `Prometheus/${buildInfo.version}`
   const clock = nodeClock()
   const flushDeadlineMs = flags['storage.remote.flush-deadline']
+  // Records name series by numbers, whose labels `announced` gives. `decisions` says which samples the shards accepted
   const remoteWrite = new RemoteWrite({
     log,
     announced: (shard) => workers.requestOwner(shard, operations.announced, { shard }),

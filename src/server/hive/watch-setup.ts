@@ -33,7 +33,9 @@ export async function watchSetup(
     ]
   }
 
+  // The integrations whose last notification from this node has failed
   const failures = () => alertmanager?.running()?.deliveries.ownFailures() ?? []
+  // Called when a test could connect over this route. It clears the failures of the integrations that use the route
   const endFailures = (opened: ServerRoute): void => {
     const integrations = receiverRoutes().filter(({ route }) => JSON.stringify(route) === JSON.stringify(opened))
     alertmanager?.running()?.deliveries.endOwnFailures(integrations)

@@ -38,7 +38,10 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
  */
 const samplesMax = 20_000_000
 
-/** Also sets `incidents.sampleSource`, through which the record finds deployments, and targets that went down. */
+/**
+ * Also sets `incidents.sampleSource`, through which the record finds targets that went down, and deployments: changes
+ * of the version in their build metrics.
+ */
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
   if (!deps.settings.isAgent)
     deps.incidents.sampleSource = () => (deps.state() === 'ready' ? sampleSource(deps, series) : null)
@@ -159,6 +162,7 @@ function sampleReader(
       skipsBucket: true,
       ...(scope !== null && { scope: scope.matchers }),
     }
+    // `reserving` runs the read within the memory for queries. `advice` goes into the error if that is too little
     const found = await series.reserving(cancellation, advice, (reservation) => series.samples(query, reservation))
     for (const { times } of found) samplesLeft -= times.length
     return found

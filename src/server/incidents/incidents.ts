@@ -33,6 +33,7 @@ export type IncidentPorts = Readonly<{
   scopeLabel?: () => string
 }>
 
+/** How often the exchange with other nodes is driven. */
 const pollEveryMs = 1_000
 const reviewEveryMs = 60_000
 /**
@@ -56,9 +57,11 @@ export class Incidents {
   /** Reads the samples around incidents. Set when the API is created. Returns null while the storage is not ready. */
   sampleSource: () => (DeploymentSource & DataEndSource) | null = () => null
   readonly #deployments: DeploymentRecorder
+  /** Marks the incidents that resolved because their data stopped, and not by a recovery. */
   readonly #dataEnds: DataEndRecorder
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
+  /** Measures jumps of the wall clock against the monotonic one. */
   readonly #clockSteps: ClockSteps
   readonly #loaded = Promise.withResolvers<void>()
   readonly #timerStops: (() => void)[] = []
@@ -114,6 +117,7 @@ export class Incidents {
     // they have missed
     if (exchange !== null) this.#timerStops.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
     this.#timerStops.push(every(clock, reviewEveryMs, () => this.#review()))
+    // Handles the reports that have waited for the file
     this.recorder.resume()
     this.#loaded.resolve()
   }

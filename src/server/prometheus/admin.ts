@@ -54,6 +54,7 @@ type Outcomes<Order extends AdminOrder> = ReadonlyMap<string, PeerResponse<Order
 type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>
 
 export type AdminDependencies = Readonly<{
+  /** `workers` reach only this node's shards. `holders` reach one replica of every shard, on any node. */
   workers: StorageWorkers
   holders: SeriesHolders
   appender: LogAppender
@@ -165,7 +166,10 @@ export class Admin implements AdminBackend {
     return { name, warnings }
   }
 
-  /** @param allowsGaps whether the client checks `gaps`. Older clients assume that every backup is complete. */
+  /**
+   * @param allowsGaps whether the client checks `gaps`, which describe samples that are unavailable now. Older clients
+   * assume that every backup is complete.
+   */
   async startBackup(allowsGaps: boolean): ReturnType<AdminBackend['startBackup']> {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
@@ -281,6 +285,7 @@ export class Admin implements AdminBackend {
     this.#unfinished.add(temporary)
     try {
       makeDurableDirectory(disk, temporaryPath)
+      // Waits until the samples that this node has accepted are in the log
       await appender.drain()
       // Collects the losses that exist at any time while the blocks are written
       const [, lossesSeen] = await workers.losses.during(() =>
@@ -313,8 +318,8 @@ export class Admin implements AdminBackend {
         await takeSlices(copyIncidents(this.#deps, temporaryPath, folders), this.#deps.clock)
       }
 
-      // A snapshot with blocks in the dense format is marked as such. For a backup, the client does that once it has
-      // the parts of all nodes
+      // A snapshot with dense blocks, which Prometheus cannot read, is marked. For a backup, the client does that once
+      // it has the parts of all nodes
       const needsMark = !isBackup && hasDenseBlocks(disk, temporaryPath)
       if (needsMark) markDense(disk, temporaryPath)
 

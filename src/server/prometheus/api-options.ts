@@ -12,6 +12,7 @@ export function apiOptions(
   return {
     listenAddresses: flags['web.listen-address'],
     webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
+    // The paths that need no login
     openPaths: flags['web.open-probes']
       ? ['/-/healthy', '/-/ready', '/-/available'].map((path) => (routePrefix === '/' ? path : routePrefix + path))
       : [],
@@ -41,6 +42,7 @@ export function apiOptions(
     enableSearch: features.has('search-api'),
     enableQueryCost: features.has('query-cost'),
     searchLimitMax: flags['web.search.max-limit'],
+    // The time range for lists of labels and series if a request gives none; 0 for all time
     listRangeMsDefault: features.has('metadata-default-time-range') ? flags['web.metadata.default-time-range'] : 0,
     remoteReadSamplesMax: flags['storage.remote.read-sample-limit'] || Infinity,
     remoteReadFrameBytesMax: flags['storage.remote.read-max-bytes-in-frame'],
@@ -48,6 +50,7 @@ export function apiOptions(
     agent: flags.agent,
     pageTitle: flags['web.page-title'],
     appName: flags.agent ? 'Prometheus Agent' : 'Prometheus Server',
+    // The random seed of hashes over incoming data
     seed: random.below(0x7fffffff),
   }
 }

@@ -47,6 +47,7 @@ export type BackendDependencies = ReadDependencies &
     documents: DashboardDependencies['documents']
     admin: () => ApiBackend['admin']
     blindSpots: () => ApiBackend['blindSpots']
+    /** The record of which metrics queries have used. */
     useRecorder: () => MetricUseDependencies['recorder']
   }>
 
@@ -76,6 +77,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
     ruleGroups: () => deps.request(channels.ruleGroups, null),
     ...labelLookups(series),
+    // '' selects all metrics
     metadata: () => targetsBackend(deps).jobMetadata(''),
   })
 
@@ -124,7 +126,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       externalLabels: () => deps.loaded().config.global.externalLabels,
       async query(expr, timeMs, signal, origin) {
         const found = await deps.queries().ruleQuery(expr, timeMs, signal, origin)
-        // A console page cannot show a warning, so it fails
+        // `lacks` has warnings of samples that could not be read. A console page cannot show these, so it fails
         if (found.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', found.lacks.join('; '))
         return found
       },

@@ -28,6 +28,7 @@ import { tenantsOf } from '../../core/model/scope.ts'
 
 export type BacktestDependencies = ReadDependencies &
   Readonly<{
+    /** The label whose values are the tenants; '' if there are none. */
     scopeLabel: () => string
     /** Null unless the users of this server may read its embedded Alertmanager. */
     alertmanager: object | null
@@ -77,6 +78,7 @@ export class ServerBacktests implements BacktestBackend {
     signal: Cancellation,
   ): Promise<string> {
     return this.#admit(request, signal, (groups, server, allowance) => {
+      // `schedule` lists a group's alerting rules with their times of evaluation
       const [rule] = groups.flatMap((group) => schedule(group, { startMs: atMs, endMs: atMs }, server))
       if (rule === undefined)
         throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
@@ -153,6 +155,7 @@ export class ServerBacktests implements BacktestBackend {
    * a quiet time.
    */
   #source({ scope, origin }: BacktestRequest, signal: Cancellation): Source {
+    // Each null selects the server's default
     const shared = {
       timeoutMs: null,
       lookbackMs: null,
@@ -170,6 +173,7 @@ export class ServerBacktests implements BacktestBackend {
         ? queries.instant({ ...input, timeMs: grid.startMs }, signal)
         : queries.range({ ...input, ...grid, asColumns: false }, signal))
       const text = Buffer.concat(data).toString()
+      // The result's bytes are in memory that is shared with the workers, and must be given back
       releasePages(data)
       return decodeSeries(JSON.parse(text))
     }

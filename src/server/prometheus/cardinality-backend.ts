@@ -18,6 +18,10 @@ import { reservationOf } from '../../core/base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../storage/query/queryable.ts'
 import { withScope } from '../../storage/query/scoped-queryable.ts'
 
+/**
+ * `scope` restricts the counts to a tenant's series. `selection` has the request's selectors, and `focusLabel`, the
+ * label whose values are counted separately ('' for none).
+ */
 export async function tsdbStatus(
   all: Queryable,
   { limit, scope, ...selection }: CardinalityQuery,
@@ -75,6 +79,7 @@ export async function seriesGrowth(
     cardinalityOfAll(counter(source, { ...within, createdFromMs: sinceMs }, signal), most)
   const added = await addedIn(selection, limit)
   const names = (list: keyof Cardinality): string[] => added[list].map(({ name }) => name)
+  // Asks for the total number of series of exactly those metrics and values that have grown
   const of = {
     seriesCountByMetricName: names('seriesCountByMetricName'),
     seriesCountByFocusLabelValue: names('seriesCountByFocusLabelValue'),
@@ -101,6 +106,7 @@ export async function seriesGrowth(
   if (metric !== undefined) {
     const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
     const matchers = selectorsOrAll(selection.matchers).map((selector) => [...selector, named])
+    // Two entries are requested, because one of the labels may be `__name__`, which is skipped
     const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
     const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
     cause = {

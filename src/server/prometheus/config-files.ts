@@ -53,6 +53,7 @@ export const nodeConfigFiles: ConfigSource = {
 
 /** `globSync` treats every error as an absent file. So each directory on the way is read first, to report errors. */
 function asInShells(pattern: string, onError: OnError): string[] {
+  // Whether `read` succeeds. Any failure other than a missing file is reported
   const examine = (path: string, read: () => unknown): boolean => {
     try {
       read()

@@ -50,6 +50,7 @@ export class ConfigurationInUse {
   readonly #begun = Promise.withResolvers<void>()
   /** The tail of the queue: resolves when all changes that were queued so far have finished. */
   #changes: Promise<void> = this.#begun.promise
+  /** Runs the reading of files in time slices. */
   readonly #reading: SliceQueue
   #now: Configuration
   /** A queued refresh that has not begun yet. Further calls of `refresh` share it, since it will see their changes. */
@@ -79,6 +80,7 @@ export class ConfigurationInUse {
     return this.#now.effective
   }
 
+  /** Adds the Kubernetes resources and the last additions to the files. Throws if the server has begun to stop. */
   async #completed(files: Loaded): Promise<Configuration> {
     const withMonitors = this.#monitors?.addTo(files) ?? files
     const effective = (await this.#deps.complete?.(withMonitors)) ?? withMonitors
@@ -171,6 +173,7 @@ export class ConfigurationInUse {
     const next = await this.#completed(loaded)
     await apply(next, this.#now.files)
     this.#now = next
+    // The jobs of Kubernetes resources inherit from the `global` section, which may have changed
     this.#monitors?.inherit(loaded)
     this.appliedMs = clock.nowMs()
     this.#reloadSuccessful.set(1)
@@ -181,6 +184,8 @@ export class ConfigurationInUse {
   async #reload(): Promise<void> {
     const { read, file, clock, notifications, logger } = this.#deps
     if (this.#state !== 'inUse') throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
+    // `noteWork` names the work for the report of a blocked event loop. It is repeated below, because other work runs
+    // between the slices
     const started = clock.monotonicMs()
     noteWork('reload')
     try {

@@ -65,6 +65,7 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
   const { global, scrapeJobs } = loaded.config
   for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
     try {
+      // A log that does not exist yet needs a writable directory. A path of '' means that there is no such log
       const written = pathExists(path) ? path : dirname(path)
       // A first start has yet to create the data directory
       if (path !== '' && resolve(written) !== resolve(settings.dataDirectory)) accessSync(written, constants.W_OK)

@@ -57,6 +57,7 @@ function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: re
     .some(([name, { length }]) => (found.get(name)?.length ?? 0) < length)
 }
 
+/** An order to pause. `of` names a scrape pool or rule group, and `one` is a target's URL or the group's file. */
 function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
   const orderedMs = Math.round(clock.nowMs())
   return { ...what, untilMs: orderedMs + forMs, orderedMs }
@@ -84,6 +85,7 @@ export function targetsBackend({
     scrapePools: () => request(channels.scrapePools, null),
     discoveryTroubles: () => request(channels.discoveryTroubles, null),
     scrapePoolConfig(pool) {
+      // Jobs from `scrape_config_files` are not part of the printed configuration, and have a text of their own
       const included = loaded().config.includedJobYaml.get(pool)
       if (included !== undefined) return included
       const job = printedJob(loaded().config.yaml, pool)

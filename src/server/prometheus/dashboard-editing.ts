@@ -52,10 +52,12 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
   const changeOfTenant = (change: DashboardChange, tenant: string): Promise<string> => {
     const key = documentKeyOf({ ...change, tenant })
     checkUid(change)
+    // The store calls this when it makes the change. The result is the new text, or null to delete the dashboard
     const edit = (): string | null => {
       // The client expects an existing version, but the tenant has never saved this dashboard
       if (change.expected !== null && tenantStore.versions(key).length === 0)
         throw refusal('FORBIDDEN', change, `it does not belong to the tenant ${JSON.stringify(tenant)}. Save a copy`)
+      // A conflict comes from concurrent saves on partitioned nodes. Only a change that `resolves` it is accepted
       const conflict = tenantStore.get(key)?.conflict
       if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
       return change.text
@@ -64,6 +66,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
   }
 
   return {
+    // Applies an edit to a dashboard's text, and returns the result without saving it
     draft(request) {
       const { text, panel } = edited(request)
       const json = dashboardIn(text)

@@ -42,8 +42,10 @@ const readAfterMs = 10_000
 export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
   const { maps, documents, clock } = deps
   const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
+  // The files of --web.dashboards. Null without the flag, or if it names the directory of the saved dashboards
   const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
   const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
+  // Looks up jobs and their metrics, for the dashboard that is generated for each job
   const jobsOf = jobSources(clock)
   const library = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
@@ -81,6 +83,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
       ...jobsOf(source, scope),
       hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])),
     }
+    // Which of these metrics have series
     const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
       new Set(
         names.length === 0
@@ -91,6 +94,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
       async list(metrics) {
         const known = await library()
         if (metrics.length === 0) return known.list(new Set(), exists, viewer)
+        // Lists only the dashboards about these metrics, or about those that recording rules relate to them
         const { relatedMetrics } = await import('../../web/dashboards/expression-metrics.ts')
         const rules = (await source.ruleGroups()).flatMap((group) =>
           group.rules.filter(({ kind }) => kind === 'recording'),

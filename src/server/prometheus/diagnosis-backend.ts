@@ -14,6 +14,7 @@ import { readExpression } from '../../alerting/rules/expression.ts'
 import { StoredSeries } from '../../alerting/rules/selectors/stored-series.ts'
 import { readBackends, type ReadDependencies } from './read-backend.ts'
 
+/** Each null selects the server's default. */
 const defaults = { timeoutMs: null, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
 
 export function diagnoseQuery(
@@ -27,6 +28,7 @@ export function diagnoseQuery(
   const { queries } = readBackends(deps)
 
   const reads = selectorReads(withScope(deps.diagnosed?.() ?? shardsQueryable(deps.storage()), scope), signal)
+  // The empty `owner` adds no tenant's labels, because `reads` is already restricted to the scope
   const options = {
     nowMs: deps.clock.nowMs(),
     lookbackMs: queries.lookbackMs,
@@ -38,12 +40,14 @@ export function diagnoseQuery(
   return new EmptyResult({
     timeMs,
     stored: new StoredSeries(reads, options),
+    // With this flag, a selector may match on external labels, which stored series lack
     asStored: (selector) =>
       flags['query.external-labels'] ? withoutExternalLabels(selector, externalLabels) : selector,
     async valueOf(query) {
       const input = { ...defaults, query, timeMs, origin, limit: 1, partialResponse: false, ...(scope && { scope }) }
       const { data } = await queries.query(input, signal)
       const text = Buffer.concat(data).toString()
+      // The result's bytes are in memory that is shared with the workers, and must be given back
       releasePages(data)
       return decodeSeries(JSON.parse(text))[0]?.values[0]
     },

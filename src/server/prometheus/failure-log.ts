@@ -9,6 +9,7 @@ export function failureLogs(open: OpenLineFile, logger: Logger): (path: string) 
   return (path) => {
     const file = open(path, (lines, why) => logger.warn({ lines, err: why }, 'lines of a scrape failure log are lost'))
     return {
+      // The time is in RFC 3339, without trailing zeros in the fraction, as Go writes it
       write: ({ timeMs, level, ...rest }) =>
         file.write(
           JSON.stringify({

@@ -43,6 +43,7 @@ export function jobSources(clock: Pick<Clock, 'monotonicMs'>): (source: Dashboar
         const own = (await labelNames(seriesOf(name))).filter(
           (label) => !label.startsWith('__') && !ofTargets.has(label),
         )
+        // One value more than the limit shows that a label would give more lines than a small graph can show
         const valuesOf = async (label: string) =>
           (await labelValues(label, seriesOf(name), statusValuesMax + 1)).slice(0, statusValuesMax + 1)
         return new Map(await Promise.all(own.map(async (label) => [label, await valuesOf(label)] as const)))

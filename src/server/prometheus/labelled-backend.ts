@@ -11,6 +11,7 @@ import type { ListSelection, Queryable } from '../../storage/query/queryable.ts'
 
 /** `labels` returns the current external labels, which a reload may change. */
 export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>
+/** A request may replace the server's replica labels by its own. These labels tell redundant servers apart. */
 type Request = Readonly<{ bucket?: BucketParameters }>
 
 /** Replica labels select series, but responses do not show them, because the series of all replicas are merged. */
@@ -47,6 +48,7 @@ export function labelledLists(inner: Queryable, external: ExternalLabels): Query
   })
   return {
     ...inner,
+    // Turns off the fast path in which the storage makes a whole response, because that would lack the labels
     direct: () => null,
     async series(selection, read) {
       const shown = shownTo(selection, external)
@@ -60,6 +62,7 @@ export function labelledLists(inner: Queryable, external: ExternalLabels): Query
     async labelTexts(name, selection, read) {
       const shown = shownTo(selection, external)
       const texts = await inner.labelTexts(name, stored(selection), read)
+      // Null asks for the names of labels, and otherwise these are the values of the label `name`
       if (name === null)
         return texts.length === 0 ? [] : [...texts, ...Array.from(labelPairs(shown), ([added]) => added)]
       const own = labelValue(shown, name)

@@ -65,6 +65,7 @@ export class MetricUseReports {
     const unused = new Set((await this.#unusedOf(table.rows(), rulesReading, read)).flatMap(namesOf))
     const titles = await dashboards(metrics)
     const arriving = await Promise.all(metrics.map((name) => this.#isArriving(name, signal)))
+    // These metrics have no row in the record. `knownMs` below is the time for which all reads of a metric are known
     const unobserved = metrics.filter((name) => table.get(name) === undefined)
     const unrecordedReads = await this.#unrecordedReads(unobserved, signal)
     const recorded = this.#recordedNames()
@@ -131,6 +132,7 @@ export class MetricUseReports {
   async #unrecordedReads(metrics: readonly string[], signal: Cancellation): Promise<Map<string, number>> {
     const reports = metrics.length === 0 ? [] : await this.#deps.workerReads(metrics, signal)
     const reads = metrics.map((name, i) => [name, largest(reports.map(({ lastMs }) => lastMs[i]!))] as const)
+    // A metric that no worker has read has no positive time, and is left out
     return new Map(reads.filter(([, atMs]) => atMs > 0))
   }
 
@@ -157,6 +159,7 @@ export class MetricUseReports {
     return this.#deps.ruleGroups().flatMap(({ rules }) => rules)
   }
 
+  /** The metrics that recording rules write. This has nothing to do with the record of reads. */
   #recordedNames(): Set<string> {
     return new Set(this.#rules().flatMap(({ kind, name }) => (kind === 'record' ? [name] : [])))
   }
@@ -194,6 +197,7 @@ export class MetricUseReports {
     for (const matchers of selectors.filter((one) => !namesMetrics(one))) {
       if (storedNames.has(matchersKey(matchers))) continue
       const selection = { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
+      // `isCheck` keeps this read from counting as a use of the metrics
       const options = { skipsBucket: true, isCheck: true }
       const names = await this.#deps.queryable.labelTexts(metricNameLabel, { ...selection, ...options }, read)
       storedNames.set(matchersKey(matchers), new Set(names))

@@ -15,6 +15,7 @@ type Dependencies = Readonly<{ disk: Disk; notices: Pick<Notifications, 'add' | 
 export function migrationReminder(dataDirectory: string, { disk, notices, logger }: Dependencies): () => void {
   let isShown = false
   return () => {
+    // It is due while Prometheus' old data remains and the disk is filling up. Only a change needs action
     if (isFinishDue(disk, dataDirectory) === isShown) return
     isShown = !isShown
     if (!isShown) return notices.remove(reminder)

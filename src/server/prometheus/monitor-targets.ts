@@ -42,6 +42,7 @@ export async function withTargets(
   const why = async (pool: string): Promise<string> => {
     const found = droppedCounts[pool] ?? 0
     if (found > 0) return whyDropped(found, (byPool.get(pool) ?? []).slice(0, analysed), source)
+    // `of` tells the discovery of targets from that of Alertmanagers, and `set` names the job
     const trouble = troubles.find(({ of, set }) => of === 'scrape' && set === pool)
     return trouble === undefined ? whyNothing(known.get(pool)) : `discovery fails: ${trouble.reason}`
   }
@@ -89,6 +90,7 @@ function inWords(rule: RelabelStep['rule'], labels: Labels): string {
   const values = new Map(labelPairs(labels))
   const value = named.map((name) => values.get(name) ?? '').join(String(rule['separator'] ?? ';'))
   const name = named.map((one) => one.replace(/^__meta_kubernetes_/, '')).join(' and ')
+  // A generated regex such as `(web);true` includes that test, so only the value is kept
   const wanted = String(rule['regex'] ?? '').replace(/^\((.*)\);true$/, '$1')
   return rule['action'] === 'drop' ? `${name} is "${value}"` : `${name} is "${value}", not "${wanted}"`
 }

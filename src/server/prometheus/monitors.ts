@@ -34,6 +34,7 @@ export function followMonitors(
   const { features, promql } = settings
   const checks = { ...ruleChecks(promql), nameValidation: loaded.config.global.metricNameValidationScheme }
   const options = { checks, features: configFeatures(features), promql, tlsProblem }
+  // The latest jobs and rule groups of the resources, and the YAML of these jobs
   let work: MonitorWork = { jobs: [], groups: [], yaml: '' }
   const changed = (newest: MonitorWork): Promise<void> => {
     work = newest
@@ -134,6 +135,7 @@ function withMonitors(loaded: Loaded, work: MonitorWork): Loaded {
   if (work.jobs.length + work.groups.length === 0) return loaded
   const { config, groups } = loaded
   const taken = new Set(config.scrapeJobs.map(({ options }) => options.jobName))
+  // The printed configuration, which the API shows, gets the resources' jobs after those of the file
   const own = sectionOf(config.yaml, 'scrape_configs')
   const section = `${own === '' ? 'scrape_configs:\n' : own}${work.yaml}`
   return {

@@ -25,6 +25,7 @@ export type ServerTrial = Readonly<{
   withoutSkippedJobs: (loaded: Loaded) => Loaded
   /** Adds the past samples of the Prometheus that the trial compares with. */
   withPast: (own: Queryable) => Queryable
+  /** Creates the backend of the HTTP API, in place of the usual one. */
   backend: (deps: BackendDependencies) => ApiBackend
 }>
 

@@ -14,6 +14,7 @@ import { readBelow } from '../assets.ts'
 import { nodeConfigFiles } from './config-files.ts'
 
 export type ConsoleDependencies = Readonly<{
+  /** The directories of --web.console.templates and --web.console.libraries. */
   templates: string
   libraries: string
   externalUrl: string
@@ -44,6 +45,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
         env: { nowMs, externalUrl: deps.externalUrl, pathPrefix: url.pathname === '/' ? '' : url.pathname },
         data: consoleData(new Map(Object.entries(parameters)), path, labelsMap(deps.externalLabels())),
         monotonicMs: deps.monotonicMs,
+        // Runs the queries of the template function `query`
         answer: async (expr) => {
           const { labels, values, histograms } = await deps.query(expr, nowMs, signal, {
             httpRequest: { clientIP, method, path: requestPath },

@@ -154,6 +154,7 @@ export function processMetrics(
   }
 }
 
+/** A gauge with the value 1. In `labels`, names and values alternate. */
 function constant(name: string, help: string, labels: readonly string[]): MetricFamily {
   return singleMetric('gauge', name, help, 1, labels)
 }

@@ -41,6 +41,7 @@ export function profilesBackend({
     comments: [`promhive ${version}`],
     ...given,
   })
+  // V8 gives one count of objects and one `amount` of bytes, so they fill both the allocated and the in-use columns
   const heap = (threads: readonly ThreadProfile[], defaultType: string): PprofProfile =>
     profile({
       sampleTypes: [count('alloc_objects'), space('alloc_space'), count('inuse_objects'), space('inuse_space')],
@@ -110,6 +111,7 @@ function samplesOf(
       const own = values(node)
       if (own === null) return
       const stack: Frame[] = []
+      // Walks from the node up to the root, which has the index 0 and is left out
       for (let at = index; at > 0; at = nodes[at]!.parent) stack.push(frames[at]!)
       if (stack.length > 0) out.push({ values: own, stack, labels: { thread } })
     })

@@ -17,12 +17,14 @@ export type QueryCostsDependencies = Readonly<{
 
 export function queryCostsBackend({ queries, scopeLabel, requestAll }: QueryCostsDependencies): QueryCostsBackend {
   return async ({ by, range, limit, scope }) => {
+    // Tests whether this client may see a tenant's costs. It is null if the scope has other conditions besides tenants
     const isVisible = scope === undefined ? () => true : tenantsWithin(scope.matchers, scopeLabel())
     if (isVisible === null)
       throw new PromhiveError('FORBIDDEN', 'the costs of a tenant cannot be narrowed by extra_label or extra_filters[]')
 
     const { costs } = queries()
     const warnings = new Set<string>()
+    // In a hive, this asks all nodes, and the callback is called for each node that gives no response
     const read = async (table: CostTableName): Promise<readonly CostEntry[]> =>
       requestAll()?.(channels.queryCosts, { table, range }, (node, absence) => {
         // Tenants may not see the status of the hive, which includes the names of nodes

@@ -51,12 +51,14 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     explain: (query, range, signal) => deps.queries().explain(query, range, signal),
     changes: (query, signal) => deps.queries().instant({ ...query, ...changesQuery(query) }, signal),
     exemplars: (query, signal) => selectExemplars(queryable(), query, signal),
+    // The running queries of clients, and the slowest ones of the last hour
     known: () => deps.queries().running.list(deps.clock.nowMs()),
     stop: (id) => deps.queries().running.stop(id),
     lookbackMs: settings.flags['query.lookback-delta'],
   }
 
   const lists: SeriesBackend = {
+    // Runs `work` with a reservation from the memory for queries. `advice` goes into the error if that is too little
     reserving: (signal, advice, work) =>
       deps
         .storage()

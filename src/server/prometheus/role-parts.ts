@@ -169,6 +169,7 @@ export function createQueries(
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
     supportsLeafOperations: () => hiveSupports(ports.hive, 'leafOperations'),
     scopeLabel: () => ports.scopeLabel?.() ?? '',
+    // The limits on concurrent queries of the scope's tenants. A limit of 0 means none
     quotasOf: (scope) =>
       tenantsOf(scope, ports.scopeLabel?.() ?? '')
         .map((tenant) => ({ tenant, queriesMax: limitOfTenant(loaded().tenantLimits, tenant).queriesMax }))
@@ -231,6 +232,7 @@ export function createRules(
     runtime,
     ...workOf(ports, pauses),
     store,
+    // A warm-up is the period after a downtime in which queries still lack recent samples
     warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),
     lookbackMs: flags['query.lookback-delta'],
     ...(ports.ownAlertmanager && { ownAlertmanager: ports.ownAlertmanager }),
@@ -245,6 +247,7 @@ export function createRules(
       lookbackMs: flags['query.lookback-delta'],
       readsRemote: () => loaded().config.remoteRead.some(({ readRecent }) => readRecent),
       expectAfterMs: flags['blind-spots.expect-after'],
+      // Whether a user has dismissed or exempted this finding in the list of blind spots
       isWaived: (group, rule, metric) => blindSpots.isWaived(deadRule(group, rule, { metric })),
     },
     appender: storage.appender,
@@ -392,6 +395,7 @@ async function metadataOf(
   { settings: { features }, loaded }: RoleContext,
   request: RequestOwn,
 ): Promise<readonly SentMetadata[]> {
+  // '' selects all metrics
   const targets = await request(channels.metadata, '')
   const byMetric = new Map<string, SentMetadata>()
   for (const { entries } of targets)

@@ -69,6 +69,7 @@ export class Roles {
   readonly #rules: RuleManager
   /** Keeps the alerts of rules across restarts and moves between nodes. */
   readonly ruleStore: DurableRuleStore
+  /** The list of failures of the monitoring itself, such as a sender that has stopped or a job without targets. */
   readonly blindSpots: BlindSpots
   /** Null in an agent, which cannot read its samples. */
   readonly blindSpotChecks: BlindSpotChecks | null
@@ -123,6 +124,7 @@ export class Roles {
     this.#membership = hive?.membership ?? null
     this.blindSpots = new BlindSpots(context)
     const { records } = this.blindSpots.store
+    // The `companions` are other states that are replicated in the same messages as those of the rules
     const store = (this.ruleStore = new DurableRuleStore({
       ...ports,
       logger: logger.child({ component: 'rule manager' }),
@@ -301,6 +303,7 @@ export class Roles {
 
   /** To be called after `stop`, when no query is running. */
   async close(): Promise<void> {
+    // An empty configuration closes the clients of remote read, and null closes the query log
     await this.#remoteRead.apply([], [])
     await this.#queryLog.use(null)
     this.#activeQueries.close()

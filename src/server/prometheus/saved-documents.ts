@@ -29,6 +29,7 @@ export type DocumentDependencies = FolderDependencies &
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
+/** The memory of a parsed YAML document, plus that of the regular expressions in it. */
 const yamlInUse = (text: string): number => keepingCosts.yaml(Buffer.from(text)) + expansionBytes(text)
 /** Estimates the memory that a document takes. A dashboard counts as text, because it is parsed only when opened. */
 const memoryInUse = {
@@ -78,6 +79,7 @@ export class SavedDocuments implements DocumentsBackend {
   async removeAll(owner: string, author: string): Promise<void> {
     for (const store of ownedKinds.map((kind) => this.store(kind)))
       for (const { name } of store.list(owner))
+        // An edit to null deletes the document, whichever version it has
         await store.change({ owner, name, author, expected: undefined, edit: () => null })
   }
 
@@ -101,6 +103,7 @@ export class SavedDocuments implements DocumentsBackend {
       )
 
     if (hive === null) {
+      // Reconciles the files with their history, from which they may differ after a crash or a full disk
       for (const kind of ownedKinds) this.folder(kind).repair()
       return
     }

@@ -22,6 +22,7 @@ import { withScope } from '../../storage/query/scoped-queryable.ts'
 export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<SeriesBackend, 'reserving'> {
   const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value
   const sourceOf = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
+  // The values of the label `name` or, for null, the names of all labels
   const texts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
     found(query, signal, async (read) =>
       inSlices(distinct(await sourceOf(query).labelTexts(name, query, read), compareText)),
@@ -38,6 +39,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
       const direct = await sourceOf(query).direct()?.list(query, new Read(signal))
       if (direct) return direct
       const reservation = reservationOf(signal)
+      // The response's JSON grows page by page, and each page is reserved from the memory for queries
       const out = new JsonBytes(() => {
         reservation?.reserve(pageBytes)
         return new Uint8Array(pageBytes)
@@ -65,6 +67,7 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
     federate: (query, signal) =>
       found({ partialResponse: false }, signal, async (read) => {
         const source = sourceOf(query)
+        // Null if the source cannot write the response itself. It is then built here from the latest samples
         const parts = await source.federate(query, read)
         if (parts !== null) return parts
 
@@ -118,11 +121,13 @@ function* distinct<T>(list: readonly T[], compare: (a: T, b: T) => number): Step
   const kept: T[] = []
   for (let i = 0; i < sorted.length; i++) {
     if (i === 0 || compare(sorted[i - 1]!, sorted[i]!) !== 0) kept.push(sorted[i]!)
+    // Lets other work run now and then
     if (i % 1_024 === 1_023) yield
   }
   return kept
 }
 
+/** Concatenates the responses. `histograms` is null if there are none, and otherwise has null for each float. */
 function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 'warnings'> {
   if (responses.length === 1) return responses[0]!
   const histograms = responses.flatMap(

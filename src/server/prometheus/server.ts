@@ -130,6 +130,7 @@ export class Server {
       read: (before) => deps.trial?.read(before) ?? loadConfigurationSteps(settings, before, deps.configFiles),
       apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
       // Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed
+      // `configure` tells the hive the checksum by which nodes compare their configurations
       follow: async (effective) => {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
@@ -305,6 +306,9 @@ export class Server {
       this.#tasks.every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
   }
 
+  /**
+   * A hive's backup records which node each target on loopback belongs to. A single server drops that after a while.
+   */
   #expireTargetOwners(): void {
     const { outside, clock } = this.#shared
     if (expireTargetOwners(outside.disk, this.#settings.dataDirectory, clock.nowMs()))
@@ -315,6 +319,7 @@ export class Server {
     const { notifications } = this.#shared
     await storage.maintain().finally(() => showStorageProblems(storage.problems(), notifications))
     this.#retentionNotices?.update()
+    // `diskWait` describes the work that waits for free disk space
     if (storage.diskWait === null) notifications.remove(notices.diskWait)
     else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
   }
@@ -334,6 +339,7 @@ export class Server {
     const roles = createRoles(context, history)
     receiverAppender.onSamples = () => roles.ruleStore.noteReceived()
     receiverAppender.onSeries = (labels) => roles.blindSpotChecks?.noteReceived(labels)
+    // Sizes this thread's caches, now that the number of workers is known
     limitThreadCaches(settings.memory, storage.workers.count)
 
     // After a deletion, the receivers release idle series, so that deleted ones stop counting against the limits

@@ -119,6 +119,9 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   }
 }
 
+/**
+ * The memory limit in bytes: GOMEMLIMIT, or else a share of the machine's memory. With null, only the former counts.
+ */
 const limitOf = (flags: ServeFlags): number =>
   memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)
 
@@ -179,6 +182,7 @@ const externalNatsFlags = [
 export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
   const refusal = (message: string): Error => new PromhiveError('CONFIG_INVALID', message)
   const managedFlag = managedNatsFlags.find((name) => given.has(name))
+  // A node writes the first file when it has founded or joined a hive, and the second if that hive runs NATS itself
   const isMember = pathExists(`${dataDirectory}/promhive/member.json`)
   const isManaged = isMember && pathExists(`${dataDirectory}/cluster/roster.json`)
 

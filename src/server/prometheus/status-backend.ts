@@ -93,6 +93,7 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       reloadConfigSuccess: deps.reloadSucceeded(),
       lastConfigTimeMs: deps.lastConfigMs(),
       corruptionCount: deps.storage().logFiles.damage.length,
+      // Node has no goroutines, so this counts what the event loop waits for. `maxProcs` counts the threads
       goroutineCount: process.getActiveResourcesInfo().length,
       maxProcs: deps.storage().workers.count + 1,
       memoryLimitBytes: Math.min(settings.memory.limitBytes, Number.MAX_SAFE_INTEGER),

@@ -22,6 +22,7 @@ export type StorageBackendDependencies = Readonly<{
 
 export function usageReports(deps: StorageBackendDependencies, series: SeriesBackend): UsageReports {
   const { settings, disk, clock, loaded } = deps
+  // Runs a read within the memory for queries. The text is the advice in the error if that is too little
   const reserving: UsageDependencies['reserving'] = (signal, work) => series.reserving(signal, 'try again later', work)
 
   // Warns of rules that read further back than a retention rule keeps samples. That takes parsing all expressions, and
@@ -37,6 +38,7 @@ export function usageReports(deps: StorageBackendDependencies, series: SeriesBac
 
   // Whether a selector matches any local series. In doubt it returns true
   const hasSeries: UsageDependencies['hasSeries'] = async (matchers, signal, startMs = minTimeMs) => {
+    // `isCheck` keeps this read from counting as a use of the metrics
     const query = { matchers: [matchers], startMs, endMs: maxTimeMs, limit: 1, skipsBucket: true, isCheck: true }
     try {
       const { values, warnings } = await reserving(signal, (reservation) => series.labelNames(query, reservation))

@@ -92,6 +92,7 @@ export function exclusionCheck(
 
 const hasUsers = ({ users }: WebOptions): boolean => Object.keys(users).length > 0
 
+/** The settings for client certificates, in a form that can be compared; null if none are requested. */
 function certificateDemands({ tls }: WebOptions): unknown[] | null {
   return tls === null || tls.clientAuth === 'NoClientCert'
     ? null

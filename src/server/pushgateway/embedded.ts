@@ -36,17 +36,20 @@ export function embeddedPushgateway(
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const { limitBytes } = budgetOf(flags)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'embeddedPushes') }
+  // The empty callback is that for a request to quit, which only a standalone Pushgateway obeys
   if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, { hostAccess: access, memory })
   const { membership } = member.hive
   const request = member.storage.requestPeer
   // Fetches the hive's table directly from another node, if that node has a newer revision
   const learnTable = async (node: number): Promise<void> => {
     const { revision } = membership.table
+    // The empty list asks for the state of no shard's log, so the response has only the table
     const { table } = await request(node, viewRequest([], revision), viewDeadlineMs)
     if (table !== null) membership.learn(decodeTable(table))
   }
-  // The record has revisions of the table, which are valid in only one hive. So its file is in promhive/, which is
-  // emptied when the node joins another hive
+  // This records which nodes were drained from the hive, after which their groups may be outdated. The record has
+  // revisions of the table, which are valid in only one hive. So its file is in promhive/, which is emptied when the
+  // node joins another hive
   const record = new DrainRecord({
     membership,
     disk: nodeDisk(),

@@ -1,5 +1,6 @@
 // The Pushgateway: connects the store of pushed metrics, its persistence file, and the HTTP server. It runs standalone
 // as `promhive pushgateway`, or inside `promhive serve` (embedded.ts), where a hive also replicates its groups.
+// A group is the metrics that were pushed under one set of labels. A client with a `scope` is restricted to a tenant.
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { MetricsRegistry, singleMetric, type MetricKind } from '../../core/base/metrics.ts'
@@ -37,6 +38,7 @@ const unlimited: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infini
 type PushgatewayOptions = Readonly<{
   /** The access file of the server that contains this Pushgateway. */
   hostAccess?: AccessFile | null
+  /** Null outside a hive. `record` stores which nodes were drained, that is, taken out of the hive. */
   hive?: Pick<ReplicationDependencies, 'peers' | 'record'> | null
   memory?: PushgatewayMemory
 }>
@@ -119,12 +121,14 @@ export class PushgatewayServer {
     const access = (this.#access ??= await openAccess(flags['web.access.file'], {
       clock: this.#clock,
       logger: this.#logger,
+      // The secret for login cookies is not stored, so sessions end with the process unless the file names a secret
       ownSecret: {},
     }))
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
     for (const err of this.#store.problems)
       this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
+    // In a hive, this resolves when this node has the groups of all nodes that respond
     const caughtUp = this.replication?.start()
     this.#loaded.resolve()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
@@ -133,6 +137,7 @@ export class PushgatewayServer {
         listenAddresses: listenAddresses(flags),
         webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
         readTimeoutMs: 5 * 60_000,
+        // 0 means no limit, for both options
         connectionsMax: 0,
         responseBytesMax: 0,
         ...requestLimits(this.#memory.limitBytes),
@@ -203,6 +208,8 @@ export class PushgatewayServer {
   #backend(): PushgatewayBackend {
     const store = this.#store
     const flags = this.#flags
+    // The labels of the group that a URL's path names, plus those of the scope. Null if it names no group, and `push`
+    // and `delete` then return null too
     const labelsOf = (path: readonly string[], scope: Scope | null): GroupLabels | null => {
       const found = readGroupPath(path, flags['push.enable-utf8-names'])
       if (found !== null && 'problem' in found) throw new PromhiveError('BAD_REQUEST', found.problem)
@@ -243,6 +250,7 @@ export class PushgatewayServer {
       groups: () =>
         store.groups.map((group) => ({
           labels: Object.fromEntries(group.labels),
+          // These are the times of the last successful and the last failed push, where 0 means never
           isLastPushGood: group.pushedMs >= group.failedMs,
           families: [
             ...timesOf(group).map((family) => ({
@@ -290,6 +298,7 @@ function whileCurrent(
     ...route,
     async handler(request) {
       await caughtUp
+      // Throws UNAVAILABLE if this node is drained
       if (route.path !== '/-/healthy') replication.checkMember()
       return route.handler(request)
     },

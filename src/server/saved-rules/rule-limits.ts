@@ -11,7 +11,7 @@ import type { RuleGroup } from '../../alerting/rules/options.ts'
 export const countRules = (groups: readonly RuleGroup[]): number =>
   groups.reduce((sum, { rules }) => sum + rules.length, 0)
 
-/** '' for a group of no tenant. */
+/** A group's tenant: the value of `scopeLabel` in its `owner` labels. '' for a group of no tenant. */
 export const tenantOf = ({ owner = [] }: RuleGroup, scopeLabel: string): string => labelValue(owner, scopeLabel)
 
 /**
@@ -25,6 +25,7 @@ export function limitProblem(
   count: number,
 ): string | null {
   const { rulesMax, ruleIntervalMsMin } = limit
+  // An interval of null is the global evaluation interval, which is always allowed. A `rulesMax` of 0 means no limit
   if (groups.some(({ intervalMs }) => intervalMs !== null && intervalMs < ruleIntervalMsMin))
     return `the interval of the tenant ${quote(tenant)} must be at least ${printDuration(ruleIntervalMsMin)}`
   return rulesMax > 0 && count > rulesMax

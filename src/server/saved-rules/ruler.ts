@@ -62,6 +62,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
     name: string,
     edit: Parameters<SavedGroups['change']>[1],
   ): Promise<string> => {
+    // `expected` is the version on which the client has based its change
     const version = await groups.change(
       { ...keyOf({ ...change, name }), author: change.author, expected: change.expected },
       edit,
@@ -130,6 +131,7 @@ async function parse(
   { tenant, namespace }: GroupChange,
   text: string,
 ): Promise<ValidGroup> {
+  // The second argument is the label that names the tenant, as name and value
   const checked = await savedGroups.check(text, tenant === '' ? [] : [scopeLabel(), tenant])
   const { group, problems } = checked
   if (group === null || problems.length > 0)

@@ -12,7 +12,10 @@ import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { Dump } from '../../core/schema/dump.ts'
 import { printProblem } from '../../core/schema/problem.ts'
 
-/** `group` is null if there is a problem. `printed` is null if the text cannot be read at all. */
+/**
+ * `data` is what the API lists about a group, and `group` is what is evaluated: null if there is a problem. `printed`
+ * is the form for printing it as YAML: null if the text cannot be read at all.
+ */
 export type SavedGroup = Readonly<{ data: SavedGroupData; group: RuleGroup | null; printed: Dump }>
 
 /** A text, and the result of parsing it under these checks. */
@@ -23,6 +26,7 @@ export class SavedGroups {
   readonly #slices: SliceQueue
   readonly #logger: Logger
   #checks: RuleChecks
+  /** The label whose values are the tenants; '' if there are none. */
   #scopeLabel = ''
   #parsed = new WeakMap<SavedDocument, Promise<SavedGroup>>()
   /** The groups that are being saved, by their text, so that they are not parsed again as documents. */
@@ -35,6 +39,7 @@ export class SavedGroups {
     this.#logger = logger
   }
 
+  /** Takes the current settings. If they have changed, all groups are parsed again when they are next listed. */
   configure(nameValidation: NonNullable<RuleChecks['nameValidation']>, scopeLabel: string): void {
     if (nameValidation === this.#checks.nameValidation && scopeLabel === this.#scopeLabel) return
     this.#checks = { ...this.#checks, nameValidation }
@@ -115,6 +120,7 @@ export class SavedGroups {
     return {
       data,
       printed,
+      // `isLimited` makes series limits apply to the results of a tenant's rules
       group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [scopeLabel, tenant], isLimited: true }) },
     }
   }

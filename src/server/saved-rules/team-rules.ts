@@ -20,7 +20,10 @@ export type TeamRuleDependencies = Readonly<{
   saved: SavedGroups
   /** The label whose values are the tenants; '' if there are none. It may change at any time. */
   scopeLabel: () => string
-  /** --kubernetes.monitors.unrestricted-rule-namespaces. If it is empty, no namespace is restricted, with a warning. */
+  /**
+   * The namespaces of --kubernetes.monitors.unrestricted-rule-namespaces, where '*' stands for all. If the list is
+   * empty, no namespace is restricted, with a warning.
+   */
   unrestricted: readonly string[]
   notices: Pick<Notifications, 'add' | 'remove'>
   logger: Logger
@@ -37,6 +40,7 @@ export class TeamRules {
   #scopeLabel = ''
   /** Caches the results of `#restrict`, so that an unchanged group stays the same object. */
   #restricted = new WeakMap<RuleGroup, RuleGroup>()
+  /** The number of saved groups that are left out because they are invalid. */
   #invalid = 0
   /** Why PrometheusRules are left out, by their file. */
   #overLimits: ReadonlyMap<string, string> = new Map()
@@ -117,6 +121,7 @@ export class TeamRules {
       this.#restricted.set(group, {
         ...group,
         owner: mergePairs(owner, [this.#scopeLabel, namespace]),
+        // Series limits then apply to the results of its rules
         isLimited: true,
       })
     return this.#restricted.get(group)!

@@ -1,6 +1,7 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
 // pushed groups, saved documents, and the machines of local targets. The files get the paths that they have in a data
 // directory by default.
+// A local target, such as localhost:9100, can be scraped only from its own machine. Incidents are the alerts' history.
 import { filesBelow } from '../../core/ports/files-below.ts'
 import { writeTargetOwners } from '../../../actors/membership/target-owners.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
@@ -43,6 +44,7 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
     disk.makeDirectory(`${to}/${path.slice(0, path.lastIndexOf('/'))}`)
     disk.write(`${to}/${path}`, bytes)
   }
+  // These are the state files of Alertmanager and rules. Each is a sequence of messages with length prefixes
   for (const file of entryFiles) {
     const [folder, name] = file.split('/')
     const path =
@@ -51,7 +53,7 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
         : `${dataDirectory}/${file}`
     if (!disk.exists(path)) continue
     const bytes = disk.read(path)
-    // The last message may be incomplete, because it is being written
+    // Finds the end of the last complete message. The one after it may be incomplete, because it is being written
     const end = splitDelimited(bytes, () => {})
     write(file, bytes.subarray(0, end))
   }
@@ -76,6 +78,7 @@ export function* copyIncidents(
   const from = `${dataDirectory}/${incidentsFile}`
   const to = `${backup}/${incidentsFile}`
   if (!folders.includes(directoryOf(incidentsFile)) || !disk.exists(from)) return
+  // Throws STORAGE_FULL if the copy does not fit. An 'order' is work that an operator waits for
   checkRoom(disk, backup, { kind: 'order', bytes: disk.stat(from).sizeBytes })
   disk.makeDirectory(directoryOf(to))
   const piece = new Uint8Array(1 << 20)

@@ -2,6 +2,7 @@
 //
 // A publisher is one run of a node's appender: its id combines the node's number and an epoch that grows with each
 // start. It numbers its records by a sequence, announces the labels of a series once, and then uses a number, the ref.
+// A replica's ack tells the publisher that its record was applied. Dense blocks have Promhive's own, smaller format.
 import type { Accounting } from '../../core/model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
 import type { RetentionInHive } from '../../storage/retention/maintenance.ts'
@@ -21,6 +22,7 @@ import type { Layout } from '../../storage/data-directory/layout.ts'
 export interface HivePart extends RetentionInHive {
   /** Decides how a replica continues whose log was trimmed, lost or replaced. */
   readonly recovery: OtherReplicas
+  /** Lets the nodes agree on their retention rules. */
   readonly retentionRules: RuleAgreement
   /** The identity of the hive. */
   readonly id: string
@@ -56,7 +58,7 @@ export interface HivePart extends RetentionInHive {
   announceAgain(shard: ShardId): void
   /**
    * Called before appends to an unresponsive shard succeed without an ack. If the shard is about to split, this spools
-   * their records, because they may have to be sent to the new shard too.
+   * their records, that is, keeps them on this node's disk, because they may have to be sent to the new shard too.
    */
   beforeUnacked(shard: ShardId): Promise<void>
   /** Called for each append of remote write or OTLP. */

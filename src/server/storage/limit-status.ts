@@ -1,4 +1,6 @@
 // The series limits of a storage as the API and the metrics show them.
+// A limit applies to the series in which the label `by` has `value`. The two limits for all series, by number and by
+// memory, have the pseudo labels `byTotal` and `byMemory`. A refusal counts the samples that a limit has rejected.
 import type { MemoryBudget } from '../../core/base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { byMemory, byTotal, causeText, noSeriesLimits } from '../../core/model/series-limits.ts'
@@ -41,6 +43,8 @@ export async function limitStatus(
   seriesLimits = settings.seriesLimits ?? noSeriesLimits,
 ): Promise<LimitsResponse> {
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
+  // Sums over the workers. `series` counts all series in the heads, `ended` those that could be removed to make room,
+  // and `active` those that count for the total limit. `bytes` is the memory of the heads
   const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number =>
     usages.reduce((sum, usage) => sum + usage[field], 0)
   // A node of a hive may have only some of the shards, so its counts are extrapolated to all shards
@@ -56,9 +60,11 @@ export async function limitStatus(
   })
   if (seriesLimits.seriesMax > 0)
     limits.push({ by: byTotal, value: '', limit: seriesLimits.seriesMax, used: whole(total('active')), enforced: true })
+  // The memory for the series of one shard. Shard 0 stands for all
   const headBytesMax = appender.limits.current(0)?.headBytesMax ?? Infinity
   if (headBytesMax < Infinity) {
-    // The number of series that would fit if all were like the present ones
+    // The number of series that would fit if all were like the present ones, or of the default size if there are none.
+    // Refusals may begin at the fraction `reserveFrom` of the memory
     const seriesBytes = total('series') === 0 ? seriesCost.series : total('bytes') / total('series')
     const limit = Math.round((headBytesMax * reserveFrom * shards) / seriesBytes)
     limits.push({ by: byMemory, value: '', limit, used: whole(total('series') - total('ended')), enforced: true })

@@ -59,6 +59,7 @@ export function openNodeStorage(
   // A Thanos sidecar cannot use the overlapping blocks of several shards. `sidecarSign` names the evidence that a
   // sidecar uploads from this directory, and is undefined if there is none
   const sidecarSign = signOfSidecar(settings, nodeDisk())
+  // Dense blocks have Promhive's own format, which Thanos cannot read
   if (sidecarSign !== undefined) warnOfDenseBlocks(sidecarSign, nodeDisk(), dataDirectory, logger)
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
   const storage = openStorage(
@@ -78,11 +79,13 @@ export function openNodeStorage(
       // Remote write reads the log, so records must stay until they are sent
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],
+      // For both sizes, a flag of 0 selects the default
       blockSegmentBytesMax: flags['storage.tsdb.max-block-chunk-segment-size'] || 512 << 20,
       walSegmentBytes: flags[isAgent ? 'storage.agent.wal-segment-size' : 'storage.tsdb.wal-segment-size'] || 128 << 20,
       walCompression: logCompression(settings),
       memory: settings.memory,
       startTimes: features.has('st-storage'),
+      // With this flag, the receiver tags samples with the server of an HA pair that has sent them
       replicaTags: flags['web.remote-write-receiver.replica-label'].length > 0,
       ...storageSettings(settings, loaded),
     },
@@ -105,7 +108,7 @@ export function openNodeStorage(
   return { storage, recovering: recovering.promise, replay }
 }
 
-/** Null if the file is missing or invalid. */
+/** Reads a file of retention rules. Null if it is missing or invalid; the list of problems is discarded. */
 function readRules(path: string): RetentionRules | null {
   const source = readText(path, nodeConfigFiles, [])
   return source === null ? null : parseRetentionRules(source, { path }).rules
@@ -169,6 +172,7 @@ function warnOfDataBelow(directory: string, logger: Logger): void {
   const dataIn = (pattern: string): string[] =>
     globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
   if (dataIn('').length > 0) return
+  // The glob matches every subdirectory except promhive/
   for (const below of new Set(dataIn('!(promhive)/').map((path) => join(directory, dirname(path)))))
     logger.warn(
       {},

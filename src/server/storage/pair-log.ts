@@ -23,6 +23,7 @@ export async function openPairLog(
     segmentBytes,
     end: () => log.end(0),
     async append(record) {
+      // The journal has no use for a record's publisher and sequence number, so both are 0
       const outcome = await log.append(0, record, { publisher: 0, sequence: 0 })
       if (outcome.kind === 'ok') return
       const why = outcome.kind === 'tooBig' ? `a record has ${record.length} bytes` : outcome.why

@@ -32,10 +32,12 @@ export class RetainedLog implements ReadableLog, OwnLog {
   get bytes(): number {
     return this.#log.size().bytes
   }
+  /** The number of the file that is being written. */
   get segment(): number {
     return this.#log.size().lastSegment
   }
 
+  /** The part of the log that remote write has yet to send; null until remote write has called `attachBacklog`. */
   get backlog(): Backlog | null {
     return this.#backlog
   }
@@ -44,6 +46,7 @@ export class RetainedLog implements ReadableLog, OwnLog {
     this.#backlog = backlog
   }
 
+  /** The size that would remain if each shard released its records up to and including its offset. */
   bytesAfter(offsets: readonly number[]): number {
     return this.#log.bytesAfter(offsets)
   }
@@ -52,11 +55,13 @@ export class RetainedLog implements ReadableLog, OwnLog {
     return this.#log.beginSegment()
   }
 
+  /** The shards whose snapshots need older records than remote write does. */
   heldBySnapshots(): number[] {
     const neededFrom = (shard: number): number => Math.max(this.#wanted[shard]!, this.first(shard))
     return [...this.#retained.keys()].filter((shard) => neededFrom(shard) < this.#retained[shard]!)
   }
 
+  /** Resolves when the files that nobody needs are removed. Trimming to the first record releases nothing new. */
   async whenTrimmed(): Promise<void> {
     for (let shard = 0; shard < this.#shards; shard++) await this.#log.trim(shard, this.first(shard))
   }

@@ -36,7 +36,9 @@ export class RetentionNotices {
   readonly #deps: RetentionNoticesDependencies
   #findings: Findings = { removals: [], warnings: [] }
   #shown: readonly Notice[] = []
+  /** When the figures are next measured, on the monotonic clock; -Infinity for the next `update`. */
   #dueMs = -Infinity
+  /** Counts reloads, so that a measurement is repeated if the configuration has changed during it. */
   #reloads = 0
   /** The time ranges of the arrivals that have been logged. */
   #arrivals: readonly string[] = []
@@ -86,6 +88,7 @@ export class RetentionNotices {
     if (data === null) return
 
     const { waiting = null, arrivals = [], warnings = [] } = data.rulesStatus ?? {}
+    // `waiting` describes the delay of new rules, and is null if none wait
     const isDelayed = waiting !== null || arrivals.length > 0
     const removals = isDelayed ? removalsOf(data.rules) : []
     for (const warning of warnings.filter((one) => !this.#findings.warnings.includes(one)))
@@ -114,6 +117,7 @@ export class RetentionNotices {
   #wanted(): Notice[] {
     const { waiting = null, arrivals = [], isDelayPaused = false, holds = [] } = this.#deps.status() ?? {}
     const { removals, warnings } = this.#findings
+    // A hold for the reason 'busy' passes by itself
     const lasting = holds.filter(({ reason }) => reason !== 'busy')
     const notices: Notice[] = []
 
@@ -138,6 +142,7 @@ export class RetentionNotices {
 
 function removalsOf(rules: StorageData['rules']): string[] {
   return rules.flatMap(({ match, timeMs, next }) => {
+    // Skips the row for series without a rule (`match`), rules without a time limit, and those with no removal ahead
     if (match === null || timeMs === null || next === null) return []
     const size = next.bytes < 1e6 ? `${Math.ceil(next.bytes / 1e3)} kB` : `${Math.round(next.bytes / 1e6)} MB`
     return (

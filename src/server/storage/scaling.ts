@@ -48,5 +48,6 @@ export function startScaling(
     cpuMs: () => compute.cpuMs(),
     remember: (workers) => writeWorkerCount(disk, dataDirectory, workers, logger),
   }
+  // Fault tests set `cycleMs`, which changes the number of workers at that interval instead of with the load
   return scaling.cycleMs === undefined ? scaleWorkers(deps) : cycleWorkers(deps, scaling.cycleMs)
 }

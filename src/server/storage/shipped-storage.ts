@@ -26,9 +26,12 @@ export type ShippedStorageDependencies = Readonly<{
   hive: HiveWindows | null
   disk: Disk
   clock: Clock
+  /** Its `coverage` records which local samples are known to be in the bucket. */
   state: HistoryState
+  /** Finds the bucket's blocks for a time range, if they have passed a recent check. */
   checks: Pick<BlockChecks, 'copiesOf'>
   status: () => HistoryStatus
+  /** Lists the bucket, which updates `status`. */
   list: () => Promise<unknown>
   listEveryMs: number
   /** The disk space that uploads can use. */
@@ -44,7 +47,9 @@ const settlingPart = 1 / 12
 export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage {
   const { storage, hive, disk, clock, state, checks, status, list, listEveryMs, freeBytes } = deps
   const { workers, holders, chunkRangeMs } = storage
+  // How long before its removal a local block is announced. In a hive, all nodes must have listed the bucket by then
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
+  // The time up to which all shards have cut their windows. Only a single server knows it
   let cutUntilMs = -Infinity
   /** By block ULID: the time from which the other replicas of its shard are sure to have the block's samples too. */
   let replicatedMs = new Map<string, number>()
@@ -54,12 +59,15 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
     isDown: () => status().trouble !== null,
     list,
     onCut: hive === null ? (untilMs) => (cutUntilMs = untilMs) : null,
+    // Infinity means unknown: this node's list of the bucket is too old to show what other nodes have uploaded
     inBucketUntilMs: () => (hive !== null && status().isOutdated ? Infinity : status().uploadedUntilMs),
     copiesOf: (block) => checks.copiesOf(rangeOf(block)),
     uploaded(blocks) {
+      // A block without a shard was written by another program, or imported
       const replicated = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
       replicatedMs = new Map(replicated.map(({ ulid }) => [ulid, replicatedMs.get(ulid) ?? clock.nowMs() + noticeMs]))
       const isUploaded = uploadTest(state.coverage)
+      // The time ranges in which the bucket may have lost a block
       const lost = lostBy(state.coverage, status().ownBlocks)
       return blocks.filter(
         (block) =>
@@ -69,9 +77,13 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
       )
     },
   }
+  // Windows that end by this time are complete, and due for upload; -Infinity if that is unknown
   const dueUntilMs = (): number =>
     hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * uploadDelayFraction
-  /** When the samples of idle heads were first seen, by their keys. */
+  /**
+   * When each `uncut` range was first seen, by its key, which changes when samples are added. Such a range has the
+   * samples that are in no block yet, in a head that gets no current samples ("idle").
+   */
   let uncutSinceMs = new Map<string, number>()
   return {
     dueUntilMs,
@@ -94,7 +106,8 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
           ...one,
           isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart,
         })),
-        // A hive reports no losses of heads, because it repairs them
+        // A loss is a time range in which a shard may lack samples; one without `block` is in the head. A hive reports
+        // none, because it repairs them
         headLosses: hive === null ? workers.losses.uncovered.filter(({ block }) => block === undefined) : [],
         leavingUntilMs: storage.leavingUntilMs(),
       }

@@ -35,6 +35,7 @@ export function warnOfDenseBlocks(sign: string, disk: Disk, dataDirectory: strin
   )
 }
 
+/** Logs whether a sidecar can upload from this directory. Only one that was created beside a sidecar has a salt. */
 export function reportSidecar(sign: string, { shards, salt, hive }: Layout, logger: Logger): void {
   if (salt !== undefined)
     return logger.info({ sign }, 'For a Thanos sidecar, the data directory has one shard, and so one storage worker')

@@ -25,7 +25,8 @@ const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series']
 
 export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
   const workers = await storage.workers.requestAll(operations.status, null)
-  // If workers have been replaced, continue their counters, so that the replacement does not show in rates
+  // If workers have been replaced, continue their counters, so that the replacement does not show in rates. Each entry
+  // has the workers' status before and after a replacement, and is removed here, so that it counts once
   for (const { before, after } of storage.workers.replacements.splice(0))
     storage.carriedCounters.note(familiesOf(storage, before), familiesOf(storage, after))
   return storage.carriedCounters.continued(familiesOf(storage, workers))
@@ -47,6 +48,7 @@ function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricF
   ]
 }
 
+/** The conversion of blocks to Promhive's own, smaller ("dense") format. An `afterMs` of 0 means that it is off. */
 function conversionMetrics(status: ConversionStatus): MetricFamily[] {
   const { afterMs, knowsBlocks, dense, pending, holds, converted, failures } = status
   return [
@@ -76,6 +78,7 @@ function conversionMetrics(status: ConversionStatus): MetricFamily[] {
   ]
 }
 
+/** Retention rules keep some series for less time. `status` is null without them, and all metrics are then 0. */
 function retentionRuleMetrics(status: ReturnType<Storage['retentionRules']['status']>): MetricFamily[] {
   const { waiting = null, holds = [], pendingBlocks = 0, removed } = status ?? {}
   return [
@@ -156,6 +159,7 @@ function headMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     gauge(
       'prometheus_tsdb_symbol_table_size_bytes',
       'Size of symbol table in memory for loaded blocks',
+      // An approximation: eight bytes for each distinct label pair in the heads
       sum(workers, (worker) => worker.labelPairs * 8),
     ),
     counter(
@@ -217,6 +221,7 @@ function timeRangeMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
 
 /** Appended and rejected samples. */
 function sampleMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
+  // `totals` counts samples by their outcome, and `counted` names its indexes
   const total = (field: number): number => sum(workers, (worker) => worker.totals[field] ?? 0)
   const histograms = sum(workers, (worker) => worker.histogramsAppended)
   const byType = (floats: number, native: number): MetricSample[] => [
@@ -411,6 +416,7 @@ function sum(workers: readonly WorkerStatus[], of: (worker: WorkerStatus) => num
   return workers.reduce((total, worker) => total + of(worker), 0)
 }
 
+/** The time bounds of an empty storage are infinite, and are reported as 0. */
 function finite(ms: number): number {
   return Number.isFinite(ms) ? ms : 0
 }

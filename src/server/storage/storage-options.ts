@@ -18,8 +18,9 @@ export type StorageOptions = Readonly<{
    */
   scaling?: Readonly<{ cycleMs?: number }> | undefined
   samplesPerChunk: number
+  /** The length of a window: the time range that is cut from the head as one block. */
   chunkRangeMs: number
-  /** Set for agents, which only forward samples. */
+  /** Whether full chunks are discarded. Set for agents, which only forward samples. */
   forgetsChunks?: boolean
   exemplarsMax: number
   /** The maximum size of a chunk file in a block. */
@@ -33,12 +34,18 @@ export type StorageOptions = Readonly<{
   /** Whether samples are stored with their start times (`st-storage`). Default: false. */
   startTimes?: boolean
   /**
-   * Whether series of HA pairs may be appended with replica tags, which earlier releases cannot read. Default: false.
+   * Whether series of HA pairs may be appended with replica tags, which say which server of the pair has sent them.
+   * Earlier releases cannot read these. Default: false.
    */
   replicaTags?: boolean
+  /** The general retention, and how blocks are compacted and encoded. */
   blocks: BlockOptions
+  /** The rules of --storage.retention.file, which keep some series for less time. Default: none. */
   retentionRules?: RuleSettings['retentionRules']
-  /** Blocks are converted to dense ones this long after their end. Default: 0, which means never. */
+  /**
+   * Blocks are converted to Promhive's own, smaller ("dense") format this long after their end. Default: 0, which means
+   * never.
+   */
   denseAfterMs?: number
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
   outOfOrderTimeWindowMs: number

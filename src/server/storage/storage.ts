@@ -1,9 +1,11 @@
 // The storage of a node: lock, layout, log, storage workers and appender. They are opened in this order and closed in
 // reverse order.
 //
-//   ‹data›/promhive/layout.json   number of shards and their generation                 ‹data›/promhive/log/      the write-ahead log
-//   ‹data›/promhive/shards/       snapshots and chunks of the heads                      ‹data›/‹ULID›/            blocks
+//   ‹data›/promhive/layout.json   number of shards, and version of the format
+//   ‹data›/promhive/log/          the write-ahead log
+//   ‹data›/promhive/shards/       snapshots and chunks of the heads
 //   ‹data›/promhive/ended/        heads without new samples (ended-heads.ts)
+//   ‹data›/‹ULID›/                blocks, in Prometheus' format or in Promhive's own, smaller ("dense") one
 //
 // A start loads each shard's snapshot, and replays the log after it. A single server has its own (embedded) log. In a
 // hive, the log is on NATS, and `hive` supplies all that differs. The option `forgetsChunks` means agent mode.
@@ -92,7 +94,7 @@ export type StorageDependencies = Readonly<{
 }>
 
 export interface Storage {
-  /** Null if blocks are not uploaded. */
+  /** The uploads to a bucket, for which retention must wait. Null if blocks are not uploaded. */
   shipping: Shipping | null
   /** The files of this node's own log. */
   readonly logFiles: LogFiles
@@ -175,6 +177,7 @@ const hiveAppliedWaitMs = 5_000
 const hiveForgetMs = 10_000
 /** Appends are rejected while more than this waits for the shards. */
 const outstandingBytesMax = 256 << 20
+/** How long a storage worker may work on blocks before it handles records and requests again. */
 const sliceMs = 8
 /** Full chunks of the head that stay in memory. Reading the others from files costs little more. */
 const residentBytesMax = 24 << 20
@@ -261,6 +264,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
 
     const storedSeries = new StoredSeries({ workers, clock, hive })
+    // The driver runs the rewrites of blocks, both for the conversion to dense blocks and for retention rules
     const driver = new RewriteDriver({ clock, logger: deps.logger, workers })
     const common = { options, disk, clock, logger: deps.logger, workers, hive, driver }
     const conversion = new DenseConversion({ ...common, layout: running })
@@ -324,6 +328,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         void (stopScaling = startScaling(options, deps, { workers, isolation, appender: openAppender })),
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
+        // Returns the memory of finished queries in the main thread
         workers.queryMemory.trim()
         // A new file of the log would land below the mount point, and be hidden when the volume returns
         return hive === undefined && directory.isGone() ? Promise.resolve() : maintenance.run(settings)
@@ -376,8 +381,10 @@ function beginLayout(
   const isNew = !hasLayout(disk, dataDirectory)
   // A restored backup has a folder origin/ that describes its storage. This moves it into promhive/
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
+  // Records the time of this start for the uploads to a bucket, in case this directory is a copy of another one
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
 
+  // A snapshot or restored directory with dense blocks has only a stub of a layout, until it is opened
   const hasSnapshotBlocks = hasLayoutStub(disk, dataDirectory)
   const found = openLayout(disk, ownDirectory, shards, logger, hive !== undefined)
   // The salt makes block names unique for a Thanos sidecar. A replay finds its blocks by their names, so only a new
@@ -422,6 +429,7 @@ function beginLayout(
   }
 
   const running = new RunningLayout(dataDirectory, layout, { disk, logger })
+  // Raises or lowers the layout's version, depending on whether the directory has dense blocks
   running.matchBlocks()
   void hive?.whenSplit.then(() => running.markSplit())
   return { ...found, layout, running }
@@ -506,6 +514,7 @@ function newWorkers(
   })
 }
 
+/** New retention rules act only after a delay. This tells whether it begins now, or continues from an earlier run. */
 function ruleDelayAtStart({ retentionRules, dataDirectory }: StorageOptions, disk: Disk): WorkerSetup['ruleDelay'] {
   if (retentionRules === undefined) return undefined
   return disk.exists(delayRecordPath(dataDirectory)) ? 'continues' : 'begins'
@@ -575,6 +584,7 @@ function shardLimits(
   return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? 2 }
 }
 
+/** Stands in for the log's files on a node of a hive, whose log is on NATS. */
 const noFiles: LogFiles = {
   damage: [],
   tornBytes: 0,

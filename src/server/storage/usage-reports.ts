@@ -3,6 +3,8 @@
 //
 // The "general" retention is --storage.tsdb.retention.time, where 0 means no limit. Retention rules keep some series
 // for less time. Changed rules take effect only after a delay, and a "hold" is something that keeps them from acting.
+// An "arrival" is a set of blocks from a join, backfill, import or restore, which the rules spare for the same delay.
+// Dense blocks have Promhive's own, smaller format.
 import type { RetentionHold } from '../../../protocols/http/retention-rules.ts'
 import type {
   ConversionProgress,
@@ -64,7 +66,9 @@ export type UsageDependencies = Readonly<{
 type Measurement = Pick<WorkerUsage, 'blocks' | 'headFromMs'> &
   Readonly<{ facts: ForecastFacts; directory: DirectoryUsage; space: DiskSpace | null }>
 
+/** A period is a time range that has blocks. Neighbours are joined until a report has at most this many. */
 const periodsMax = 200
+/** The length of the lists of the largest metrics and jobs. */
 const namesMax = 10
 const cachedScopesMax = 100
 
@@ -117,6 +121,7 @@ export class UsageReports {
       const cached = this.#cache.byScope.get(matchersKey(scope))
       if (cached !== undefined) return cached
 
+      // `estimatesDense` also estimates the size that the blocks would have as dense ones
       const query = { matchers: scope, limit: namesMax, estimatesDense: scope.length === 0 }
       const contents = await estimateContents(blocks, query, async (ulid, options) => {
         const samples = await reserving(signal, (reservation) =>
@@ -129,6 +134,7 @@ export class UsageReports {
     })
   }
 
+  /** Measures what each metric takes on this node's disk, by its name. */
   async metrics(signal: Cancellation): Promise<ReadonlyMap<string, StoredMetric>> {
     const { storage, reserving } = this.#deps
     const { totals } = await reserving(signal, (reservation) =>
@@ -199,6 +205,7 @@ export class UsageReports {
     return {
       generalMs: storage.settings.blocks.retentionMs,
       rules,
+      // Until the delay ends, a sample is removed only if each of these sets of rules removes it too
       earlier: isHeld ? keepEverything : sets,
       delayEndMs: endOf(status?.waiting?.untilMs),
       arrivals: (status?.arrivals ?? []).map((arrival) => ({ ...arrival, untilMs: endOf(arrival.untilMs) })),
@@ -206,6 +213,10 @@ export class UsageReports {
     }
   }
 
+  /**
+   * Warns of rules that apply to no stored series ("idle"), whose series get no new samples ("silent"), or that are too
+   * short for the windows of recording and alerting rules.
+   */
   async #warnings(facts: ForecastFacts, signal: Cancellation): Promise<string[]> {
     const { windowWarnings, hasSeries } = this.#deps
     const { rules } = facts.policy
@@ -217,12 +228,14 @@ export class UsageReports {
     return [...idle, ...(await silentRuleWarnings(rules, facts, sources)), ...windowWarnings(rules)]
   }
 
+  /** Measures the stored series, grouped by the first of these rules that matches them. */
   #storedBy(rules: readonly RetentionRule[], signal?: Cancellation): Promise<StoredGroups> {
     const { storedSeries, conversion } = this.#deps.storage
     const grouping = { kind: 'firstMatch', selectors: rules.map(({ matchers }) => matchers) } as const
     return storedSeries.measure({ grouping, estimatesDense: conversion.afterMs > 0 }, signal)
   }
 
+  /** Starts a measurement, or joins the one that is running. */
   #measured(): Promise<Measurement> {
     return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)))
   }

@@ -37,6 +37,7 @@ const firstWaitMs = 5_000
 const waitMsMax = 30_000
 const triedForMsMax = 60_000
 const responseBytesMax = 1 << 20
+/** The instrumentation scope: OpenTelemetry's name for the library that has made the spans. */
 const scope = 'promhive'
 
 /** HTTP statuses after which a request is repeated. */
@@ -166,6 +167,7 @@ export class SpanExporter {
     const { status } = response
     if (status < 200 || status > 299)
       return { why: `the collector answers with status ${status}`, mayRetry: busyStatuses.has(status) }
+    // The gRPC code '0' means success. Over plain HTTP, the status has already shown that
     const code = isGrpc ? response.headers['grpc-status'] : '0'
     if (code === '0') return null
     const said = response.headers['grpc-message'] ?? ''

@@ -44,6 +44,7 @@ async function tracedRequest(client: HttpClient, request: HttpRequest, span: Spa
     span.end(response.status >= 400 ? `status ${response.status}` : null)
     return response
   } catch (thrown) {
+    // URLs are removed from the error message, because they may contain secrets
     span.end(
       messageOf(thrown)
         .replaceAll(request.url, '<redacted>')

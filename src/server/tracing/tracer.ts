@@ -27,6 +27,7 @@ export class RecordingTracer implements Tracer {
   begin(name: string, kind: SpanKind, attributes: SpanAttributes = {}, traceparent = ''): Span | null {
     const { random, fraction } = this.#deps
     const [, traceId = '', parentId = '', flags = ''] = traceparentPattern.exec(traceparent) ?? []
+    // Ids of only zeros are invalid, and count as no header. The lowest bit of the flags is "sampled"
     if (/[^0]/.test(traceId) && /[^0]/.test(parentId)) {
       return (Number.parseInt(flags, 16) & 1) === 0
         ? null
@@ -62,6 +63,7 @@ type Trace = Readonly<{
 class Recorded implements Span {
   readonly id: string
   readonly #trace: Trace
+  /** '' for the first span of a trace. */
   readonly #parentId: string
   readonly #name: string
   readonly #kind: SpanKind
@@ -102,6 +104,7 @@ class Recorded implements Span {
     return new Recorded(this.#trace, this.id, name, kind, attributes)
   }
 
+  /** Adds a child span that has already ended. The times are those of the monotonic clock. */
   past(name: string, startMs: number, endMs: number, attributes: SpanAttributes = {}): Span {
     const span = new Recorded(this.#trace, this.id, name, 'internal', attributes, startMs)
     span.#finish(endMs, null)

@@ -28,6 +28,7 @@ export type CheckConfigOptions = Readonly<{
   /** Whether unknown fields in rule files are ignored. */
   ignoreUnknownFields: boolean
   agent: boolean
+  /** Gives the variables to expand in a file, as with --config.expand-env; undefined if it is read as written. */
   envOf?: FileEnvironment
   /** --query.lookback-delta of `check`. */
   lookbackDeltaMs: number
@@ -191,6 +192,7 @@ function alertmanagerProblems(
       ['__alerts_path__', `${options.pathPrefix}/api/v2/alerts`],
     ]
     const relabeled = relabeling.apply(labelsFrom([...fixed, ...labelPairs(group.labels), ...labelPairs(own)]))
+    // Null means that relabelling has dropped the target
     const address = relabeled === null ? '' : labelValue(relabeled, '__address__')
     return address.includes('/') ? [`${quote(address)} is not a valid hostname`] : []
   })

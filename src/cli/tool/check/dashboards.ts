@@ -56,6 +56,7 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
   const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))
 
   const text = decodeDashboardFile(io.readFile(file))
+  // A file may hold several dashboards. It holds none only if it is one of Grafana's provisioning files
   const documents = documentsOf(text, file)
   if (documents.length === 0) print('  SKIPPED: a provisioning file of Grafana')
 
@@ -70,6 +71,7 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
       missing,
       panels: all,
     } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
+    // Rows are only headings, so they do not count as panels
     const panels = all.filter(({ kind }) => kind !== 'row')
     const remarked = panels
       .map((panel) => ({ panel, remarks: remarksOn(panel, queryFeatures) }))

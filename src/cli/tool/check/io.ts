@@ -7,7 +7,7 @@ export interface CheckIo {
   printError(line: string): void
   /** Throws if the file cannot be read. */
   readFile(path: string): Uint8Array
-  /** Matching files, sorted. */
+  /** Matching files, sorted. `warn` is called for a directory that cannot be read. */
   glob(pattern: string, warn?: (warning: string, path: string) => void): readonly string[]
   exists(path: string): boolean
   /** All of standard input. */

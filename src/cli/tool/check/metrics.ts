@@ -71,7 +71,10 @@ function printCardinality(families: readonly MetricFamily[], io: CheckIo): void 
   for (const row of cells) io.print(row.map((cell, column) => cell.padEnd(widths[column]!)).join(''))
 }
 
-/** Like promtool, counts buckets or quantiles only of the first metric, and adds sum and count. */
+/**
+ * Like promtool, counts buckets or quantiles only of the first metric, and adds sum and count (2). `parts` has the
+ * number of buckets or quantiles of each metric.
+ */
 function seriesOf({ type, metrics, parts }: MetricFamily): number {
   return type === 'histogram' || type === 'summary' ? metrics.length * (2 + (parts[0] ?? 0)) : metrics.length
 }

@@ -9,6 +9,7 @@ import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 export function checkRetention(files: readonly string[], generalMs: number, io: CheckIo): ExitCode {
   let exitCode: ExitCode = exitCodes.success
   for (const path of files) {
+    // If the file cannot be read, `readText` adds the problem to this list and returns null
     const unread: ConfigProblem[] = []
     const source = readText(path, io, unread)
     const parsed = source === null ? null : parseRetentionRules(source, { path, generalMs })

@@ -25,6 +25,7 @@ export async function checkServer(
     io.printError(`  FAILED: ${why}`)
     return exitCodes.failure
   }
+  // Adds a missing scheme, and the login of this machine's service unless another one is given
   const { url: base, httpConfigFile } = completed(options, io)
   let client = defaultHttpClientOptions
   if (httpConfigFile !== '') {

@@ -20,6 +20,7 @@ import type { FileEnvironment } from '../expand-env-option.ts'
 export type CheckServiceDiscoveryOptions = Readonly<{
   configFile: string
   jobName: string
+  /** Gives the variables to expand in the file, as with --config.expand-env; undefined if it is read as written. */
   envOf?: FileEnvironment
   /** --timeout, default 30 s. Later answers are ignored. */
   timeoutMs: number
@@ -66,6 +67,7 @@ export async function checkServiceDiscovery(
       metrics: discoveryMetrics(new MetricsRegistry()),
       trouble: () => {},
     }
+    // A section is one entry such as of `file_sd_configs`, and its mechanism is the running discovery
     mechanisms = job.discovery.map((section) => openMechanism(section, options.jobName, all))
   } catch (thrown) {
     return fail([`Could not create new discoverer: ${messageOf(thrown)}`])
@@ -83,6 +85,7 @@ function discover(
   { clock }: Pick<DiscoveryPorts, 'clock'>,
 ): Promise<TargetGroup[][]> {
   const found = mechanisms.map(() => new Map<string, TargetGroup>())
+  // The mechanisms that have not answered yet
   const pending = new Set(mechanisms)
   return new Promise((resolve) => {
     const end = (): void => {

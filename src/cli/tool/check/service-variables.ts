@@ -5,6 +5,7 @@ import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { ServiceEnvironment } from '../../init/service-environment.ts'
 import { variablesFile } from '../../init/setup.ts'
 
+/** The service's systemd environment files by path, each with its variables and mistakes. */
 type Files = ServiceEnvironment['files']
 
 /**
@@ -38,10 +39,14 @@ export function exposedSecretWarnings(files: Files, secretNames: readonly string
 
 function isReadableByAll(path: string): boolean {
   const modeOf = (path: string): number => ifUsable(() => statSync(path).mode) ?? 0
+  // Others may read the file, and may enter its directory
   return (modeOf(path) & 0o004) !== 0 && (modeOf(dirname(path)) & 0o001) !== 0
 }
 
-/** Null if the running server has the current values of all variables that the configuration uses. */
+/**
+ * Null if the running server has the current values of all variables that the configuration uses. `next` gives the
+ * value that the next start would get. `running` is null if the service does not run.
+ */
 export function restartAdvice({ next, running }: ServiceEnvironment, used: ReadonlySet<string>): string | null {
   const changed = running === null ? [] : [...used].filter((name) => running.get(name) !== next(name))
   if (changed.length === 0) return null

@@ -33,6 +33,7 @@ import { checkWebConfig } from './web-config.ts'
 export function checkService(given: readonly string[], io: CheckIo, { isStrict = false } = {}): ExitCode {
   const hasFlags = given.length > 0
   const environment = hasFlags ? ownEnvironment() : enterService(io)
+  // `env` gives the value that the next start of the service gets, and notes which variables the files use
   const used = new Set<string>()
   const env: Environment = (name) => {
     used.add(name)
@@ -75,6 +76,7 @@ function checkFiles(words: readonly string[], { env, files, isStrict }: CheckOpt
   const { flags } = settings
   checkPartsRun(settings)
   checkHiveMode(settings)
+  // The history is the samples in an object storage bucket
   if (settings.hasHistory) {
     checkHistory(settings, { read: io.readFile })
     const file = flags['objstore.config-file']
@@ -86,6 +88,7 @@ function checkFiles(words: readonly string[], { env, files, isStrict }: CheckOpt
     warnOf([...warnings, ...exposedSecretWarnings(files, secretNames)], io)
     io.printError(`${file} SUCCESS`)
   }
+  // The distinct paths of the flags that are set
   const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
 
   const source = { ...io, env }

@@ -10,6 +10,7 @@ import type { CheckIo, ExitCode } from './io.ts'
 export function checkWebConfig(files: readonly string[], io: CheckIo): ExitCode {
   let failed = false
   for (const file of files) {
+    // If the file cannot be read, `readText` adds the problem to this list and returns null
     const unread: ConfigProblem[] = []
     const source = readText(file, io, unread)
     const problems =

@@ -1,4 +1,5 @@
 // What `promhive cluster assign` prints. The hive accepts any instance name, so only this report reveals a typo.
+// A target on loopback means the machine of one node, and the command chooses that node for the given instances.
 import { nodeLabelName } from '../../../../cluster/placement/work-item.ts'
 import type { AssignedTarget, AssignmentStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'

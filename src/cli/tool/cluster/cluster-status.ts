@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../../../../protocols/http/cluster-responses
 import { PromhiveError } from '../../../core/base/errors.ts'
 import type { ApiClient } from '../api-client.ts'
 
-/** Throws NOT_FOUND for a single server. */
+/** Throws NOT_FOUND for a single server. With `testsReceivers`, the nodes first test which receivers they reach. */
 export async function readClusterStatus(client: ApiClient, { testsReceivers = false } = {}): Promise<ClusterStatus> {
   try {
     return (await client.request('GET', '/api/v1/cluster', testsReceivers ? [['test_receivers', 'true']] : []))

@@ -1,6 +1,7 @@
 // The checks and warnings of `promhive cluster drain`, before it sends its request. The command refuses a drain only if
 // that would raise alerts for healthy targets, and the user can prevent this with one more command. It asks for
 // confirmation only at a terminal, because scripts drain nodes too.
+// A drain moves all replicas and work off some nodes. A node has the state `member` until its drain begins.
 import { isNamedAfter } from '../../../../cluster/placement/local-targets.ts'
 import type {
   ClusterNodeStatus,
@@ -26,6 +27,8 @@ export function needsAssignment(status: ClusterStatus, names: readonly string[])
   const makesNothingWorse = nodes.every(({ alive, state }) => !alive || state !== 'member')
   if (makesNothingWorse) return false
 
+  // `promhive cluster assign` can move the `assignable` targets to another node. A label ties the `named` ones to
+  // theirs
   const { assignable, named } = targetsWithoutMachine({ nodes, kind: 'drain' }, status)
   // The targets with which a node watches itself end with it. That node lists them until it has found that no other
   // node has them, which takes up to a minute after a start or a join.

@@ -26,6 +26,7 @@ export async function okToStop(node: string, wait: string, deps: OkToStopDepende
   const endMs = startMs + waitMs
   const pauseMs = (nowMs: number): number =>
     Math.max(pauseMsMin, Math.min((nowMs - startMs) / 10, pauseMsMax, endMs - nowMs))
+  // `printed` has the reasons that were last shown, so that only changes are printed
   for (let printed = ''; ; await clock.sleep(pauseMs(clock.monotonicMs()))) {
     const check = await requestCheck(client, node).catch((thrown: unknown) => failedCheck(node, thrown))
     const isLast = check.ok || clock.monotonicMs() >= endMs

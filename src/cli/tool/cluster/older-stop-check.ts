@@ -1,6 +1,6 @@
 // `ok-to-stop` for a node before release 0.8, such as the one that is about to be upgraded. Such a node cannot test
 // the other nodes, so the tool decides from its status pages. They have less information, so the tool also requires
-// the hive to be settled.
+// the hive to be settled, with all replicas on their intended nodes. `status.underWay` lists what is missing for that.
 import {
   troubledNatsServers,
   type ClusterStatus,
@@ -15,6 +15,7 @@ import type { ApiClient } from '../api-client.ts'
 /** Under load, some records are always on their way to a replica. */
 const recordsBehindMax = 20
 
+/** @param name the node to stop; '' for the one that has sent `status`. */
 export async function olderStopCheck(client: ApiClient, status: ClusterStatus, name: string): Promise<StopCheck> {
   const node = findNode(status.nodes, name || status.node)
   if (node === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(name)}`)
@@ -36,7 +37,10 @@ export async function olderStopCheck(client: ApiClient, status: ClusterStatus, n
   return { node: node.name, ok: reasons.length === 0, reasons }
 }
 
-/** A hive with damage, or whose responding node has a spool, is not settled. So the report can leave these out. */
+/**
+ * A hive is not settled while it has damage, or while the responding node has records that NATS has yet to accept. So
+ * the report can leave these out.
+ */
 function reportOf(replicas: readonly ReplicaStatus[]): NodeReport {
   const inSync = replicas.filter(({ behind }) => behind <= recordsBehindMax).map(({ shard }) => shard)
   return { inSync, incomplete: [], hasUnsentSamples: false, isDiskFull: false }

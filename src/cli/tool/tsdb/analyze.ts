@@ -107,6 +107,7 @@ function countPairs(
     const covered = entry.chunkCount === 0 ? 0 : entry.maxTimes[entry.chunkCount - 1]! - entry.minTimes[0]!
     const uncovered = rangeMs - covered
     const labels = index.labels(entry)
+    // Names and values alternate in `labels`
     for (let i = 0; i < labels.length; i += 2) {
       const name = labels[i]!
       const key = `${name}=${labels[i + 1]!}`
@@ -154,6 +155,9 @@ function analyzeChunks(block: BlockReader, refs: Uint32Array, print: (line: stri
   printDistribution('buckets per histogram chunk', histograms.buckets, total, print)
 }
 
+/**
+ * Prints a histogram of `data` with about ten rows. A `#` stands for one percent of `total`, the number of all chunks.
+ */
 function printDistribution(what: string, data: readonly number[], total: number, print: (line: string) => void): void {
   if (data.length === 0) {
     print(`${what}: N/A`)

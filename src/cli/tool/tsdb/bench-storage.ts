@@ -12,6 +12,7 @@ export function openBenchStorage(out: string): Promise<Storage> {
   const { disk, clock } = toolPorts
   const dataDirectory = `${out}/storage`
   disk.remove(dataDirectory)
+  // Each 0 below turns its feature or limit off
   return openStorage(
     {
       dataDirectory,

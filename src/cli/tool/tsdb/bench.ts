@@ -74,6 +74,7 @@ export function readBenchSeries(text: string, most: number): Labels[] {
 }
 
 async function ingest(appender: Appender, labels: readonly Labels[], scrapes: number): Promise<number> {
+  // For each group, the handles of its series: the numbers that `appender.open` gives for their labels
   const groups: Uint32Array[] = []
   for (let from = 0; from < labels.length; from += groupSeries)
     groups.push(Uint32Array.from(labels.slice(from, from + groupSeries), (one) => appender.open(one)))
@@ -85,6 +86,7 @@ async function ingest(appender: Appender, labels: readonly Labels[], scrapes: nu
         const values = new Float64Array(handles.length).fill(123_456_789)
         for (let n = 1; n <= Math.min(roundScrapes, scrapes - first); n++) {
           for (let i = 0; i < values.length; i++) values[i]! += 1000
+          // With `times: null`, all samples have the time `timeMs`
           const batch = { length: handles.length, handles, values, times: null, timeMs: (first + n) * intervalMs }
           const { appended, firstError } = await appender.append(batch)
           total += appended

@@ -2,6 +2,7 @@
 //
 // `verb` adds a command whose action gets the arguments and flags, and returns the exit code. `group` adds a command
 // that only has subcommands. Actions import their modules when they run, to keep the start quick.
+// Dense blocks are those in Promhive's own, smaller format, which Prometheus cannot read.
 import { type Command, Option } from 'commander'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { setSmallHeapFlags } from '../../../core/ports/node/heap-flags.js'
@@ -197,6 +198,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
         labels: flags.label.map(readLabelFlag),
       }
       const { warnOfRetention } = await import('./retention-warnings.ts')
+      // Called with the time of the oldest sample, to warn if the server's retention would remove it
       const onOldest = (timeMs: number): void => warnOfRetention(options.outputDirectory, timeMs, io)
       createBlocksFromOpenMetrics(textFile(file), options, {
         disk,

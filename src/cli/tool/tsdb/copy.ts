@@ -65,7 +65,7 @@ export function canShareFiles(from: string, to: string): boolean {
   return source.dev === target.dev && source.uid === target.uid
 }
 
-/** `adjust` may replace files of the copy before it gets its name. */
+/** `name` is that of the copy, by default the original's. `adjust` may replace files of the copy before it gets it. */
 type BlockCopy = Readonly<{ room: Room; name?: string; adjust?: (draft: string) => void }>
 
 /**

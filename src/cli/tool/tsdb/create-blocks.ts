@@ -26,7 +26,10 @@ export type CreateBlocksIo = Readonly<{
 }> &
   Pick<OpenMetricsDependencies, 'onOldest'>
 
-/** Prints each block. Throws PromhiveError with the message that promtool prints. */
+/**
+ * Prints each block. Throws PromhiveError with the message that promtool prints. `samplesMax` overrides how many
+ * samples are held in memory. A larger input is read in several passes.
+ */
 export function createBlocksFromOpenMetrics(
   input: TextSource,
   options: CreateBlocksOptions,

@@ -26,7 +26,9 @@ export type CreateFromRulesOptions = Readonly<{
   /** Milliseconds. */
   evalInterval: number
   quiet: boolean
+  /** The longest block to write; 0 for the default. */
   maxBlockMs: number
+  /** `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
   asGiven?: boolean
   features: PromqlFeatures
 }>

@@ -1,5 +1,8 @@
 // `tsdb create-blocks-from url`: connects the parts in src/storage/offline/import/ to the network, the disk and the
 // terminal.
+//
+// The command imports samples from another server (the source), one window of time after the other. It builds blocks in
+// a folder of its own in the data directory (`Staging`), and records there which times are done, so that it can resume.
 import { mkdtempSync, realpathSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { pipeline, Readable } from 'node:stream'
@@ -52,6 +55,9 @@ export async function createFromUrl(
   }
 }
 
+/**
+ * The dry run: reads a few windows into a temporary directory, and estimates the time and space of the whole import.
+ */
 async function estimate(context: Context): Promise<void> {
   const { flags, plan, ports, io } = context
   const { disk, clock } = ports
@@ -62,6 +68,7 @@ async function estimate(context: Context): Promise<void> {
   const report = new ImportReport(missing, flags.quiet, clock, io)
   const directory = mkdtempSync(`${tmpdir()}/promhive-import-`)
   try {
+    // A `Room` refuses writes that would use up the disk's reserve, whose size depends on the kind of work
     const files = filesIn(directory, new Room(disk, directory, 'addition'), report, ports)
     const reader = await openReader(context, missing, files, report)
     const result = await estimateImport(missing, plan.blockMs, reader, { ...files, clock, onWindow: report.onProbe })
@@ -129,9 +136,11 @@ async function importMissing(context: Context, dataDirectory: string, directory:
       const reader = await openReader(context, missing, files, report)
       for (const part of missing) await staging.import(part, reader, report.onWindow)
     }
+    // Moves the remaining blocks into the data directory
     staging.publish()
   } catch (thrown) {
     staging.removeLeftovers()
+    // `staged` times have been read, but their blocks are not in the data directory yet
     const { imported, staged } = staging.state
     throw incomplete(thrown, [...uncovered(range, [...imported, ...report.empty]), ...staged])
   }

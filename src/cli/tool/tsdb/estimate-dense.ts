@@ -30,6 +30,7 @@ export async function estimateDense(
 
   try {
     const blocks = readers.map(({ meta, sizeBytes }) => factsOf(meta, sizeBytes))
+    // The estimate comes from a sample of each block's series. A block that a server has removed meanwhile gives null
     const contents = await estimateContents(
       blocks,
       { matchers, limit, estimatesDense: true },

@@ -1,5 +1,6 @@
 // `tsdb export`: gives Prometheus all samples of a stopped server. This file locks the directories, and gives the new
 // blocks to their owner. The export itself is in src/storage/offline/export/.
+// Dense blocks have Promhive's own, smaller format, so the export rewrites them in that of Prometheus.
 import { realpathSync } from 'node:fs'
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { Room } from '../../../core/ports/disk-reserve.ts'
@@ -42,6 +43,7 @@ export async function exportForPrometheus(
       await lock.settled
     }
     const warn = (message: string): void => io.printError(`WARNING: ${message}`)
+    // Limits the space that copies may take. Work that the operator has ordered may use more than background work
     const room = new Room(disk, target, 'order')
     await exportAll({
       source,

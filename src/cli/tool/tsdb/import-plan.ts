@@ -65,6 +65,7 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
     selectors.map(printSelector).sort(),
   ])
   const folder = `import-${sha256Hex(identity).slice(0, 12)}`
+  // `compatibleBlockMs` rounds down to a block length of Prometheus. For 0 it gives the shortest, two hours
   const givenBlockMs = flags.asGiven ? Math.max(maxBlockMs, compatibleBlockMs(0)) : compatibleBlockMs(maxBlockMs)
   return { url, search, http, selectors, folder, blockMs: maxBlockMs === 0 ? blockMsDefault : givenBlockMs }
 }

@@ -1,4 +1,5 @@
 // What `tsdb create-blocks-from url` prints: a line for each window and block, the progress, and the result.
+// The command reads samples from another server (the source). A window is one range of time that it reads at once.
 import { messageOf } from '../../../core/base/errors.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
@@ -20,9 +21,12 @@ export class ImportReport {
   readonly #isQuiet: boolean
   readonly #progress: Progress
   readonly #startedMs: number
+  /** The length of all time ranges that this run has to import. */
   readonly #missingMs: number
+  /** How much of `#missingMs` has been read. */
   #readMs = 0
   #receivedBytes = 0
+  /** Whether the heading of the table has been printed. */
   #hasTitles = false
   #wasRefused = false
   #written = { samples: 0, blocks: 0, duplicates: 0 }

@@ -26,6 +26,7 @@ import { readConfiguration } from './service-files.ts'
 type Dependencies = Readonly<{
   settings: Settings
   client: PeerClient
+  /** The listener for direct requests of other nodes. `client` sends such requests. */
   port: PeerListener
   disk: Disk
   logger: Logger
@@ -86,6 +87,7 @@ export class ConfigSharing implements SharedFiles {
       this.#routes = routeDigests(content, settings.flags['config.expand-env'])
     }
 
+    // Reads the target files again, which updates their digest
     this.#targets.scan()
     if (this.#targets.digest === '') return
 
@@ -106,6 +108,7 @@ export class ConfigSharing implements SharedFiles {
     }
   }
 
+  /** Writes this node's name and its former names beside the target files, where `promhive add` reads them. */
   #mark(): void {
     if (this.membership === null) return
     const { table, number } = this.membership

@@ -2,6 +2,8 @@
 // the API. These parts start before the node becomes a member, and end after it. Only loaded with
 // --cluster.secret-file.
 //
+// A generation is one set of nodes that run the NATS servers. The peer port takes direct requests of other nodes.
+//
 // The server calls `open` first, and `attach` once the node is a member. It passes its API through `extend` and each
 // configuration through `adapt`, and calls `ready` when its start is complete.
 import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
@@ -82,6 +84,7 @@ export class ManagedNode {
       copies: given.has('cluster.replicas') ? flags['cluster.replicas'] : 3,
     }
     this.servers = parts.servers
+    // Adds a header with this node's lineage, which identifies the last `drain --dead` takeover that it knows
     this.http = withLineage(client.http, generations)
   }
 
@@ -153,6 +156,7 @@ export class ManagedNode {
       else response.writeHead(409).end()
     }
 
+    // Settled means that all replicas are on their intended nodes
     const isHiveSettled = (): boolean => this.#backend?.status().settled === true
     generations.attach(hiveMember({ membership, storage, isHiveSettled }))
   }
@@ -186,6 +190,7 @@ export class ManagedNode {
     sharing.membership = this.#membership
 
     const name = nodeOf(table, number)?.name ?? this.name
+    // Makes the jobs with which each node watches itself name this machine
     const adapted = withOwnMachine(loaded, name)
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
@@ -204,6 +209,7 @@ export class ManagedNode {
   }
 }
 
+/** The seeds are the members that a new node contacts to join. */
 function seedsOf(list: string): Address[] {
   const seeds = list.split(',').filter((seed) => seed !== '')
   return seeds.map((seed) => parsePeerAddress(seed, '--cluster.join'))

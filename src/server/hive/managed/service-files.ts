@@ -22,6 +22,7 @@ import { serviceVariablesOf } from './service-variables.ts'
 /** Limits for the files inside and outside the directory. In base64, their sum fits into one response to a node. */
 const directoryBytesMax = 32 << 20
 const outsideBytesMax = 14 << 20
+// Bits of a file's mode
 const enterableByAll = 0o001
 const readableByAll = 0o004
 /** Not copied: the hive's secret, the files for this machine only, and the targets (running nodes exchange those). */

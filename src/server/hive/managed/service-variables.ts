@@ -13,7 +13,10 @@ const isReadByServer = (name: string): boolean =>
 /** `${env:NAME}` anywhere, and `$NAME` or `${NAME}` in external labels. */
 const references = /\$\{?(?:env:)?([A-Za-z_]\w*)/g
 
-/** @param files the service's configuration. */
+/**
+ * Gives the proxy variables with their values, and only the names of the others. `files` are the service's
+ * configuration.
+ */
 export function serviceVariablesOf(
   environment: Readonly<Record<string, string | undefined>>,
   files: readonly ServiceFile[],

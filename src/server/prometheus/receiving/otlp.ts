@@ -23,11 +23,13 @@ export type OtlpDependencies = Readonly<{
 
 export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependencies): OtlpReceiver {
   const { features, flags } = settings
+  // What to do with metrics of delta temporality
   const deltas = features.has('otlp-deltatocumulative')
     ? 'add up'
     : features.has('otlp-native-delta-ingestion')
       ? 'keep'
       : 'refuse'
+  // `options` are rebuilt only when a reload has replaced the configuration's `otlp` section
   let section: Loaded['config']['otlp'] | null = null
   let options: OtlpOptions | null = null
   return new OtlpReceiver({

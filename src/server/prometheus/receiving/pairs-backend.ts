@@ -16,6 +16,7 @@ export function pairsBackend(
   headBytes = Infinity,
 ): ApiBackend['pairs'] {
   return {
+    // In a hive, each of these two depends on a feature that the releases of all members must have
     isSupported: () => hiveSupports(hive, 'replicaTags'),
     isElecting: () => hiveSupports(hive, 'origins'),
     elect: pairElections(clock, hive, headBytes),

@@ -6,7 +6,10 @@ import type { Appender } from '../../../core/model/appender.ts'
 export class ReceiverAppender implements Appender {
   /** Called for each batch of received samples. */
   onSamples: () => void = () => {}
-  /** Called with the label bytes of each series that is opened, unless it is sporadic. */
+  /**
+   * Called with the label bytes of each series that is opened. That excludes sporadic series, which have no samples
+   * while their sender is idle, so that a pause does not mean that they have ended.
+   */
   onSeries: (labels: Uint8Array) => void = () => {}
   #storage: Appender | null = null
 
@@ -19,6 +22,7 @@ export class ReceiverAppender implements Appender {
     return this.#storage
   }
 
+  /** Throws UNAVAILABLE if the storage is behind. */
   admit = (): void => this.#storage?.admit?.()
   open: Appender['open'] = (labels, isExempt) => this.#connected().open(labels, isExempt)
   isRefused: Appender['isRefused'] = (handle) => this.#connected().isRefused(handle)

@@ -65,13 +65,17 @@ export type SharedParts = Readonly<{
   startTimeMs: number
   /** The label that separates tenants; '' if there is none. It can change with the access file. */
   scopeLabel: () => string
+  /** The appender of remote write and OTLP, which is connected to the storage later. */
   receiverAppender: ReceiverAppender
   /** The metadata that this node has received by remote write and OTLP. */
   writtenMetadata: WrittenMetadata
+  /** Chooses between the two servers of an HA pair that send by remote write. */
   pairs: ApiBackend['pairs']
+  /** The dashboards, rule groups and routes that users save through the API. */
   documents: SavedDocuments
   incidents: Incidents
   tracing: Tracing
+  /** The notices in the web application, not the notifications of alerts. */
   notifications: Notifications
   /** Adds the rule groups of tenants to a configuration. */
   teamRules: TeamRules

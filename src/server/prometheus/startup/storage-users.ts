@@ -71,6 +71,7 @@ export async function openHistoryIfConfigured(context: StorageContext): Promise<
   }
 
   if (!settings.isAgent) {
+    // The id for a storage that has none yet. All nodes of a hive use that of the hive
     const id = member?.hive.membership.table.hive ?? randomId(random)
     noteRunWithoutBucket({ disk, dataDirectory: settings.dataDirectory }, id, logger)
   }
@@ -133,6 +134,7 @@ export function connectToHive(
   if (member === null) return null
 
   const { control } = roles
+  // `obey` does this node's part of a deletion, snapshot or backup that another node has ordered
   member.storage.serve({ obey: (order) => admin.obey(order) })
   control.handle(channels.writtenMetadata, (metric) => writtenMetadata.list(metric))
   control.handle(channels.queryCosts, (request) => roles.queries.costs.list(request))
