@@ -24,7 +24,7 @@ export class ScrapeCycle {
   /** Callbacks for a scrape that was requested and has not begun. */
   #asked: (() => void)[] | null = null
   #scraping = false
-  /** Whether `leave` was called, so that the cycle rests after the running scrape. */
+  /** Set by `leave` and cleared by `stay`. If it is set, the cycle rests after the running scrape. */
   #left = false
   /** Whether the cycle has ended for good. */
   #stopped = false

@@ -16,7 +16,7 @@ import type { CounterReset, Span } from '../../src/core/model/histogram.ts'
 import { corrupt } from './batch-columns.ts'
 import { unpacked, type BatchHistogram } from './batch-parts.ts'
 
-/** The first bytes of MessagePack's types. In msgpackr's dialect, the bytes from 0x40 on are the ids of structures. */
+/** The first bytes of MessagePack's types. In msgpackr's dialect, the ids of structures begin at 0x40. */
 const tag = {
   firstStructure: 0x40,
   smallArray: 0x90,

@@ -41,7 +41,7 @@ type Entry = {
   resource: Readonly<{ namespace: string; name: string; uid: string; generation: number; spec: AlertmanagerConfigSpec }>
   sections: AlertmanagerSections | null
   state: State
-  /** The last reported problem, with the resource's generation, which Kubernetes raises at each change of the spec. */
+  /** The last reported problem, with the resource's `metadata.generation`. */
   reported: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string | null

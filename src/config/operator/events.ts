@@ -38,7 +38,7 @@ export async function reportRejected(
   const number = crc32c(utf8Bytes(`${uid} ${generation} ${note}`))
     .toString(16)
     .padStart(8, '0')
-  // The name is cut to stay within Kubernetes' 253 characters, and `eventTime` must have microseconds
+  // The resource's name is cut to leave room for the suffix, and `eventTime` is padded to microseconds
   const event = {
     apiVersion: 'events.k8s.io/v1',
     kind: 'Event',

@@ -5,8 +5,8 @@
 // A request's `question` is the argument of its storage operation. There, `sequences` is indexed by shard; in
 // `shardIsolation`, it follows the order of the request's `shards`.
 //
-// A publisher's records after its sequence are hidden. `unacked` are the records for whose ack it has stopped waiting.
-// Entries of `unfinished` and `unacked` are arrays that begin with their shard.
+// A publisher's records after its sequence are hidden. `unacked` has each shard's newest record for whose ack it has
+// stopped waiting. Entries of `unfinished` and `unacked` are arrays that begin with their shard.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
 import type { Isolation } from '../../storage/shards/shared/isolation.ts'

@@ -139,7 +139,7 @@ export class SentLog implements RetainedLog {
     return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? 1
   }
 
-  /** Whether NATS has no room for more records. */
+  /** Whether NATS has recently rejected records because a log, of any shard, was full. */
   get isFull(): boolean {
     return this.#deps.hiveLog.status.isFull
   }

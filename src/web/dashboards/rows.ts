@@ -44,7 +44,7 @@ function linesOf(height: unknown): number {
 /** Converts old `rows` to panels and rows with positions in the grid. */
 function ofRows(rows: readonly Json[]): readonly Json[] {
   const panels: Json[] = []
-  // As in Grafana, rows get headers only if one of them is collapsed, repeated, or shows its title
+  // Rows get headers only if one of them is collapsed, repeated, or shows its title
   const hasRows = rows.some(
     (row) => row['collapse'] === true || row['showTitle'] === true || textOf(row['repeat']) !== '',
   )

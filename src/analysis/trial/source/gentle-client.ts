@@ -8,7 +8,8 @@ import { pause } from '../../../core/ports/pause.ts'
 
 const concurrencyMax = 2
 /**
- * After a response that takes this long or reports overload, all requests pause for as long as it took, or for this.
+ * After a response that takes this long or reports overload, all requests pause for as long as it took: at least for
+ * this time, and at most for `pauseMsMax`.
  */
 const slowMs = 2_000
 const pauseMsMax = 30_000

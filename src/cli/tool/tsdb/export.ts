@@ -43,7 +43,7 @@ export async function exportForPrometheus(
       await lock.settled
     }
     const warn = (message: string): void => io.printError(`WARNING: ${message}`)
-    // Limits the space that copies may take. Work that the operator has ordered may use more than background work
+    // Limits the disk space of copies. `order` is work that an operator waits for, which may use the reserve
     const room = new Room(disk, target, 'order')
     await exportAll({
       source,

@@ -15,7 +15,7 @@ export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather
   )
   const good = done.labels('200')
   const failed = done.labels('500')
-  // Creates this series with the value 0, as Go does. It is never increased
+  // Creates this series with the value 0. It is never increased
   done.labels('503')
   const served = metrics.gauge('promhttp_metric_handler_requests_in_flight', 'Current number of scrapes being served.')
   return async () => {

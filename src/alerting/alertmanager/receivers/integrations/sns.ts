@@ -36,7 +36,7 @@ const section = struct(
   {
     check(value, report) {
       const given = [value.topic_arn, value.phone_number, value.target_arn].filter((to) => to !== '').length
-      // All three together pass this check, as they do in Alertmanager
+      // All three together pass this check
       if (given === 0 || given === 2)
         report(null, 'must provide either a Target ARN, Topic ARN, or Phone Number for SNS config')
     },
