@@ -16,7 +16,8 @@ it("reads the time zones again at a reload on the server's port", async () => {
   })
   const server = await home.start(`--alertmanager.config.file=${home.path}/am.yml`)
   onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
-  const source = async () => (await (await fetch(`${server.url}/api/v1/status/runtimeinfo`)).json()).data.timeZoneData
+  const status = `${server.url}/api/v1/status/runtimeinfo?time_zone_data=1`
+  const source = async () => (await (await fetch(status)).json()).data.timeZoneData
 
   home.write('zones/tzdata.zi', '# version 2999b\n')
   expect(await source()).toContain('2999a')

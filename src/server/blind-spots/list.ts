@@ -20,6 +20,7 @@ import type { Matcher } from '../../core/model/matcher.ts'
 import { Scope } from '../../core/model/scope.ts'
 import type { BlindSpotList, BlindSpotsBackend } from '../../web/api/prometheus/rules/blind-spot-routes.ts'
 import type { RoleContext } from '../prometheus/role-parts.ts'
+import { hasSeparateAlertmanagerUsers } from '../prometheus/settings.ts'
 import { BlindSpotStore } from './store.ts'
 
 export class BlindSpots implements BlindSpotsBackend {
@@ -42,8 +43,10 @@ export class BlindSpots implements BlindSpotsBackend {
     if (!settings.isAgent) ports.metrics.collect(() => this.metrics())
 
     // The heartbeat of `init` reads this metric. A hive stores the server's metrics of every node, but often scrapes
-    // only the first machine's Alertmanager. Once that machine is down, the heartbeat would miss a failing receiver
-    ports.metrics.collect(() => ports.ownAlertmanager?.deliveryMetrics() ?? [])
+    // only the first machine's Alertmanager. Once that machine is down, the heartbeat would miss a failing receiver.
+    // The metric names every receiver, so it is only for users who may also read the Alertmanager
+    if (!hasSeparateAlertmanagerUsers(settings.flags))
+      ports.metrics.collect(() => ports.ownAlertmanager?.deliveryMetrics() ?? [])
   }
 
   metrics(): MetricFamily[] {

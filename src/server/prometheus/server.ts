@@ -43,7 +43,7 @@ import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
 import type { DashboardMaps } from '../../config/operator/dashboard-maps.ts'
-import type { Settings } from './settings.ts'
+import { hasSeparateAlertmanagerUsers, type Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../ingest/receiver/otlp.ts'
 import type { requestEveryone } from '../../replication/peers/request-everyone.ts'
@@ -507,11 +507,8 @@ export class Server {
 
   /** The embedded Alertmanager for users of this server. Null if the Alertmanager has users of its own. */
   #shownAlertmanager(): BackendDependencies['alertmanager'] {
-    const { flags } = this.#settings
     const own = this.#deps.alertmanager
-    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file'])
-      ? own.handler
-      : null
+    return own === null || hasSeparateAlertmanagerUsers(this.#settings.flags) ? null : own.handler
   }
 
   async #historyOverview(): Promise<HistoryOverview | null> {

@@ -159,6 +159,10 @@ export function checkPartsRun({ given }: Settings): void {
 export const isInHive = (flags: ServeFlags): boolean =>
   flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
 
+/** Whether the embedded Alertmanager has a web configuration of its own, and so may refuse the server's users. */
+export const hasSeparateAlertmanagerUsers = (flags: ServeFlags): boolean =>
+  !['', flags['web.config.file']].includes(flags['alertmanager.web.config.file'])
+
 const managedNatsFlags = [
   'cluster.init',
   'cluster.join',
