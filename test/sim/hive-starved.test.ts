@@ -59,7 +59,11 @@ async function hiveWithWriter() {
     return { samples: Number(JSON.parse(Buffer.concat(data).toString()).result[0].value[1]), warnings, infos }
   }
   const evaluate = (name) =>
-    world.run(world.node(name).roles.queries.ruleQuery(query, clock.nowMs(), new Cancel(), { ruleGroup: {} }))
+    world.run(
+      world
+        .node(name)
+        .roles.queries.ruleQuery(query, clock.nowMs(), new Cancel(), { ruleGroup: { file: 'rules.yml', name: 'g' } }),
+    )
 
   /** The node gets neither the log nor the writer's hints, but sends heartbeats and answers queries. */
   const fallBehind = (name) => {
