@@ -96,7 +96,7 @@ it.each(variants(seeds, 2))('a refreshed dashboard equals a fresh one, seed %i',
   if (seed % 2 === 0) await resize(world, storage, 3)
   const panels = randomPanels(rng)
   let pending = arrivals(rng).sort((a, b) => a.timeMs - b.timeMs)
-  let reusing = 0
+  const reusing = []
 
   await world.clock.advance(15 * minute)
   while (world.clock.nowMs() < dataStartMs + (dataMinutes + 2) * minute) {
@@ -120,11 +120,13 @@ it.each(variants(seeds, 2))('a refreshed dashboard equals a fresh one, seed %i',
       const input = { ...panel, startMs: aligned(nowMs - lengthMs), endMs: aligned(nowMs + aheadMs) }
       const { response, fresh, reusedSteps } = await client.refresh(input)
       expect(response, JSON.stringify({ ...input, reusedSteps })).toEqual(fresh)
-      if (reusedSteps > 0) reusing++
+      if (reusedSteps > 0) reusing.push(input)
     }
   }
 
-  expect(reusing).toBeGreaterThan(100)
+  expect(reusing.length).toBeGreaterThan(100)
+  // Each worker checks one in 101 of its own reuses, so the refreshes above may all have escaped a check
+  for (let i = 0; i < 2 * 101 && client.metric('checks_total', 'equal') === 0; i++) await client.refresh(reusing.at(-1))
   expect(client.metric('checks_total', 'equal')).toBeGreaterThan(0)
   expect([...client.errors, ...world.errors]).toEqual([])
   await client.close()
