@@ -382,7 +382,8 @@ describe('federation', () => {
     expect(text('text/plain;escaping=values')).toContain('U__http_2e_status{job=')
     expect(text('text/plain;escaping=dots')).toContain('http_dot_status{job=')
     expect(text('text/plain;escaping=dots')).toContain('classic_sum{instance=')
-    expect(nameless.length).toBe(4)
+    // The series without a name is reported once for each of the requests above
+    expect(nameless.length).toBe(5)
   })
 
   it.each(['underscores', 'allow-utf-8', 'dots', 'values'])(
