@@ -102,7 +102,6 @@ export class EmbeddedPeer implements Peer {
   /** Until when rules may confirm the stored alerts, on the monotonic clock. */
   #confirmingUntilMs = Infinity
   #areRulesRunning = false
-  #incompleteMs: number | undefined
   /** The nodes without an Alertmanager that were last reported, joined by commas. */
   #absent = ''
 
@@ -113,7 +112,6 @@ export class EmbeddedPeer implements Peer {
     this.#polledMs = this.#resumedMs = clock.nowMs()
     this.#polledMonotonicMs = this.#settlingSinceMs = clock.monotonicMs()
     this.#notBeforeMs = deps.lacksAlerts ? Infinity : 0
-    if (hive !== null) this.#incompleteMs = clock.monotonicMs()
   }
 
   /** @param others the states besides the alerts that the nodes of a hive share. */
@@ -207,7 +205,6 @@ export class EmbeddedPeer implements Peer {
     this.#restartSettlingIfNeeded(nowMs, hasStalled, wasFrozen)
     this.#restartSettlingAfterPartition()
     hive?.poll()
-    if (!this.hasAllNodes) this.#incompleteMs = nowMs
     this.#reportAbsent(hive?.addresses('absent') ?? [])
     this.#endSettlingIfReady(nowMs)
   }
@@ -267,10 +264,6 @@ export class EmbeddedPeer implements Peer {
   /** Whether every other node of the hive gets the changes of this one. */
   get hasAllNodes(): boolean {
     return this.#hive === null || this.#hive.addresses('down').length === 0
-  }
-
-  get incompleteMs(): number | undefined {
-    return this.#incompleteMs
   }
 
   get isOutsideHive(): boolean {

@@ -115,8 +115,8 @@ export interface Peer {
   readonly sharesAlerts?: boolean
   /** When the server started, or resumed after a freeze. Set only while its rules may still confirm stored alerts. */
   readonly resumedMs?: number | undefined
-  /** When this node last lacked another node of its hive, as it does at its start. On the monotonic clock. */
-  readonly incompleteMs?: number | undefined
+  /** Whether every other node of the hive gets the changes of this one. Default: true. */
+  readonly hasAllNodes?: boolean
   /** Whether this node reaches no other node of its hive. */
   readonly isCutOff?: boolean
   /**

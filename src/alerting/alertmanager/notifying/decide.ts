@@ -37,9 +37,6 @@ export type DecisionView = Readonly<{
   unsure: Unsure | undefined
   /** The firing alerts of this peer's last notification, if other peers may have lacked them because of a partition. */
   unshared?: ReadonlySet<bigint> | undefined
-  /** When this node last lacked another node of its hive, on the monotonic clock; undefined outside of a hive. */
-  incompleteMs?: number | undefined
-  groupIntervalMs: number
   /** The number of attempts that this flush has already made. */
   attempts: number
   sendResolved: boolean
@@ -93,8 +90,10 @@ export function decide(view: DecisionView): Decision {
 }
 
 /** Why the receiver needs a notification of this snapshot. `held`: only a repeat of held alerts is due. */
-function reasonOf(view: DecisionView, snapshot: GroupSnapshot): NotificationReason | 'held' {
-  const { entry, unsure, unshared, sendResolved, repeatIntervalMs } = view
+function reasonOf(
+  { entry, unsure, unshared, sendResolved, repeatIntervalMs }: DecisionView,
+  snapshot: GroupSnapshot,
+): NotificationReason | 'held' {
   const { firing, resolved } = hashesOf(snapshot)
   const { notifiable, atMs, monotonicMs } = snapshot
   const due = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
@@ -110,36 +109,13 @@ function reasonOf(view: DecisionView, snapshot: GroupSnapshot): NotificationReas
   const resolution = firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
   const isUnresolved = (hash: bigint): boolean =>
     unshared?.has(hash) === true && entry?.resolved.includes(hash) !== true
-  if (sendResolved && (resolved.some(isUnresolved) || entryLacksResolved(view, snapshot))) return resolution
+  if (sendResolved && resolved.some(isUnresolved)) return resolution
 
   // The log gives no reason, but a failed notification may have left the receiver with an outdated state.
   const reason = isHeldBack ? 'held' : 'none'
   if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
   return resolved.some((hash) => unsure.firing.has(hash)) ? resolution : reason
-}
-
-/**
- * Whether the entry may be from the other side of a partition, and lacks a resolved alert that this side may have
- * paged. The node that paged may have stopped since. So, as in Alertmanager, the resolution is sent unless the entry
- * lists it. An alert that ended a whole `group_interval` before the entry was resolved by an earlier flush.
- */
-function entryLacksResolved(
-  { entry, incompleteMs, groupIntervalMs }: DecisionView,
-  { notifiable, atMs }: GroupSnapshot,
-): boolean {
-  if (incompleteMs === undefined || entry === null || entry.firing.length === 0) return false
-  // The nodes notice the end of a partition at different times, hence the margin
-  if (entry.sentMonotonicMs > incompleteMs + groupIntervalMs) return false
-
-  const listed = new Set(entry.resolved)
-  return notifiable.some(
-    (alert) =>
-      isResolved(alert, atMs) &&
-      !listed.has(alert.identity.hash) &&
-      alert.startsAt.ms < entry.sentAtMs &&
-      entry.sentAtMs < alert.endsAt.ms + groupIntervalMs,
-  )
 }
 
 /** Whether a later notification has replaced the one whose response was lost. */

@@ -51,7 +51,7 @@ export type PipelineDependencies = Readonly<{
     | 'settled'
     | 'members'
     | 'resumedMs'
-    | 'incompleteMs'
+    | 'hasAllNodes'
     | 'isCutOff'
     | 'rejoinedMs'
     | 'isRejoining'

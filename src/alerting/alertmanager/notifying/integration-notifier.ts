@@ -254,8 +254,6 @@ export class IntegrationNotifier {
       entry,
       unsure,
       unshared: this.#unshared.get(sendKey(group, name)),
-      incompleteMs: peer.incompleteMs,
-      groupIntervalMs: group.route.groupIntervalMs,
       attempts,
       staysOpen: round.snapshot.acknowledged.length > 0,
       sendResolved: receiver.sendResolved,
@@ -490,11 +488,13 @@ export class IntegrationNotifier {
     data: ReceiverData,
     fallback?: Fallback,
   ): Promise<Outcome> {
-    const { events, logger, metrics } = this.#deps
+    const { events, logger, metrics, peer } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     const key = sendKey(group, name)
     this.#unsure.delete(key)
-    if (snapshot.hasUnsharedAlerts) this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
+    // On either side of a partition, the other side's log entry may later replace this one
+    if (snapshot.hasUnsharedAlerts || peer.hasAllNodes === false)
+      this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
     else this.#unshared.delete(key)
     this.#recordIncidents({ group, receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
     await this.#recordInLog(group, name, snapshot, data)

@@ -104,28 +104,11 @@ it.each([
 
 it('resolves a page of the majority whose log entry a returning node has replaced', async () => {
   const rig = flushRig()
+  Object.assign(rig.peer, { hasAllNodes: false, sharesAlerts: true })
   await rig.flush('+b', 1_000)
   await otherNode(rig).flush('+a', 1_000)
-  rig.peer.incompleteMs = rig.clock.monotonicMs()
+  rig.peer.hasAllNodes = true
   await rig.flush('+a-b', 1_000)
   await rig.flush('', 1_000)
   expect(sentBy(rig)).toEqual(['+b', '+a-b'])
-})
-
-// The node has not paged b itself, or has restarted since. Another node notifies without b after `afterMs`.
-it.each([
-  { name: 'from a partition', incompleteMs: 1_000, afterMs: 1_000, others: '+a', want: ['+a-b'] },
-  { name: 'that resolves it', incompleteMs: 1_000, afterMs: 1_000, others: '+a-b', want: [] },
-  { name: 'from a later flush', incompleteMs: 60_000, afterMs: 60_000, others: '+a', want: [] },
-  { name: 'from a complete hive', incompleteMs: -60_000, afterMs: 1_000, others: '+a', want: [] },
-  { name: 'outside of a hive', incompleteMs: undefined, afterMs: 1_000, others: '+a', want: [] },
-])('sends $want for an ended alert and a log entry $name', async ({ incompleteMs, afterMs, others, want }) => {
-  const rig = flushRig({ routeOptions: { groupIntervalMs: 60_000 } })
-  rig.peer.incompleteMs = incompleteMs
-  rig.put('+a-b')
-  await rig.clock.advance(afterMs)
-  await otherNode(rig).flush(others, 1_000)
-  await rig.flush('', 1_000)
-  await rig.flush('', 1_000)
-  expect(sentBy(rig)).toEqual(want)
 })
