@@ -150,7 +150,8 @@ it('repairs a missed push, and does not exchange unchanged alerts for ever', asy
   expect(nodes[1].alertmanager.store.size).toBe(1)
   keys.clear()
   await pagesWithin(200)
-  expect([...keys]).toEqual(['nfl', 'dec'])
+  // The notification log, the decisions and the last deliveries are always sent whole
+  expect([...keys]).toEqual(['nfl', 'dec', 'dlv'])
 })
 
 it('keeps the latest time at which a rule has seen an alert', async () => {
