@@ -11,8 +11,10 @@ export function decodeZoneFile(file: Uint8Array): TimeZone {
   if (!/^TZif[2-9]/.test(bytes.toString('latin1', 0, 5))) throw new RangeError('not a time zone file')
   // The data is there twice: with times of 4 bytes, and of 8
   const { count, times, indexes, types, names, end } = layoutAt(bytes, layoutAt(bytes, 0, 4).end, 8)
-  // The rule is the last line. Without it, the file would seem valid, but have no summer time
-  if (bytes.indexOf('\n', end + 1) < 0) throw new RangeError('the file is cut off')
+  // The rule is the last line. Without it, the file would seem valid, but have no summer time. A zone without
+  // transitions needs none, and Go accepts its file
+  const isComplete = bytes.includes('\n', end + 1) || (count === 0 && bytes.length === end)
+  if (!isComplete) throw new RangeError('the file is cut off')
   // A type has 6 bytes: the offset from UTC, a flag for summer time, and the position of its name
   const offsetOf = (type: number): ClockOffset => {
     const name = names + bytes.readUInt8(types + 6 * type + 5)
