@@ -401,3 +401,6 @@ it.each(Array.from({ length: seeds }, (_, i) => first + i))(
   'removes what joins and backfills bring only after its notice, and then all of it: seed %i',
   liveWithArrivals,
 )
+
+it('gives a joining node its own old samples, although it copies a replica during their import', () =>
+  liveWithArrivals(111))

@@ -270,13 +270,19 @@ export class BlockImports {
     return nodeOf(table, number)?.state === 'draining' && !isEstablished(table, number)
   }
 
-  /** Whether every in-sync replica of every shard has imported the block. */
+  /**
+   * Whether every in-sync replica of every shard has imported the block, and no live node is copying a replica. Such a
+   * copy may have been made before its source imported the block, and would then need the block itself.
+   */
   #isImported(key: string): boolean {
     const has = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
     const { membership } = this.#deps
     return membership.table.rows.every(
-      ({ ready }, shard) => ready.length > 0 && inSyncNodes(membership, shard).every((node) => has(node, shard)),
+      ({ ready, learning }, shard) =>
+        ready.length > 0 &&
+        !learning.some((node) => membership.isAlive(node)) &&
+        inSyncNodes(membership, shard).every((node) => has(node, shard)),
     )
   }
 
