@@ -23,7 +23,7 @@ type FailingIntegration = Readonly<{ owner: string | null; receiver: string; int
 
 /**
  * Opens an entry for each of `faults`, and ends the other entries of this kind. A dismissed entry stays dismissed for
- * as long as its fault lasts.
+ * as long as its fault lasts. An open entry gets a new report if its cause changes.
  */
 export function listFaults(
   records: BlindSpotRecords,
@@ -35,7 +35,11 @@ export function listFaults(
   for (const { labels, report } of faults) {
     const subject: Subject = { id: subjectId(kind, labels), kind, labels }
     ids.add(subject.id)
-    records.open(subject, report)
+    const known = records.get(subject)
+    // Nodes may describe a fault differently, so only the one that may end an entry changes its report
+    if (known?.state === 'open' && known.report.message !== report.message && round.mayForget(known))
+      records.set(subject, { state: 'open', sinceMs: known.sinceMs, report })
+    else records.open(subject, report)
   }
   // `mayForget` is false if the entry may be about something that only another node knows
   for (const record of records.subjects(kind)) if (!ids.has(record.id) && round.mayForget(record)) records.end(record)

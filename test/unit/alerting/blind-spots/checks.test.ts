@@ -180,6 +180,16 @@ describe('an unscraped target', () => {
     expect(hive.pass(1, knownTo(1))).toEqual([{ instance: 'localhost:1', job: 'j' }])
   })
 
+  it('gets a new cause only from the node that has listed it', () => {
+    const hive = hiveOf(2)
+    hive.pass(1, knownTo(0))
+    const lacking = (index: number) =>
+      unscrapedTarget({ job: 'j', instance: 'localhost:1', reason: 'new', advice: `${index}`, isRecordedDown: false })
+    hive.pass(2, ({ records, round }, index) => listFaults(records, 'unscraped-target', [lacking(index)], round()))
+    const listed = hive.nodes[1].records.listed().map(({ sinceMs, report }) => ({ sinceMs, report }))
+    expect(listed).toEqual([{ sinceMs: 0, report: lacking(0).report }])
+  })
+
   it.each([
     { expr: 'up{job!="sites"} == 0', coveredBy: 'Down' },
     { expr: 'up{job="other"} == 0', coveredBy: undefined },
