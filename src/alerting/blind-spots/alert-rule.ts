@@ -5,11 +5,10 @@ import { blindSpotMetricName } from '../rules/selectors/needs.ts'
 
 /** One item of `rules`, indented for its place in a rule file. */
 export const blindSpotRule = `      - alert: BlindSpot
-        # covered_by names another rule that reports the entry. That of an empty job must be active, because
-        # absent(up{job="…"}) does not fire while an agent or another job supplies that label
+        # covered_by names another rule that reports the entry. That rule must be active, because an entry may outlast
+        # its alert: MetricVanished, for example, ends when the target is replaced
         expr: >-
-          max by (kind, subject, since) (${blindSpotMetricName}{covered_by=""}
-          or ${blindSpotMetricName}{kind="empty-job"}
+          max by (kind, subject, since) (${blindSpotMetricName}
           unless on (covered_by) label_replace(ALERTS, "covered_by", "$1", "alertname", "(.+)"))
         for: 5m
         keep_firing_for: 10m # a receiver that fails now and then notifies only once

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { blindSpotRuleFile } from '../../../src/alerting/blind-spots/alert-rule.ts'
 import { utf8Bytes } from '../../../src/core/base/bytes.ts'
 import { testRules } from '../../../src/cli/tool/test-rules.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 
-const names = new Set(['BlindSpot', 'KubeAPIDown', 'KubeletDown', 'KubeSchedulerDown'])
+const names = new Set(['BlindSpot', 'KubeAPIDown', 'KubeletDown', 'KubeSchedulerDown', 'PromhiveRuleMetricVanished'])
 const rules = ['kubernetes', 'promhive']
   .map((file) => readFileSync(new URL(`../../../charts/promhive/rules/${file}.yaml`, import.meta.url), 'utf8'))
   .flatMap((text) => parse(text).groups.flatMap((group) => group.rules))
@@ -29,6 +30,24 @@ it.each([
       return `promhive_blind_spot{job="promhive", kind="empty-job", subject='job "${job}"'${coveredBy}}`
     }),
   ]
+  await expectFiring(rules, series, firing)
+})
+
+describe.each([
+  { origin: 'the chart', blindSpot: rules.filter(({ alert }) => alert === 'BlindSpot') },
+  { origin: 'init', blindSpot: parse(blindSpotRuleFile).groups[0].rules },
+])('the alert of $origin', ({ blindSpot }) => {
+  const entry = 'promhive_blind_spot{job="promhive", kind="dead-rule", covered_by="PromhiveRuleMetricVanished"}'
+  const both = [...rules.filter(({ alert }) => alert === 'PromhiveRuleMetricVanished'), ...blindSpot]
+
+  it('leaves a vanished metric to its own alert', () =>
+    expectFiring(both, [entry, 'promhive_rule_metric_vanished{job="promhive"}'], ['PromhiveRuleMetricVanished']))
+
+  it('fires for an entry that has outlasted that alert', () => expectFiring(both, [entry], ['BlindSpot']))
+})
+
+/** Expects the names of the alerts that fire after the series have been 1 for 20 minutes. */
+async function expectFiring(evaluated: readonly object[], series: readonly string[], firing: readonly string[]) {
   const query = {
     expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
     eval_time: '20m',
@@ -48,11 +67,12 @@ it.each([
   const io = {
     print: () => {},
     printError: (line) => errors.push(line),
-    readFile: (path) => utf8Bytes(JSON.stringify(path === 'test.yml' ? test : { groups: [{ name: 'g', rules }] })),
+    readFile: (path) =>
+      utf8Bytes(JSON.stringify(path === 'test.yml' ? test : { groups: [{ name: 'g', rules: evaluated }] })),
     glob: (pattern) => [pattern],
     exists: () => true,
   }
   const options = { run: [], features: stableFeatures, junit: null, nowMs: () => 0, monotonicMs: () => 0 }
   const code = await testRules(['test.yml'], options, io)
   expect(code, errors.join('\n')).toBe(0)
-})
+}
