@@ -7,7 +7,8 @@ import { freeColumn } from '../src/core/base/short-lived-columns.ts'
 export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes: Uint8Array): unknown }>
 
 /** msgpackr never shrinks its buffer, so the buffer is replaced after a message that is larger than this. */
-const keptBytesMax = 1 << 20
+const bufferBytesMax = 1024 * 1024
+const newBufferBytes = 8192
 
 /** @param sharesObjects an object that occurs several times in a value is written once. */
 export function msgpackCodec({ sharesObjects = false } = {}): Msgpack {
@@ -15,8 +16,8 @@ export function msgpackCodec({ sharesObjects = false } = {}): Msgpack {
   const codec = new Packr({ useRecords: false, moreTypes: true, structuredClone: sharesObjects })
   return {
     pack(value) {
-      const bytes = codec.pack(keepingNegativeZeros(value))
-      if (bytes.length > keptBytesMax) codec.useBuffer(Buffer.allocUnsafeSlow(8192))
+      const bytes = codec.pack(wrapNegativeZeros(value))
+      if (bytes.length > bufferBytesMax) codec.useBuffer(Buffer.allocUnsafeSlow(newBufferBytes))
       return bytes
     },
     unpack: (bytes) => codec.unpack(bytes) as unknown,
@@ -28,15 +29,18 @@ export function msgpackCodec({ sharesObjects = false } = {}): Msgpack {
  * afterwards.
  */
 export function freePacked(bytes: Uint8Array): void {
-  if (bytes.length > keptBytesMax && bytes.byteOffset === 0) freeColumn(bytes)
+  if (bytes.length > bufferBytesMax && bytes.byteOffset === 0) freeColumn(bytes)
 }
 
+/** Stands for −0 in a value that is being packed, because msgpackr lets only classes have their own encoding. */
 class NegativeZero {
   readonly value = -0
 }
 
 type Allocate = (bytes: number) => Readonly<{ targetView: DataView; position: number }>
-const float64 = 0xcb
+// In MessagePack, a 64-bit float is this marker and eight bytes
+const float64Marker = 0xcb
+const markedFloat64Bytes = 9
 
 addExtension({
   Class: NegativeZero,
@@ -44,18 +48,18 @@ addExtension({
   type: 0x2d,
   unpack: () => -0,
   pack({ value }: NegativeZero, allocate: Allocate): void {
-    const { targetView, position } = allocate(9)
-    targetView.setUint8(position, float64)
+    const { targetView, position } = allocate(markedFloat64Bytes)
+    targetView.setUint8(position, float64Marker)
     targetView.setFloat64(position + 1, value)
   },
 } as unknown as Parameters<typeof addExtension>[0])
 
 /** Replaces each −0 in arrays and plain objects. Only the parts that contain one are copied. */
-function keepingNegativeZeros(value: unknown): unknown {
+function wrapNegativeZeros(value: unknown): unknown {
   if (!hasNegativeZero(value)) return value
   if (typeof value === 'number') return new NegativeZero()
-  if (Array.isArray(value)) return value.map(keepingNegativeZeros)
-  return Object.fromEntries(Object.entries(value as object).map(([key, one]) => [key, keepingNegativeZeros(one)]))
+  if (Array.isArray(value)) return value.map(wrapNegativeZeros)
+  return Object.fromEntries(Object.entries(value as object).map(([key, field]) => [key, wrapNegativeZeros(field)]))
 }
 
 function hasNegativeZero(value: unknown): boolean {

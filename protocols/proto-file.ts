@@ -35,13 +35,25 @@ class WellFormedWriter extends protobuf.Writer {
  */
 export function protoFile(definitions: string): <Decoded = never>(name: string) => MessageType<Decoded> {
   let root: Root | null = null
+  const lookUpType = (name: string): protobuf.Type => {
+    root ??= protobuf.parse(header + definitions).root.resolveAll().root
+    return root.lookupType(name)
+  }
+
   return <Decoded>(name: string) => {
-    let known: protobuf.Type | null = null
-    const type = (): protobuf.Type =>
-      (known ??= (root ??= protobuf.parse(header + definitions).root.resolveAll().root).lookupType(name))
+    let cachedType: protobuf.Type | null = null
+    const type = (): protobuf.Type => {
+      cachedType ??= lookUpType(name)
+      return cachedType
+    }
+
     return {
-      encode: (message) =>
-        new Uint8Array(type().encode(type().fromObject(message), new WellFormedWriter()).finish(true)),
+      encode(message) {
+        const writer = type().encode(type().fromObject(message), new WellFormedWriter())
+        // `finish` need not copy the bytes, because the constructor does
+        const sharesWriterMemory = true
+        return new Uint8Array(writer.finish(sharesWriterMemory))
+      },
       decode(bytes) {
         const reader = new protobuf.Reader(bytes)
         reader.discardUnknown = false

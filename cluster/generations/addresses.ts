@@ -11,20 +11,26 @@ export type NodeOptions = Readonly<{
 }>
 
 export const defaultPeerPort = 7090
+/** Leaves room for the two ports that follow the peer port. */
 const peerPortMax = 65_533
+/** The characters of host names, and of IPv4 and IPv6 addresses. */
+const hostPattern = /^[\w.:-]*$/
 
 export const clientAddress = ({ host, port }: Address): Address => ({ host, port: port + 1 })
 export const routeAddress = ({ host, port }: Address): Address => ({ host, port: port + 2 })
 export const allAddresses = (peer: Address): Address[] => [peer, clientAddress(peer), routeAddress(peer)]
+
+const isValidPeerPort = (port: number): boolean => port > 0 && port <= peerPortMax
 
 /**
  * Reads `HOST`, `HOST:PORT`, or a URL as the status of the hive shows it.
  * @param what names the argument in an error.
  */
 export function parsePeerAddress(text: string, what: string, defaultPort = defaultPeerPort): Address {
-  const address = parseAddress(text.trim().replace(/^https:\/\/|\/$/g, ''), defaultPort)
-  if (address !== null && /^[\w.:-]*$/.test(address.host) && address.port > 0 && address.port <= peerPortMax)
-    return address
+  const withoutSchemeAndSlash = text.trim().replace(/^https:\/\/|\/$/g, '')
+  const address = parseAddress(withoutSchemeAndSlash, defaultPort)
+  if (address !== null && hostPattern.test(address.host) && isValidPeerPort(address.port)) return address
+
   throw new PromhiveError(
     'CONFIG_INVALID',
     `cannot use ${what}: give HOST or HOST:PORT, with a port from 1 to ${peerPortMax}`,

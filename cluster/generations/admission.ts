@@ -17,43 +17,50 @@ export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: num
 
 /** Disk space in addition to the replicas: for NATS, and for the records that wait while NATS is down (the spool). */
 const spareBytes = 64e6
+const bytesPerMb = 1e6
 
 const refusal = (why: string): Error => new PromhiveError('CONFIG_INVALID', `cannot join: ${why}`)
 const temporaryRefusal = (why: string): Error => new PromhiveError('UNAVAILABLE', `cannot join: ${why}`)
 
 export const tableOf = ({ table }: Introduction): ClusterTable => decodeTable(utf8Bytes(table))
 
-/** Where others will reach the new node: at its configured address, or else the one from which its request came. */
+/**
+ * Where other nodes will reach the new node: at its configured address, or else at `seenAs`, the IP address from which
+ * the member has received its request.
+ */
 export const addressOf = ({ advertised, listen }: NodeOptions, { seenAs }: Introduction): Address =>
   advertised ?? { host: seenAs, port: listen.port }
 
 /** Resolves `seed`, an address that the operator gave. Throws unless a node with the same secret listens there. */
 export async function findMember(client: PeerClient, seed: Address): Promise<Address> {
-  const where = printAddress(seed)
+  const seedText = printAddress(seed)
   const { kind, ip } = await client.identify(seed).catch((thrown: unknown) => {
-    const isUnknown = (thrown as NodeJS.ErrnoException).syscall === 'getaddrinfo'
-    const why = isUnknown
+    const isHostUnknown = (thrown as NodeJS.ErrnoException).syscall === 'getaddrinfo'
+    const why = isHostUnknown
       ? `this machine cannot resolve ${seed.host}, so give the IP address of a member`
-      : `${where} does not respond (${errnoOf(thrown) || 'timeout'}), so check that a hive runs there, and open its TCP ports ${seed.port} to ${seed.port + 2}`
+      : `${seedText} does not respond (${errnoOf(thrown) || 'timeout'}), so check that a hive runs there, and open its TCP ports ${seed.port} to ${seed.port + 2}`
     throw new PromhiveError('UNAVAILABLE', why)
   })
 
   if (kind === 'member') return { host: ip, port: seed.port }
   const why =
     kind === 'otherSecret'
-      ? `the hive at ${where} has another secret, so copy the secret from that machine`
-      : `${where} is not the peer port of a hive, so leave out the port, or give that of the member's --cluster.listen-address`
+      ? `the hive at ${seedText} has another secret, so copy the secret from that machine`
+      : `${seedText} is not the peer port of a hive, so leave out the port, or give that of the member's --cluster.listen-address`
   throw new PromhiveError('CONFIG_INVALID', why)
 }
 
-/** The checks that need no further request. */
+const drainAdvice = (node: string): string =>
+  `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
+
+/** For example, 0.9 for 0.9.1. */
+const withoutPatch = (version: string): string => version.split('.', 2).join('.')
+
+/** Checks release, clock, name, address, disk space and quorum, none of which needs a further request. */
 export function checkApplicant(applicant: Applicant, introduction: Introduction): void {
   const { name, release, freeBytes } = applicant
   const nodes = currentNodes(tableOf(introduction))
-  const drainAdvice = (node: string): string =>
-    `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
 
-  const withoutPatch = (version: string): string => version.split('.', 2).join('.')
   if (isOlderVersion(withoutPatch(release), withoutPatch(introduction.release)))
     throw refusal(
       `this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`,
@@ -69,6 +76,7 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
 
   if (nodes.some((node) => node.name === name))
     throw refusal(`the hive already has a node ${name}, so give another --cluster.name, or ${drainAdvice(name)}`)
+
   const url = peerUrl(addressOf(applicant, introduction))
   const occupant = nodes.find(({ address }) => address === url)
   if (occupant !== undefined)
@@ -79,7 +87,7 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
   const neededBytes = introduction.usedBytes + spareBytes
   if (freeBytes < neededBytes)
     throw refusal(
-      `the data needs ${Math.ceil(neededBytes / 1e6)} MB and ${Math.floor(freeBytes / 1e6)} MB are free, so make room first`,
+      `the data needs ${Math.ceil(neededBytes / bytesPerMb)} MB and ${Math.floor(freeBytes / bytesPerMb)} MB are free, so make room first`,
     )
 
   if (!introduction.hasQuorum)
@@ -94,28 +102,28 @@ export async function checkPorts(
   introduction: Introduction,
   { client, network }: Readonly<{ client: PeerClient; network: LocalNetwork }>,
 ): Promise<void> {
-  const own = addressOf(node, introduction)
-  const names = new Map(currentNodes(tableOf(introduction)).map(({ number, name }) => [number, name]))
+  const ownAddress = addressOf(node, introduction)
+  const namesByNumber = new Map(currentNodes(tableOf(introduction)).map(({ number, name }) => [number, name]))
   // `contacts` has the address of each node
-  const members = introduction.greeting.contacts.filter((contact) => introduction.alive.includes(contact.node))
+  const liveMembers = introduction.greeting.contacts.filter((contact) => introduction.alive.includes(contact.node))
 
-  const check = async (member: Address, name: string): Promise<void> => {
-    const closedThere = await network.closedPorts(member)
-    if (closedThere.length > 0)
+  const checkMember = async (member: Address, name: string): Promise<void> => {
+    const closedOnMember = await network.closedPorts(member)
+    if (closedOnMember.length > 0)
       throw temporaryRefusal(
-        `this machine cannot reach ${name} at ${member.host}, so open TCP port ${closedThere.join(', ')} in the firewall there`,
+        `this machine cannot reach ${name} at ${member.host}, so open TCP port ${closedOnMember.join(', ')} in the firewall there`,
       )
 
     // Asks the member which ports of this machine it cannot reach
-    const closedHere = await client.send(member, 'probe', own)
-    if (closedHere.length > 0)
+    const closedOnApplicant = await client.send(member, 'probe', ownAddress)
+    if (closedOnApplicant.length > 0)
       throw temporaryRefusal(
-        `${name} cannot reach this machine at ${own.host}, so open TCP port ${closedHere.join(', ')} in the firewall here, or give another --cluster.address`,
+        `${name} cannot reach this machine at ${ownAddress.host}, so open TCP port ${closedOnApplicant.join(', ')} in the firewall here, or give another --cluster.address`,
       )
   }
 
   // Members can only probe ports on which something listens
   await network.whileListening(node.listen, () =>
-    Promise.all(members.map((member) => check(member, names.get(member.node) ?? member.host))),
+    Promise.all(liveMembers.map((member) => checkMember(member, namesByNumber.get(member.node) ?? member.host))),
   )
 }

@@ -19,23 +19,23 @@ export class Chores {
 
   /**
    * Does nothing while the same task is still running. Never rejects.
-   * @param what identifies the task, and completes the message "This node cannot …".
+   * @param action identifies the task, and completes the message "This node cannot …".
    */
-  async run(what: string, task: () => Promise<void> | void): Promise<void> {
-    if (this.#running.has(what)) return
-    this.#running.add(what)
+  async run(action: string, task: () => Promise<void> | void): Promise<void> {
+    if (this.#running.has(action)) return
+    this.#running.add(action)
 
     try {
       const result = task()
       // A synchronous task is not awaited, so that it can run again within the same turn of the event loop
       if (result !== undefined) await result
-      this.#failures.delete(what)
+      this.#failures.delete(action)
     } catch (thrown) {
-      const text = `This node cannot ${what}: ${messageOf(thrown)}`
-      if (!this.#failures.has(what)) this.#logger.warn({}, text)
-      this.#failures.set(what, text)
+      const message = `This node cannot ${action}: ${messageOf(thrown)}`
+      if (!this.#failures.has(action)) this.#logger.warn({}, message)
+      this.#failures.set(action, message)
     } finally {
-      this.#running.delete(what)
+      this.#running.delete(action)
     }
   }
 }

@@ -47,7 +47,9 @@ export type StartDependencies = Readonly<{
 export type Start = Readonly<{ role: 'member' | 'joiner' | 'founder'; state: RosterState }>
 
 const founderNumber = 1
-const retries: RestartPolicy = { firstMs: 500, maxMs: 4_000, quietMs: joinMsMax }
+/** A contact is a node's address with a version, which grows whenever the address changes. */
+const firstContactVersion = 1
+const joinBackOff: RestartPolicy = { firstMs: 500, maxMs: 4_000, quietMs: joinMsMax }
 
 export async function firstRoster(deps: StartDependencies): Promise<Start> {
   const { storedMember, server, disk, dataDirectory, seeds } = deps
@@ -57,10 +59,11 @@ export async function firstRoster(deps: StartDependencies): Promise<Start> {
 
   // A stored roster without a node number shows an interrupted join. Such a node must not found a second hive
   const stored = readRoster(disk, dataDirectory)
-  const interrupted = stored?.own.node === unnumbered && seeds.length > 0 ? stored : null
-  const mayFound = deps.mayFound && interrupted === null
+  const wasJoinInterrupted = stored?.own.node === unnumbered && seeds.length > 0
+  const interruptedJoin = wasJoinInterrupted ? stored : null
+  const mayFound = deps.mayFound && interruptedJoin === null
 
-  const joined = await untilAdmitted(deps, mayFound, interrupted)
+  const joined = await tryToJoin(deps, mayFound, interruptedJoin)
   return joined === null ? { role: 'founder', state: founderRoster(deps) } : { role: 'joiner', state: joined }
 }
 
@@ -87,32 +90,33 @@ function rebuildRoster(member: StoredMember, dataDirectory: string): RosterState
       `cannot use --cluster.secret-file: ${dataDirectory} belongs to a hive with external NATS servers. Start it with --cluster.nats, or start a new hive on a backup`,
     )
 
-  // A contact is a node's address with a version, which grows when the address changes
   const contacts = contactsIn(table)
-  return { generation: table.nats, own: contacts.find(({ node }) => node === member.number)!, contacts }
+  const ownContact = contacts.find(({ node }) => node === member.number)!
+  return { generation: table.nats, own: ownContact, contacts }
 }
 
 function founderRoster({ node, random }: StartDependencies): RosterState {
+  const onlyServer = serverOn({ number: founderNumber, name: node.name })
   return {
-    generation: firstGeneration([serverOn({ number: founderNumber, name: node.name })], random),
+    generation: firstGeneration([onlyServer], random),
     // This may be a loopback address, until the first joining node reveals the real one
-    own: { ...locally(node.listen), node: founderNumber, version: 1 },
+    own: { ...locally(node.listen), node: founderNumber, version: firstContactVersion },
     contacts: [],
   }
 }
 
 /**
  * Tries the seeds until the checks for a join pass. Null if this node may found a hive, and no member responds.
- * @param interrupted the stored roster of an earlier join that did not finish; null if there is none.
+ * @param interruptedJoin the stored roster of an earlier join that did not finish; null if there is none.
  */
-async function untilAdmitted(
+async function tryToJoin(
   deps: StartDependencies,
   mayFound: boolean,
-  interrupted: RosterState | null,
+  interruptedJoin: RosterState | null,
 ): Promise<RosterState | null> {
   const { seeds, client, clock, random, logger } = deps
-  const endMs = clock.monotonicMs() + joinMsMax
-  const logged = new Set<string>()
+  const deadlineMs = clock.monotonicMs() + joinMsMax
+  const loggedMessages = new Set<string>()
   let hasFoundMember = false
 
   for (let failures = 0; ; failures++) {
@@ -120,25 +124,26 @@ async function untilAdmitted(
       try {
         const member = await findMember(client, seed)
         hasFoundMember = true
-        return await joinerRoster(member, deps, interrupted)
+        return await joinerRoster(member, deps, interruptedJoin)
       } catch (thrown) {
         const isTemporary = thrown instanceof PromhiveError && thrown.code !== 'CONFIG_INVALID'
-        if (!isTemporary || clock.monotonicMs() > endMs) throw thrown
+        if (!isTemporary || clock.monotonicMs() > deadlineMs) throw thrown
 
-        if (!logged.has(thrown.message)) logger.warn({ why: thrown.message }, 'This node cannot join a hive yet')
-        logged.add(thrown.message)
+        if (!loggedMessages.has(thrown.message))
+          logger.warn({ why: thrown.message }, 'This node cannot join a hive yet')
+        loggedMessages.add(thrown.message)
       }
     }
 
     if (mayFound && !hasFoundMember) return null
-    await clock.sleep(backOffMs(retries, failures, random))
+    await clock.sleep(backOffMs(joinBackOff, failures, random))
   }
 }
 
 async function joinerRoster(
   member: Address,
   deps: StartDependencies,
-  interrupted: RosterState | null,
+  interruptedJoin: RosterState | null,
 ): Promise<RosterState> {
   const { node, hiveName, release, skewMsMax, client, clock, disk, dataDirectory } = deps
   // The member describes its hive. `dialed` tells it under which host this node has reached it
@@ -150,12 +155,15 @@ async function joinerRoster(
       `cannot join: the hive has another name, so give --cluster.hive=${introduction.hiveName}`,
     )
 
-  // `root` identifies the hive. An interrupted join of the same hive has passed the checks, which could now fail
-  // because the table already has this node's name
-  if (interrupted?.generation.root !== generation.root) {
+  // `root` identifies the hive. An interrupted join of the same hive has already passed the checks. They could fail if
+  // they were repeated, because the table may have this node's name by now
+  const hasPassedChecks = interruptedJoin?.generation.root === generation.root
+  if (!hasPassedChecks) {
     const freeBytes = freeBytesOf(disk, dataDirectory)
     checkApplicant({ ...node, release, skewMsMax, freeBytes, nowMs: clock.nowMs() }, introduction)
     await checkPorts(node, introduction, deps)
   }
-  return { generation, own: { ...addressOf(node, introduction), node: unnumbered, version: 1 }, contacts }
+
+  const ownContact = { ...addressOf(node, introduction), node: unnumbered, version: firstContactVersion }
+  return { generation, own: ownContact, contacts }
 }

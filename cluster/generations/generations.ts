@@ -45,7 +45,7 @@ export class Generations {
   readonly #chores: Chores
   readonly #changeHandlers: (() => void)[] = []
   /** Null until the node has become a member. */
-  #joined: Readonly<{ member: HiveMember; changes: ServerChanges }> | null = null
+  #membership: Readonly<{ member: HiveMember; changes: ServerChanges }> | null = null
   #stopPolling = (): void => {}
 
   // When the slower tasks are next due, by the monotonic clock
@@ -57,7 +57,7 @@ export class Generations {
     this.isFounder = role === 'founder'
     this.#deps = deps
     this.#roster = new Roster(state, deps.node, deps.network)
-    this.#greetings = new Greetings({ ...deps, roster: this.#roster, own: () => this.#ownGreeting() })
+    this.#greetings = new Greetings({ ...deps, roster: this.#roster, ownGreeting: () => this.#ownGreeting() })
     this.#chores = new Chores(deps.logger)
     this.#cleanupDueMs = deps.clock.monotonicMs() + oldStorageKeptMs
   }
@@ -76,18 +76,19 @@ export class Generations {
 
   /** The URL of this node's peer port, at which it takes the direct requests of other nodes. */
   get address(): string {
-    return peerUrl(this.#roster.own)
+    return peerUrl(this.#roster.ownContact)
   }
 
   /** Where the NATS client connects. The node's own server is first, because it survives the loss of other machines. */
   get serverAddresses(): Address[] {
-    const own = runsNats(this.current, this.#roster.own.node) ? [locally(this.#deps.node.listen)] : []
-    return [...own, ...this.#otherServers].map(clientAddress)
+    const hasLocalServer = runsNats(this.current, this.#roster.ownContact.node)
+    const localServers = hasLocalServer ? [locally(this.#deps.node.listen)] : []
+    return [...localServers, ...this.#otherServers].map(clientAddress)
   }
 
   /** Whether the servers are about to be replaced, so that their logs must not grow. */
   get isRetiring(): boolean {
-    return this.#joined !== null && this.#joined.changes.preparation !== null
+    return this.#membership !== null && this.#membership.changes.preparation !== null
   }
 
   /** Describes a change of the servers that is due or in progress; null if there is none. */
@@ -105,7 +106,7 @@ export class Generations {
     const { listener, network } = this.#deps
     const roster = this.#roster
     const changes = new ServerChanges({ ...this.#deps, member, roster, greetings: this.#greetings })
-    this.#joined = { member, changes }
+    this.#membership = { member, changes }
 
     roster.setNumber(member.number)
     roster.merge(contactsIn(member.table()))
@@ -118,7 +119,7 @@ export class Generations {
       roster.noteOwnHost(dialed)
       return this.#introduction(member, from)
     })
-    this.#poll()
+    this.#runPeriodicTasks()
   }
 
   drainDead(dead: readonly NodeId[]): Promise<void> {
@@ -142,25 +143,25 @@ export class Generations {
   }
 
   get #memberParts(): StatusDependencies {
-    assert(this.#joined !== null, 'the node is not a member yet')
-    return { ...this.#joined, roster: this.#roster, greetings: this.#greetings, chores: this.#chores }
+    assert(this.#membership !== null, 'the node is not a member yet')
+    return { ...this.#membership, roster: this.#roster, greetings: this.#greetings, chores: this.#chores }
   }
 
   get #hasWorkingNats(): boolean {
-    return this.#joined?.member.hasWorkingNats() === true
+    return this.#membership?.member.hasWorkingNats() === true
   }
 
   async #start(role: Start['role']): Promise<void> {
     const { server, disk, dataDirectory, clock } = this.#deps
     if (role !== 'member') this.#roster.save(disk, dataDirectory)
-    await this.#listen()
+    await this.#openPeerPort()
     // The hive may have changed its servers while this node was down
     await this.#greet()
     // Fetch the target files before joining, or this node would be assigned targets that it does not know
     await this.#shareFiles()
 
-    this.#roster.onChange = () => void this.#followRoster()
-    const serverStart = this.#followRoster()
+    this.#roster.onChange = () => void this.#applyRoster()
+    const serverStart = this.#applyRoster()
     // A returning member can work without NATS, so it waits only briefly
     if (role === 'member') await Promise.race([serverStart, clock.sleep(serverWaitMs)])
     else await serverStart
@@ -168,26 +169,26 @@ export class Generations {
     if (role === 'founder' && server.problem !== null)
       throw new PromhiveError('UNAVAILABLE', `cannot found a hive: ${server.problem}`)
 
-    this.#stopPolling = every(clock, pollEveryMs, () => this.#poll())
+    this.#stopPolling = every(clock, pollEveryMs, () => this.#runPeriodicTasks())
   }
 
-  #poll(): void {
+  #runPeriodicTasks(): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    // Quiet: NATS works, and no change of its servers is due
-    const isQuiet = this.#hasWorkingNats && this.progress === null
+    // The hive is steady if NATS works, and no change of its servers is due
+    const isSteady = this.#hasWorkingNats && this.progress === null
 
     // These two only have work to do if an earlier attempt has failed
-    void this.#listen()
+    void this.#openPeerPort()
     void this.#saveRoster()
 
-    if (!isQuiet || nowMs >= this.#greetingDueMs) void this.#greet()
+    if (!isSteady || nowMs >= this.#greetingDueMs) void this.#greet()
     if (nowMs >= this.#sharingDueMs) void this.#shareFiles()
 
-    void this.#chores.run('change the NATS servers', () => this.#joined?.changes.poll())
-    void this.#chores.run('remove the storage of former NATS servers', () => this.#removeOldStorage(isQuiet))
+    void this.#chores.run('change the NATS servers', () => this.#membership?.changes.poll())
+    void this.#chores.run('remove the storage of former NATS servers', () => this.#removeOldStorage(isSteady))
   }
 
-  #listen(): Promise<void> {
+  #openPeerPort(): Promise<void> {
     return this.#chores.run('open the peer port', () => this.#deps.listener.listen())
   }
 
@@ -200,57 +201,60 @@ export class Generations {
     const { files, clock } = this.#deps
     this.#sharingDueMs = clock.monotonicMs() + shareEveryMs
     return this.#chores.run('share the targets of `promhive add`', () =>
-      files.poll(this.#roster.others, (node) => this.#greetings.of(node)),
+      files.poll(this.#roster.otherContacts, (node) => this.#greetings.latestFrom(node)),
     )
   }
 
   #greet(): Promise<void> {
     this.#greetingDueMs = this.#deps.clock.monotonicMs() + quietGreetingEveryMs
 
-    const contacts = this.#roster.others.filter(({ node }) => this.#shouldGreet(node))
+    const contacts = this.#roster.otherContacts.filter(({ node }) => this.#shouldGreet(node))
     // Without NATS, the roster may be outdated, so the addresses of --cluster.join are tried too
     const seeds = this.#hasWorkingNats ? [] : this.#deps.seeds
     return this.#chores.run('greet the other nodes', () => this.#greetings.exchange(contacts, seeds))
   }
 
   #shouldGreet(node: NodeId): boolean {
-    const table = this.#joined?.member.table()
-    if (table === undefined || !hasLeft(nodeOf(table, node))) return true
+    const table = this.#membership?.member.table()
+    const isFormerMember = table !== undefined && hasLeft(nodeOf(table, node))
+    if (!isFormerMember) return true
 
     // A node that the last takeover gave up may be alive behind a partition, and have made a takeover of its own
-    return this.current.takeovers.at(-1)?.dead.includes(node) === true
+    const lastTakeover = this.current.takeovers.at(-1)
+    return lastTakeover !== undefined && lastTakeover.dead.includes(node)
   }
 
   /** Saves the roster, and makes the NATS client and this node's server match it. */
-  #followRoster(): Promise<void> {
+  #applyRoster(): Promise<void> {
     void this.#saveRoster()
     for (const handler of this.#changeHandlers) handler()
     return this.#deps.server.follow(this.#serverPlan())
   }
 
   get #otherServers(): Address[] {
-    const { others, generation } = this.#roster
-    return others.filter(({ node }) => runsNats(generation, node)).map(({ host, port }) => ({ host, port }))
+    const { otherContacts, generation } = this.#roster
+    return otherContacts.filter(({ node }) => runsNats(generation, node)).map(({ host, port }) => ({ host, port }))
   }
 
   /** How to run this node's NATS server; null if it should run none. */
   #serverPlan(): ServerPlan | null {
-    const { generation, own } = this.#roster
-    const server = generation.servers.find(({ node }) => node === own.node)
+    const { generation, ownContact } = this.#roster
+    const server = generation.servers.find(({ node }) => node === ownContact.node)
     if (server === undefined) return null
 
-    const cluster =
-      generation.servers.length === 1 ? null : { own: { host: own.host, port: own.port }, others: this.#otherServers }
+    const isOnlyServer = generation.servers.length === 1
+    const ownAddress = { host: ownContact.host, port: ownContact.port }
+    const cluster = isOnlyServer ? null : { own: ownAddress, others: this.#otherServers }
     return { generationId: generation.id, name: server.name, cluster }
   }
 
   #ownGreeting(): Greeting {
-    const { own, generation, all } = this.#roster
+    const { ownContact, generation, allContacts } = this.#roster
     return {
-      node: own.node,
+      node: ownContact.node,
       generation,
-      contacts: all,
-      preparation: this.#joined?.changes.preparation ?? null,
+      contacts: allContacts,
+      preparation: this.#membership?.changes.preparation ?? null,
       problem: this.#deps.server.problem ?? '',
       ...this.#deps.files.digests,
     }
@@ -265,13 +269,13 @@ export class Generations {
     // Reading the table also tests whether NATS has a quorum
     const [refresh] = await Promise.allSettled([member.refreshTable()])
     const table = member.table()
-    const numbers = currentNodes(table).map(({ number }) => number)
+    const nodeNumbers = currentNodes(table).map(({ number }) => number)
 
     return {
       greeting: this.#ownGreeting(),
       table: utf8Text(encodeTable(table)),
       hasQuorum: refresh.status === 'fulfilled' && !member.isPartitioned(),
-      alive: numbers.filter((number) => member.isAlive(number)),
+      alive: nodeNumbers.filter((number) => member.isAlive(number)),
       hiveName,
       release,
       nowMs: clock.nowMs(),
@@ -281,13 +285,14 @@ export class Generations {
   }
 
   /** Removes the NATS data of earlier generations, once the hive has no replicas left to move or repair. */
-  #removeOldStorage(isQuiet: boolean): void {
+  #removeOldStorage(isSteady: boolean): void {
     const { server, clock } = this.#deps
     const nowMs = clock.monotonicMs()
-    if (!isQuiet) this.#cleanupDueMs = nowMs + oldStorageKeptMs
+    // Every disturbance restarts the wait
+    if (!isSteady) this.#cleanupDueMs = nowMs + oldStorageKeptMs
     if (nowMs < this.#cleanupDueMs) return
 
     this.#cleanupDueMs = nowMs + oldStorageKeptMs
-    if (this.#joined?.member.isHiveSettled() === true) server.removeOthers(this.current.id)
+    if (this.#membership?.member.isHiveSettled() === true) server.removeOtherStorage(this.current.id)
   }
 }

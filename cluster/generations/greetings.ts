@@ -18,8 +18,7 @@ export type GreetingDependencies = Readonly<{
   roster: Roster
   client: PeerClient
   listener: PeerListener
-  /** Returns this node's greeting. */
-  own: () => Greeting
+  ownGreeting: () => Greeting
   clock: Clock
   logger: Logger
 }>
@@ -37,43 +36,47 @@ const conflictTexts = {
 
 export class Greetings {
   readonly #deps: GreetingDependencies
-  readonly #latest = new Map<NodeId, Greeting>()
+  readonly #latestByNode = new Map<NodeId, Greeting>()
   /** When each conflict was last seen, by its description. */
-  readonly #conflicts = new Map<string, number>()
+  readonly #conflictSeenMs = new Map<string, number>()
   readonly #addressesWithOtherSecret = new Set<string>()
 
   constructor(deps: GreetingDependencies) {
     this.#deps = deps
     deps.listener.handle('greet', ({ greeting, dialed }, from) => {
       this.#receive(greeting, from, dialed)
-      return { greeting: deps.own(), seenAs: from }
+      return { greeting: deps.ownGreeting(), seenAs: from }
     })
   }
 
   /** A node's latest greeting; undefined if the last attempt to greet that node has failed. */
-  of(node: NodeId): Greeting | undefined {
-    return node === this.#deps.roster.own.node ? this.#deps.own() : this.#latest.get(node)
+  latestFrom(node: NodeId): Greeting | undefined {
+    const isThisNode = node === this.#deps.roster.ownContact.node
+    return isThisNode ? this.#deps.ownGreeting() : this.#latestByNode.get(node)
   }
 
   /** Whether the node runs, but the last greeting has failed because the node has another secret. */
   hasOtherSecret(node: NodeId): boolean {
-    const contact = this.#deps.roster.others.find((other) => other.node === node)
+    const contact = this.#deps.roster.otherContacts.find((other) => other.node === node)
     return contact !== undefined && this.#addressesWithOtherSecret.has(printAddress(contact))
   }
 
   /** Describes the nodes that have the secret, but cannot be part of this hive. */
   conflicts(): string[] {
     const sinceMs = this.#deps.clock.monotonicMs() - conflictKeptMs
-    for (const [text, seenMs] of this.#conflicts) if (seenMs < sinceMs) this.#conflicts.delete(text)
-    return [...this.#conflicts.keys()]
+    for (const [text, seenMs] of this.#conflictSeenMs) if (seenMs < sinceMs) this.#conflictSeenMs.delete(text)
+    return [...this.#conflictSeenMs.keys()]
   }
 
-  /** Never rejects. @param seeds further addresses at which a member may be. */
+  /**
+   * Greets all contacts and seeds at once. Never rejects.
+   * @param seeds further addresses at which a member may be.
+   */
   async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
     const greetContact = async (contact: Contact): Promise<void> => {
       const greeting = await this.#greet(contact, greetingTimeoutMs)
       // Another node may have taken over the address
-      if (greeting?.node !== contact.node) this.#latest.delete(contact.node)
+      if (greeting?.node !== contact.node) this.#latestByNode.delete(contact.node)
     }
     await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, greetingTimeoutMs))])
   }
@@ -83,28 +86,27 @@ export class Greetings {
    * one.
    */
   async survey(): Promise<ReadonlyMap<NodeId, Greeting>> {
-    const { roster, own } = this.#deps
-    const responses = await Promise.all(roster.others.map((contact) => this.#greet(contact, surveyTimeoutMs)))
-    return new Map(
-      [...responses, own()].filter((greeting) => greeting !== null).map((greeting) => [greeting.node, greeting]),
-    )
+    const { roster, ownGreeting } = this.#deps
+    const responses = await Promise.all(roster.otherContacts.map((contact) => this.#greet(contact, surveyTimeoutMs)))
+    const greetings = [...responses, ownGreeting()].filter((greeting) => greeting !== null)
+    return new Map(greetings.map((greeting) => [greeting.node, greeting]))
   }
 
   /** Null unless a node of this hive responds. */
   async #greet(address: Address, timeoutMs: number): Promise<Greeting | null> {
-    const { client, own } = this.#deps
-    const where = printAddress(address)
+    const { client, ownGreeting } = this.#deps
+    const addressText = printAddress(address)
 
     let response: MemberResponse<'greet'>
     try {
-      response = await client.send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs)
+      response = await client.send(address, 'greet', { greeting: ownGreeting(), dialed: address.host }, timeoutMs)
     } catch (thrown) {
-      if (client.hasOtherSecret(thrown)) this.#addressesWithOtherSecret.add(where)
-      else this.#addressesWithOtherSecret.delete(where)
+      if (client.hasOtherSecret(thrown)) this.#addressesWithOtherSecret.add(addressText)
+      else this.#addressesWithOtherSecret.delete(addressText)
       return null
     }
 
-    this.#addressesWithOtherSecret.delete(where)
+    this.#addressesWithOtherSecret.delete(addressText)
     const isOfThisHive = this.#receive(response.greeting, address.host, response.seenAs)
     return isOfThisHive ? response.greeting : null
   }
@@ -113,17 +115,17 @@ export class Greetings {
    * Updates the roster from a greeting. Returns whether the sender belongs to this hive.
    * @param ownHost the host under which the sender knows this node.
    */
-  #receive(greeting: Greeting, host: string, ownHost: string): boolean {
+  #receive(greeting: Greeting, senderHost: string, ownHost: string): boolean {
     const { roster, clock, logger } = this.#deps
     const relation = relationOf(greeting.generation, roster.generation)
     if (relation === 'foreign' || relation === 'diverged') {
-      const text = conflictTexts[relation](host)
+      const text = conflictTexts[relation](senderHost)
       if (!this.conflicts().includes(text)) logger.error({}, text)
-      this.#conflicts.set(text, clock.monotonicMs())
+      this.#conflictSeenMs.set(text, clock.monotonicMs())
       return false
     }
 
-    this.#latest.set(greeting.node, greeting)
+    this.#latestByNode.set(greeting.node, greeting)
     roster.noteOwnHost(ownHost)
     roster.merge(greeting.contacts)
     if (relation === 'newer') roster.adopt(greeting.generation)

@@ -19,13 +19,14 @@ export type EndpointSources = Readonly<{
   tester: Pick<RouteTester, 'proxyOf'>
 }>
 
+/** About this many targets on other machines are tested at most. */
 const endpointsMax = 256
 
 /**
  * Classifies a target on loopback. A new machine needs its own prober (such as the blackbox exporter) and node exporter
  * on loopback. Returns null for other loopback targets, which the machine does not need.
  */
-function localKindOf({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
+function classifyLoopbackTarget({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
   if (isProbeUrl(scrapeUrl)) return 'prober'
   if (scrapePool !== 'node') return null
 
@@ -43,12 +44,13 @@ export async function hiveEndpoints(sources: EndpointSources): Promise<Endpoint[
 /** The address to test is that of the route's proxy if it has one, and otherwise that of its server. */
 function endpointOf(kind: Endpoint['kind'], route: ServerRoute, { tester }: EndpointSources): Endpoint {
   const hasProxySettings = Object.keys(route.proxy).length > 0
-  return { ...(tester.proxyOf(route) ?? route.server), kind, ...(hasProxySettings && { route }) }
+  const address = tester.proxyOf(route) ?? route.server
+  return hasProxySettings ? { ...address, kind, route } : { ...address, kind }
 }
 
 function scrapedEndpoints(targets: readonly ScrapedTarget[], sources: EndpointSources): Endpoint[] {
   const settingsByJob = new Map(sources.jobs().map(({ jobName, http }) => [jobName, http]))
-  const found = new Map<string, Readonly<{ kind: Endpoint['kind']; route: ServerRoute }>>()
+  const endpointsByRoute = new Map<string, Readonly<{ kind: Endpoint['kind']; route: ServerRoute }>>()
   for (const target of targets.filter(({ health }) => health === 'up')) {
     // The route of a job that only other nodes have is unknown
     const settings = settingsByJob.get(target.scrapePool)
@@ -56,13 +58,13 @@ function scrapedEndpoints(targets: readonly ScrapedTarget[], sources: EndpointSo
     if (route === null) continue
 
     // Behind a proxy, a loopback address stands for the proxy's machine
-    const kind =
-      isLoopbackUrl(target.scrapeUrl) && sources.tester.proxyOf(route) === null ? localKindOf(target) : 'remote'
-    if (kind !== null) found.set(JSON.stringify(route), { kind, route })
+    const isOnNodeItself = isLoopbackUrl(target.scrapeUrl) && sources.tester.proxyOf(route) === null
+    const kind = isOnNodeItself ? classifyLoopbackTarget(target) : 'remote'
+    if (kind !== null) endpointsByRoute.set(JSON.stringify(route), { kind, route })
   }
 
   // Keeps all local endpoints, and an evenly spaced sample of the remote ones
-  const step = Math.ceil(found.size / endpointsMax)
-  const sample = [...found.values()].filter(({ kind }, i) => kind !== 'remote' || i % step === 0)
+  const step = Math.ceil(endpointsByRoute.size / endpointsMax)
+  const sample = [...endpointsByRoute.values()].filter(({ kind }, i) => kind !== 'remote' || i % step === 0)
   return sample.map(({ kind, route }) => endpointOf(kind, route, sources))
 }

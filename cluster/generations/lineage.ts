@@ -7,23 +7,26 @@ import { lineageHeader } from '../../protocols/bus/member-messages.ts'
 import { lineageOf, type Generation } from '../../protocols/bus/nats-generation.ts'
 import type { Http } from '../../src/core/ports/http.ts'
 
-/** This node's side. `current` describes its NATS servers, and lists the takeovers that led to them. */
-type Side = Readonly<{ current: Generation }>
+/** `current` describes the NATS servers that this node uses, and lists the takeovers that led to them. */
+type GenerationSource = Readonly<{ current: Generation }>
 
 /** Adds this node's lineage to all requests. */
-export function withLineage(http: Http, side: Side): Http {
+export function withLineage(http: Http, generations: GenerationSource): Http {
   return {
     client(options) {
       const client = http.client(options)
       return {
-        request: (request) =>
-          client.request({ ...request, headers: { ...request.headers, [lineageHeader]: lineageOf(side.current) } }),
+        request(request) {
+          const headers = { ...request.headers, [lineageHeader]: lineageOf(generations.current) }
+          return client.request({ ...request, headers })
+        },
         close: () => client.close(),
       }
     },
   }
 }
 
-export function hasOwnLineage(headers: Readonly<Record<string, unknown>>, side: Side): boolean {
-  return headers[lineageHeader] === lineageOf(side.current)
+/** Whether a request with these headers comes from a node of this node's lineage. */
+export function hasOwnLineage(headers: Readonly<Record<string, unknown>>, generations: GenerationSource): boolean {
+  return headers[lineageHeader] === lineageOf(generations.current)
 }

@@ -3,7 +3,8 @@
 import type { Generation } from '../../protocols/bus/nats-generation.ts'
 import type { Random } from '../../src/core/ports/random.ts'
 
-const newId = (random: Random): string => Buffer.from(random.bytes(8)).toString('hex')
+const idBytes = 8
+const newId = (random: Random): string => Buffer.from(random.bytes(idBytes)).toString('hex')
 
 /** The generation with which a hive is founded. All later ones keep its id as `root`, which identifies the hive. */
 export function firstGeneration(servers: Generation['servers'], random: Random): Generation {

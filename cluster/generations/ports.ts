@@ -78,7 +78,7 @@ export interface LocalServer {
    */
   follow(plan: ServerPlan | null): Promise<void>
   /** Removes the storage of all generations but this one. */
-  removeOthers(generationId: string): void
+  removeOtherStorage(generationId: string): void
   close(): Promise<void>
 }
 
@@ -98,7 +98,7 @@ export interface StoredMember {
   alreadyRunningAt(address: string): Error
 }
 
-/** This node as a running member of the hive. */
+/** This node as a running member of the hive. The planner is the one node that plans changes of the hive's table. */
 export interface HiveMember {
   readonly number: NodeId
   /** After this long without a heartbeat, a node counts as down. */
@@ -114,7 +114,6 @@ export interface HiveMember {
 
   /** Whether the storage is open, and no newer process has replaced this one. */
   isActive(): boolean
-  /** Whether this is the one node that plans changes of the table. */
   isPlanner(): boolean
   /** Whether this node has lost contact with the hive through NATS. */
   isPartitioned(): boolean

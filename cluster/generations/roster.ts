@@ -2,7 +2,7 @@
 // and a contact for each node. A contact is an address with a version, which its node increases when the address
 // changes.
 //
-// The file is outside ‹data›/promhive, which is emptied when a node brings samples into a hive.
+// The file is outside ‹data›/promhive, because that folder is emptied when a server joins a hive with its own samples.
 //
 //   ‹data›/cluster/roster.json   {generation, own, contacts, check}
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -20,18 +20,22 @@ import type { LocalNetwork } from './ports.ts'
 /** The number of a joining node, until the hive assigns one. */
 export const unnumbered: NodeId = 0
 
+/** `own` is the contact of this node. */
 export type RosterState = Readonly<{ generation: Generation; own: Contact; contacts: readonly Contact[] }>
 
-const contact = object({ node: count, host: text, port: count, version: count })
+const contactShape = object({ node: count, host: text, port: count, version: count })
 const format: StateFormat<RosterState> = {
-  shape: object({ generation: generationShape, own: contact, contacts: list(contact) }),
+  shape: object({ generation: generationShape, own: contactShape, contacts: list(contactShape) }),
 }
 
-const pathIn = (dataDirectory: string): string => `${dataDirectory}/cluster/roster.json`
+/** Lower than the version of any contact. */
+const versionOfUnknownNode = -1
+
+const rosterPath = (dataDirectory: string): string => `${dataDirectory}/cluster/roster.json`
 
 /** Null if the file is missing or damaged. */
 export function readRoster(disk: Disk, dataDirectory: string): RosterState | null {
-  return readState(disk, pathIn(dataDirectory), format).value
+  return readState(disk, rosterPath(dataDirectory), format).value
 }
 
 /** The contacts of all nodes in the table. They get the lowest version, because the table may be outdated. */
@@ -39,7 +43,7 @@ export const contactsIn = ({ nodes }: ClusterTable): Contact[] =>
   nodes.map(({ number, address }) => ({ ...parsePeerAddress(address, address), node: number, version: 0 }))
 
 const isLoopback = (host: string): boolean => isLoopbackUrl(peerUrl({ host, port: 0 }))
-const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
+const isSameAddress = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
 
 export class Roster {
   onChange: () => void = () => {}
@@ -54,76 +58,81 @@ export class Roster {
     this.#state = state
     this.#isAddressGiven = advertised !== null
     this.#network = network
-    this.#moveTo(advertised ?? { host: state.own.host, port: listen.port })
+    this.#setOwnAddress(advertised ?? { host: state.own.host, port: listen.port })
   }
 
   get generation(): Generation {
     return this.#state.generation
   }
 
-  get own(): Contact {
+  get ownContact(): Contact {
     return this.#state.own
   }
 
-  get others(): readonly Contact[] {
-    return this.#state.contacts.filter(({ node }) => node !== this.own.node)
+  get otherContacts(): readonly Contact[] {
+    return this.#state.contacts.filter(({ node }) => node !== this.ownContact.node)
   }
 
-  get all(): readonly Contact[] {
-    return this.own.node === unnumbered ? this.others : [this.own, ...this.others]
+  /** Includes this node's contact once the node has a number. */
+  get allContacts(): readonly Contact[] {
+    return this.ownContact.node === unnumbered ? this.otherContacts : [this.ownContact, ...this.otherContacts]
   }
 
   adopt(generation: Generation): void {
-    this.#change({ generation })
+    this.#update({ generation })
   }
 
   setNumber(node: NodeId): void {
-    this.#change({ own: { ...this.own, node } })
+    this.#update({ own: { ...this.ownContact, node } })
   }
 
   /** Keeps the newest address of each node. */
   merge(contacts: readonly Contact[]): void {
-    const { own } = this
+    const { ownContact } = this
     // After a restore of the data directory, others may remember this node at another address, with a version that is
     // at least as high. Raise the version, so that the current address wins
-    const remembered = contacts.find(({ node }) => node === own.node)
-    if (remembered !== undefined && remembered.version >= own.version && !isSame(remembered, own))
-      this.#change({ own: { ...own, version: remembered.version + 1 } })
+    const remembered = contacts.find(({ node }) => node === ownContact.node)
+    const hasOtherAddress = remembered !== undefined && !isSameAddress(remembered, ownContact)
+    if (hasOtherAddress && remembered.version >= ownContact.version)
+      this.#update({ own: { ...ownContact, version: remembered.version + 1 } })
 
-    const known = new Map(this.others.map((one) => [one.node, one]))
-    // For an unknown node, -1 lets any version win
-    const newer = contacts.filter(
-      ({ node, version }) => node !== own.node && version > (known.get(node)?.version ?? -1),
-    )
-    for (const one of newer) known.set(one.node, one)
-    if (newer.length > 0) this.#change({ contacts: [...known.values()] })
+    const contactsByNode = new Map(this.otherContacts.map((contact) => [contact.node, contact]))
+    const isNewer = ({ node, version }: Contact): boolean =>
+      version > (contactsByNode.get(node)?.version ?? versionOfUnknownNode)
+    const newerContacts = contacts.filter((contact) => contact.node !== ownContact.node && isNewer(contact))
+    for (const contact of newerContacts) contactsByNode.set(contact.node, contact)
+    if (newerContacts.length > 0) this.#update({ contacts: [...contactsByNode.values()] })
   }
 
   /**
    * Takes note of a host under which another machine knows this one. The first node learns its address in this way, and
-   * so does a machine that has got a new one. An address that the machine still has is kept, because it may have
+   * so does a machine whose address has changed. An address that the machine still has is kept, because it may have
    * several.
+   * @param host '' if the other machine has named none.
    */
   noteOwnHost(host: string): void {
-    const { host: current, port } = this.own
-    if (this.#isAddressGiven || host === '' || host === current || isLoopback(host)) return
+    if (this.#isAddressGiven || host === '') return
+    const { host: currentHost, port } = this.ownContact
+    if (host === currentHost || isLoopback(host)) return
 
-    const hasNewAddress = this.#network.hasAddress(host) && !this.#network.hasAddress(current)
-    if (isLoopback(current) || hasNewAddress) this.#moveTo({ host, port })
+    const hasNewAddress = this.#network.hasAddress(host) && !this.#network.hasAddress(currentHost)
+    if (isLoopback(currentHost) || hasNewAddress) this.#setOwnAddress({ host, port })
   }
 
   /** Does nothing if the file is up to date. */
   save(disk: Disk, dataDirectory: string): void {
-    if (this.#saved !== this.#state) writeState(disk, pathIn(dataDirectory), format, this.#state)
+    if (this.#saved !== this.#state) writeState(disk, rosterPath(dataDirectory), format, this.#state)
     this.#saved = this.#state
   }
 
-  #moveTo({ host, port }: Address): void {
-    const { own } = this
-    if (!isSame(own, { host, port })) this.#change({ own: { node: own.node, host, port, version: own.version + 1 } })
+  #setOwnAddress({ host, port }: Address): void {
+    if (isSameAddress(this.ownContact, { host, port })) return
+
+    const { node, version } = this.ownContact
+    this.#update({ own: { node, host, port, version: version + 1 } })
   }
 
-  #change(fields: Partial<RosterState>): void {
+  #update(fields: Partial<RosterState>): void {
     this.#state = { ...this.#state, ...fields }
     this.onChange()
   }

@@ -2,8 +2,9 @@
 //
 //   the planner announces it in the table ─▶ all stop appending ─▶ all save their records ─▶ each adopts it
 //
-// `table.nats` is the announced generation. A node adopts it by putting it in its roster, which the node's NATS server
-// and client follow. Nodes see each other's progress in greetings: direct requests that work without NATS.
+// The planner is the one node that plans changes of the table, and `table.nats` is the announced generation. A node
+// adopts that generation by putting it in its roster (roster.ts), which the node's NATS server and client follow. Nodes
+// see each other's progress in greetings: direct requests that work without NATS.
 //
 // The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever NATS has lost
 // its storage. takeover.ts changes the servers when the table cannot be written.
@@ -32,7 +33,7 @@ export type ChangeDependencies = Readonly<{
 /** This node's progress in saving the records of the old logs to disk, before it adopts the generation `id`. */
 type RecordSaving = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
 
-const namesOf = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
+const joinNames = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
 const isMember = (table: ClusterTable, node: NodeId): boolean => nodeOf(table, node)?.state === 'member'
 
 export class ServerChanges {
@@ -64,17 +65,17 @@ export class ServerChanges {
   get progress(): string | null {
     const { member, roster } = this.#deps
     const { generation } = roster
-    const { nodes, nats } = member.table()
+    const { nodes, nats: generationInTable } = member.table()
 
-    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#isSwitching
-    if (isMoving) return `NATS is starting on ${namesOf((this.#announced ?? generation).servers)}`
+    const isMoving = generationInTable?.id !== generation.id || member.awaitsTable() || this.#isSwitching
+    if (isMoving) return `NATS is starting on ${joinNames((this.#announced ?? generation).servers)}`
 
     if (!needsNewServers(nodes, generation)) return null
-    if (chooseServers(nodes, generation, this.#canRunNats) !== null)
-      return 'NATS will move when all replicas are in sync'
+    const hasEnoughAbleNodes = chooseServers(nodes, generation, this.#canRunNats) !== null
+    if (hasEnoughAbleNodes) return 'NATS will move when all replicas are in sync'
 
-    const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
-    return `NATS waits for ${namesOf(unable)} before it moves`
+    const unableMembers = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
+    return `NATS waits for ${joinNames(unableMembers)} before it moves`
   }
 
   /** Advances an announced change, and on the planner announces one that is due. Throws UNAVAILABLE. */
@@ -94,9 +95,9 @@ export class ServerChanges {
       await member.announce((table) => this.#generationToAnnounce(table))
   }
 
-  readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
+  readonly #isResponding = (node: NodeId): boolean => this.#deps.greetings.latestFrom(node) !== undefined
   /** A node's greeting has an empty `problem` if the node can run a server. */
-  readonly #canRunNats = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
+  readonly #canRunNats = (node: NodeId): boolean => this.#deps.greetings.latestFrom(node)?.problem === ''
 
   /** The generation that the table announces, until this node has adopted it. */
   get #announced(): Generation | null {
@@ -128,11 +129,12 @@ export class ServerChanges {
    */
   #replacementFor(announced: Generation, table: ClusterTable): Generation | null {
     const { member, random } = this.#deps
-    const isPresent = (node: NodeId): boolean => isMember(table, node) && (this.#responds(node) || member.isAlive(node))
+    const isPresent = (node: NodeId): boolean =>
+      isMember(table, node) && (this.#isResponding(node) || member.isAlive(node))
     if (announced.servers.every(({ node }) => isPresent(node))) return null
 
-    const present = table.nodes.filter(({ number }) => isPresent(number))
-    const servers = chooseServers(present, announced, this.#canRunNats)
+    const presentNodes = table.nodes.filter(({ number }) => isPresent(number))
+    const servers = chooseServers(presentNodes, announced, this.#canRunNats)
     return servers === null ? null : nextGeneration(announced, servers, random)
   }
 
@@ -140,16 +142,17 @@ export class ServerChanges {
     const { member, roster } = this.#deps
 
     // If no in-sync replica (`ready`) of a shard responds, the old servers may have the only copy of its newest records
-    const areShardsAvailable = table.rows.every(({ ready }) => ready.some(this.#responds))
+    const areShardsAvailable = table.rows.every(({ ready }) => ready.some(this.#isResponding))
     if (!areShardsAvailable) return true
 
     // With a server missing, the next failure would end the quorum, so the change is urgent
-    const isServerMissing = roster.generation.servers.some(({ node }) => !this.#responds(node))
+    const isServerMissing = roster.generation.servers.some(({ node }) => !this.#isResponding(node))
     if (isServerMissing) return false
 
     // New logs would make the nodes that are building a replica (`learning`) start over. They would also drop the
     // replicas of a draining node before the other nodes have verified that their own replicas are intact
-    const isCopying = table.rows.some(({ learning }) => learning.some(this.#responds))
+    const isCopying = table.rows.some(({ learning }) => learning.some(this.#isResponding))
+    // A row has `verified` only while the planner waits for such a verification
     const isVerifying = table.rows.some(({ verified }) => verified !== undefined)
     return isCopying || isVerifying || member.plansReplicaMoves(table)
   }
@@ -162,13 +165,13 @@ export class ServerChanges {
     this.#lastPreparedMs = nowMs
     if (this.#recordSaving?.id !== next.id) this.#recordSaving = { id: next.id, sinceMs: nowMs, state: 'due' }
 
-    const responding = currentNodes(member.table()).flatMap(({ number }) => greetings.of(number) ?? [])
-    const haveStoppedAppending = responding.every(({ preparation }) => preparation?.id === next.id)
+    const latestGreetings = currentNodes(member.table()).flatMap(({ number }) => greetings.latestFrom(number) ?? [])
+    const haveStoppedAppending = latestGreetings.every(({ preparation }) => preparation?.id === next.id)
     if (haveStoppedAppending && this.#recordSaving.state === 'due') void this.#saveRecords(this.#recordSaving)
 
-    const haveSaved = haveStoppedAppending && responding.every(({ preparation }) => preparation?.isSaved === true)
+    const haveSaved = haveStoppedAppending && latestGreetings.every(({ preparation }) => preparation?.isSaved === true)
     // If a server is missing, the planner needs some seconds to notice that, and to replace `next`
-    const hasAllServers = next.servers.every(({ node }) => isMember(member.table(), node) && this.#responds(node))
+    const hasAllServers = next.servers.every(({ node }) => isMember(member.table(), node) && this.#isResponding(node))
     const isOverdue = nowMs - this.#recordSaving.sinceMs > prepareMsMax
     if ((haveSaved && hasAllServers) || isOverdue) roster.adopt(next)
   }

@@ -1,5 +1,5 @@
 // Extends the status and the metrics of a hive that runs its own NATS servers. The generation is the set of nodes that
-// run one. `greetings.of(node)` is what a node last reported about itself, and undefined if it does not respond.
+// run one. A greeting is what a node reports about itself. `latestFrom` is undefined for a node that does not respond.
 import type { Greeting } from '../../protocols/bus/member-messages.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import type { ClusterStatus } from '../../protocols/http/cluster-responses.ts'
@@ -26,6 +26,8 @@ const alertmanagerDigests = [
   ['routeVariablesDigest', 'variables in the configuration'],
 ] as const
 
+const joinNames = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
+
 export function managedStatus(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
   const { generation } = deps.roster
   const { progress } = deps.changes
@@ -38,48 +40,49 @@ export function managedStatus(status: ClusterStatus, deps: StatusDependencies): 
     managedNats: { generation: generation.number, nodes: generation.servers.map(({ name }) => name) },
     settled: status.settled && progress === null,
     underWay: progress === null ? status.underWay : [...status.underWay, progress],
-    warnings: [...(status.warnings ?? []), ...warningsOf(status, deps)],
+    warnings: [...(status.warnings ?? []), ...collectWarnings(status, deps)],
   }
 }
 
-function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: StatusDependencies): Iterable<string> {
+function* collectWarnings(status: ClusterStatus, { roster, greetings, chores }: StatusDependencies): Iterable<string> {
   yield* chores.failures
   // Nodes that have the secret, but belong to another hive
   yield* greetings.conflicts()
 
   const nodes = currentNodes(status)
   for (const { number, name } of nodes) {
-    const problem = greetings.of(number)?.problem ?? ''
+    const problem = greetings.latestFrom(number)?.problem ?? ''
     if (problem !== '') yield `NATS cannot run on ${name}: ${problem}`
   }
 
-  for (const [digest, what] of alertmanagerDigests) {
-    const byDigest = Map.groupBy(nodes, ({ number }) => greetings.of(number)?.[digest] ?? '')
+  for (const [digest, description] of alertmanagerDigests) {
+    const byDigest = Map.groupBy(nodes, ({ number }) => greetings.latestFrom(number)?.[digest] ?? '')
     // Nodes that do not respond, or have nothing to compare, are left out
     byDigest.delete('')
-    const groups = Array.from(byDigest.values(), (group) => group.map(({ name }) => name).join(', '))
-    if (groups.length > 1) yield `These nodes have different ${what} of the Alertmanager: ${groups.join(' | ')}`
+    const groups = Array.from(byDigest.values(), joinNames)
+    if (groups.length > 1) yield `These nodes have different ${description} of the Alertmanager: ${groups.join(' | ')}`
   }
 
   const withOtherSecret = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
   if (withOtherSecret.length > 0)
-    yield `These nodes have another secret than this one: ${withOtherSecret.map(({ name }) => name).join(', ')}. Give all nodes the same secret, and restart those that had the old one`
+    yield `These nodes have another secret than this one: ${joinNames(withOtherSecret)}. Give all nodes the same secret, and restart those that had the old one`
 
-  const missing = nodes.filter(
-    ({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined,
+  const unresponsiveServers = nodes.filter(
+    ({ number }) => runsNats(roster.generation, number) && greetings.latestFrom(number) === undefined,
   )
   // A node with another secret is alive, so the operator must not be advised to give it up
-  const names = missing.filter((node) => !withOtherSecret.includes(node)).map(({ name }) => name)
+  const awaitedNames = unresponsiveServers.filter((node) => !withOtherSecret.includes(node)).map(({ name }) => name)
   // `cutOff` says that this node has no contact with the hive through NATS
-  if (status.cutOff && names.length > 0)
-    yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
+  if (status.cutOff && awaitedNames.length > 0)
+    yield `NATS waits for ${awaitedNames.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${awaitedNames.join(' ')}`
 }
 
 export function managedMetrics({ member, greetings }: StatusDependencies): MetricFamily[] {
   const nodes = currentNodes(member.table())
-  const responding = nodes.flatMap(({ number }) => greetings.of(number) ?? [])
+  const latestGreetings = nodes.flatMap(({ number }) => greetings.latestFrom(number) ?? [])
+  // Missing and empty digests do not count
   const countDistinct = (digestOf: (greeting: Greeting) => string | undefined): number =>
-    new Set(responding.map(digestOf).filter(Boolean)).size
+    new Set(latestGreetings.map(digestOf).filter(Boolean)).size
   // The parts of the configuration are compared separately, and the one with the most variants counts
   const configurations = Math.max(
     countDistinct(({ node }) => member.configurationOf(node)),
@@ -96,7 +99,7 @@ export function managedMetrics({ member, greetings }: StatusDependencies): Metri
       samples: nodes.map(({ name, number }) => ({
         suffix: '',
         labels: ['member', name],
-        value: Number(greetings.of(number) !== undefined),
+        value: greetings.latestFrom(number) === undefined ? 0 : 1,
       })),
     },
     singleMetric(

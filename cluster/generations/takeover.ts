@@ -34,38 +34,40 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
     nodes.map((node) => nodeOf(member.table(), node)?.name ?? node).join(', ')
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot give up ${namesOf(dead)}: ${why}`)
 
-  // The greetings of all nodes that respond, including this one
-  const alive = await greetings.survey()
-  const responding = dead.filter((node) => alive.has(node))
-  if (responding.length > 0) throw refusal(`${namesOf(responding)} still responds. Drain a live node without --dead`)
+  // Only nodes that respond have a greeting. This node is among them
+  const greetingsByNode = await greetings.survey()
+  const stillResponding = dead.filter((node) => greetingsByNode.has(node))
+  if (stillResponding.length > 0)
+    throw refusal(`${namesOf(stillResponding)} still responds. Drain a live node without --dead`)
 
   const { generation } = roster
-  const missingServers = generation.servers.map(({ node }) => node).filter((node) => !alive.has(node))
-  const hasMajority = 2 * missingServers.length < generation.servers.length
+  const missingServers = generation.servers.map(({ node }) => node).filter((node) => !greetingsByNode.has(node))
+  const hasMajority = missingServers.length < generation.servers.length / 2
   if (hasMajority) {
     const isDrained = await tryOrdinaryDrain(dead, generation, member)
     if (isDrained) return
   }
 
-  const unnamed = missingServers.filter((node) => !dead.includes(node))
-  if (unnamed.length > 0)
+  const unlistedServers = missingServers.filter((node) => !dead.includes(node))
+  if (unlistedServers.length > 0)
     throw refusal(
-      `NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`,
+      `NATS also runs on ${namesOf(unlistedServers)}, which does not respond. Bring it back, or name it too if it is gone for good`,
     )
 
   // The takeover must start from the newest table that any survivor has
-  const survivors = roster.others.filter(({ node }) => alive.has(node))
-  const introductions = await introductionsOf(survivors, deps.client)
+  const survivors = roster.otherContacts.filter(({ node }) => greetingsByNode.has(node))
+  const introductions = await requestIntroductions(survivors, deps.client)
   for (const introduction of introductions) member.learnTable(tableOf(introduction))
 
-  const connected = introductions.filter(({ hasQuorum }) => hasQuorum).map(({ greeting }) => greeting.node)
-  if (connected.length > 0)
-    throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
+  const nodesWithQuorum = introductions.filter(({ hasQuorum }) => hasQuorum).map(({ greeting }) => greeting.node)
+  if (nodesWithQuorum.length > 0)
+    throw refusal(`NATS still works for ${namesOf(nodesWithQuorum)}. Check the network, or run this command there`)
+  // A greeting may have brought a newer generation while this function waited
   if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
-  // Members that are down must not delay the takeover. When they return, they may cause another change.
   // A greeting has an empty `problem` if its node can run a server
-  const canRunNats = (node: NodeId): boolean => alive.get(node)?.problem === ''
+  const canRunNats = (node: NodeId): boolean => greetingsByNode.get(node)?.problem === ''
+  // Members that are down must not delay the takeover. When they return, they may cause another change
   const candidates = member.table().nodes.filter(({ number }) => canRunNats(number))
   const servers = chooseServers(candidates, generation, canRunNats)
   if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
@@ -94,7 +96,7 @@ async function tryOrdinaryDrain(dead: readonly NodeId[], generation: Generation,
   }
 }
 
-function introductionsOf(nodes: readonly Contact[], client: PeerClient): Promise<Introduction[]> {
+function requestIntroductions(nodes: readonly Contact[], client: PeerClient): Promise<Introduction[]> {
   return Promise.all(nodes.map((contact) => client.send(contact, 'introduce', { dialed: contact.host })))
 }
 

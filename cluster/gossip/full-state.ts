@@ -5,29 +5,35 @@ import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cl
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 
+/** The room that is left for the key and the length fields of each part. */
+const partOverheadBytes = 64
+
 /** Each of `parts` is one state. If they exceed `bytesMax`, each gets a share in proportion to its size. */
-export function fittingState(parts: readonly StatePart[], bytesMax: number, rng: Rng): Uint8Array {
-  const bytes = parts.reduce((sum, { data }) => sum + data.length, 0)
-  // This leaves room for each part's key and length fields.
-  const free = bytesMax - 64 * parts.length
-  if (bytes <= free) return encodeFullState(parts)
-  return encodeFullState(
-    parts.map(({ key, data }) => ({ key, data: someOf(data, Math.floor((free * data.length) / bytes), rng) })),
-  )
+export function encodeStatesWithin(parts: readonly StatePart[], bytesMax: number, rng: Rng): Uint8Array {
+  const totalBytes = parts.reduce((sum, { data }) => sum + data.length, 0)
+  const freeBytes = bytesMax - partOverheadBytes * parts.length
+  if (totalBytes <= freeBytes) return encodeFullState(parts)
+
+  const shortenedParts = parts.map(({ key, data }) => {
+    const shareBytes = Math.floor((freeBytes * data.length) / totalBytes)
+    return { key, data: consecutiveEntries(data, shareBytes, rng) }
+  })
+  return encodeFullState(shortenedParts)
 }
 
 /** As many consecutive entries as fit, from a random one on. In `data`, each entry is prefixed with its length. */
-function someOf(data: Uint8Array, bytesMax: number, rng: Rng): Uint8Array {
-  const messages: Uint8Array[] = []
-  splitDelimited(data, ({ whole }) => messages.push(whole))
-  const start = rng.below(messages.length)
+function consecutiveEntries(data: Uint8Array, bytesMax: number, rng: Rng): Uint8Array {
+  const entries: Uint8Array[] = []
+  splitDelimited(data, ({ whole: entryWithLength }) => entries.push(entryWithLength))
+
+  const start = rng.below(entries.length)
   const chosen: Uint8Array[] = []
-  let free = bytesMax
-  for (let i = 0; i < messages.length; i++) {
-    const message = messages[(start + i) % messages.length]!
-    free -= message.length
-    if (free < 0) break
-    chosen.push(message)
+  let freeBytes = bytesMax
+  for (let i = 0; i < entries.length; i++) {
+    const entry = entries[(start + i) % entries.length]!
+    freeBytes -= entry.length
+    if (freeBytes < 0) break
+    chosen.push(entry)
   }
   return Buffer.concat(chosen)
 }

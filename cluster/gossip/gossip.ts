@@ -3,8 +3,7 @@
 // its full state with one other member (a push-pull).
 //
 // Small messages travel in packets, and large ones over a stream, which is a connection for one exchange. The label
-// (--cluster.label) marks the messages of this cluster. Responses on a stream have none, and so pass ''. `join` marks
-// the push-pull by which a member joins.
+// (--cluster.label) marks the messages of this cluster. `join` marks the push-pull by which a member joins.
 import {
   compoundOverhead,
   decodeMessage,
@@ -26,10 +25,10 @@ import type { Logger } from '../../src/core/base/logger.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import { printAddress, withDeadline, type Stream } from '../../src/core/ports/sockets.ts'
-import { Broadcasts } from './broadcasts.ts'
+import { aboutNoMember, Broadcasts } from './broadcasts.ts'
 import { Members, type MemberEvents, type MemberNode } from './members.ts'
 import type { GossipOptions } from './options.ts'
-import { Prober } from './prober.ts'
+import { isPingFor, Prober } from './prober.ts'
 import { readMessage, type Wire, type WireEvents } from './wire.ts'
 
 /** The data that the members share. */
@@ -49,11 +48,11 @@ export type GossipDependencies = Readonly<{
   logger: Logger
   payload: Payload
   events: Omit<MemberEvents, 'broadcast' | 'refuted'> &
-    Readonly<{ heardAlive: (name: string) => void; answered: (name: string, seconds: number) => void }>
+    Readonly<{ onAliveMessage: (name: string) => void; onPingAnswered: (name: string, seconds: number) => void }>
 }>
 
 /** The largest packet that Prometheus' Alertmanager accepts. The label and checksum must fit into it, too. */
-const packetBytes = 1400
+const packetBytesMax = 1400
 /**
  * The maximum number of packets per member and round, because Prometheus' Alertmanager queues at most 1,024 messages.
  */
@@ -62,6 +61,15 @@ const packetsMax = 16
 const fanOutMin = 3
 /** The most incoming streams that are handled at once. */
 const streamsMax = 128
+/** Responses on a stream do not carry the cluster's label. */
+const noLabel = ''
+/** The type and the length of a label. */
+const labelHeaderBytes = 2
+/** A packet's checksum, and the header of the compound message that holds its messages. */
+const packetHeaderBytes = 7
+/** How many times a leaving member announces that, and the longest pause after each announcement. */
+const leaveRounds = 3
+const leavePauseMsMax = 200
 
 export class Gossip {
   readonly members: Members
@@ -70,14 +78,12 @@ export class Gossip {
   readonly #prober: Prober
   readonly #broadcasts = new Broadcasts()
   readonly #fanOut: number
-  /** The timer of the next round of gossip. */
-  #spreading: Timer | null = null
+  #gossipTimer: Timer | null = null
   /** When the last round of gossip ran, on the monotonic clock. */
-  #spreadMs = -Infinity
-  /** The timer of the next push-pull. */
-  #exchanging: Timer | null = null
-  #streams = 0
-  #closed = false
+  #lastGossipMs = -Infinity
+  #pushPullTimer: Timer | null = null
+  #incomingStreamCount = 0
+  #isClosed = false
 
   private constructor(deps: GossipDependencies, wire: Wire) {
     this.#deps = deps
@@ -86,9 +92,9 @@ export class Gossip {
     this.#fanOut = Math.max(Math.floor(options.peers.length / 2), fanOutMin)
     this.members = new Members(self, clock, rng, options.probeIntervalMs, {
       ...events,
-      broadcast: (about, message) => this.#spread(about, encodeMessage(message)),
+      broadcast: (memberName, message) => this.#queueBroadcast(memberName, encodeMessage(message)),
       // Others have suspected this member, so its own health score gets one point worse
-      refuted: () => this.#prober.worsen(1),
+      refuted: () => this.#prober.addToHealthScore(1),
     })
     this.#prober = new Prober({
       self,
@@ -98,71 +104,86 @@ export class Gossip {
       probeIntervalMs: options.probeIntervalMs,
       probeTimeoutMs: options.probeTimeoutMs,
       send: (messages, to) => this.#send(messages.map(encodeMessage), to),
-      requestByStream: (ping, to, timeoutMs) => this.ping(ping, to, timeoutMs).catch(() => false),
-      answered: events.answered,
+      pingByStream: (ping, to, timeoutMs) => this.ping(ping, to, timeoutMs).catch(() => false),
+      onPingAnswered: events.onPingAnswered,
     })
     this.#scheduleExchange(rng.next() * options.pushPullIntervalMs)
   }
 
-  /** @param open starts listening, and returns the transport and the address to advertise. */
+  /** @param openWire starts listening, and returns the transport and the address to advertise. */
   static async open(
     deps: Omit<GossipDependencies, 'self'> & Readonly<{ name: string }>,
-    open: (events: WireEvents) => Promise<Readonly<{ wire: Wire; advertised: NodeAddress }>>,
+    openWire: (events: WireEvents) => Promise<Readonly<{ wire: Wire; advertised: NodeAddress }>>,
   ): Promise<Gossip> {
+    // Whatever arrives before the member exists is dropped
     let gossip: Gossip | null = null
-    const { wire, advertised } = await open({
+    const { wire, advertised } = await openWire({
       packet: (packet, from) => gossip?.onPacket(packet, from),
       stream: (stream) => (gossip === null ? stream.close() : void gossip.onStream(stream)),
     })
-    return (gossip = new Gossip({ ...deps, self: { name: deps.name, address: advertised } }, wire))
+    gossip = new Gossip({ ...deps, self: { name: deps.name, address: advertised } }, wire)
+    return gossip
   }
 
   get self(): MemberNode {
     return this.#deps.self
   }
-  get health(): number {
-    return this.#prober.health
+
+  /** 0 is healthy. The score rises when this member seems to be the one that has network problems. */
+  get healthScore(): number {
+    return this.#prober.healthScore
   }
-  get queued(): number {
+
+  get queuedCount(): number {
     return this.#broadcasts.size
   }
-  /** Cuts the queue of gossip down to `most` messages, and returns the number dropped. */
-  prune(most: number): number {
-    return this.#broadcasts.prune(most)
+
+  /** Cuts the queue of gossip down to `sizeMax` messages, and returns the number dropped. */
+  prune(sizeMax: number): number {
+    return this.#broadcasts.prune(sizeMax)
   }
 
   /** Spreads a change that fits into a packet. */
   spread(data: Uint8Array): void {
-    // With '', the message is about no member, and replaces no earlier one
-    this.#spread('', encodeMessage({ kind: 'user', data }))
+    this.#queueBroadcast(aboutNoMember, encodeMessage({ kind: 'user', data }))
   }
-  #spread(about: string, message: Uint8Array): void {
-    if (this.#closed || this.members.liveCount === 1) return
-    this.#broadcasts.add(about, message)
-    this.#scheduleSpread()
+
+  #queueBroadcast(memberName: string, message: Uint8Array): void {
+    const isAlone = this.members.liveCount === 1
+    if (this.#isClosed || isAlone) return
+    this.#broadcasts.add(memberName, message)
+    this.#scheduleGossip()
   }
+
   /** Schedules the next round of gossip: at once, unless the last round was less than a gossip interval ago. */
-  #scheduleSpread(): void {
-    if (this.#spreading !== null || this.#closed) return
+  #scheduleGossip(): void {
+    if (this.#gossipTimer !== null || this.#isClosed) return
     const { clock, options } = this.#deps
-    this.#spreading = clock.after(Math.max(0, this.#spreadMs + options.gossipIntervalMs - clock.monotonicMs()), () => {
-      this.#spreading = null
-      this.#spreadMs = clock.monotonicMs()
-      // The label has a header of 2 bytes. The checksum and the header of a compound message take 7 more.
-      const label = options.label === '' ? 0 : options.label.length + 2
-      const packets = this.#broadcasts.take(packetsMax, packetBytes - label - 7, compoundOverhead)
-      // Members that were just declared dead get the messages too, so that they can refute that
-      const receivers = [...this.members.others(this.#fanOut), ...this.members.lateDead()]
-      for (const packet of packets) for (const { address } of receivers) this.#send(packet, address)
-      if (this.#broadcasts.size > 0) this.#scheduleSpread()
-    })
+    const delayMs = Math.max(0, this.#lastGossipMs + options.gossipIntervalMs - clock.monotonicMs())
+    this.#gossipTimer = clock.after(delayMs, () => this.#runGossipRound())
   }
+
+  #runGossipRound(): void {
+    const { clock, options } = this.#deps
+    this.#gossipTimer = null
+    this.#lastGossipMs = clock.monotonicMs()
+
+    const labelBytes = options.label === noLabel ? 0 : options.label.length + labelHeaderBytes
+    const payloadBytesMax = packetBytesMax - labelBytes - packetHeaderBytes
+    const packets = this.#broadcasts.take(packetsMax, payloadBytesMax, compoundOverhead)
+    // Members that were just declared dead get the messages too, so that they can refute that
+    const receivers = [...this.members.shuffledOthers({ countMax: this.#fanOut }), ...this.members.recentlyDead()]
+    for (const packet of packets) for (const { address } of receivers) this.#send(packet, address)
+
+    if (this.#broadcasts.size > 0) this.#scheduleGossip()
+  }
+
   #send(messages: readonly Uint8Array[], to: NodeAddress): void {
-    if (!this.#closed) this.#wire.send(encodePacket(messages, this.#deps.options.label), to)
+    if (!this.#isClosed) this.#wire.send(encodePacket(messages, this.#deps.options.label), to)
   }
 
   onPacket(packet: Uint8Array, from: NodeAddress): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { options, logger } = this.#deps
     try {
       decodePacket(packet, options.label, (bytes) => this.#onMessage(decodeMessage(bytes), from))
@@ -170,6 +191,7 @@ export class Gossip {
       logger.debug({ from: printAddress(from), err: messageOf(thrown) }, 'Cannot read a packet')
     }
   }
+
   #onMessage(message: Message, from: NodeAddress): void {
     const { members } = this
     switch (message.kind) {
@@ -181,12 +203,12 @@ export class Gossip {
       case 'nack':
         return this.#prober.onResponse(message)
       case 'alive':
-        members.alive(message)
-        return this.#deps.events.heardAlive(message.node)
+        members.onAlive(message)
+        return this.#deps.events.onAliveMessage(message.node)
       case 'suspect':
-        return members.suspect(message)
+        return members.onSuspect(message)
       case 'dead':
-        return members.dead(message)
+        return members.onDead(message)
       case 'user':
         return this.#deps.payload.message(message.data)
     }
@@ -195,48 +217,49 @@ export class Gossip {
   /** Handles a stream that another member opened: reads one message, and sends a response if one is expected. */
   async onStream(stream: Stream): Promise<void> {
     const { options, clock, logger, payload, self } = this.#deps
-    if (this.#closed || this.#streams >= streamsMax) return stream.close()
-    this.#streams++
+    if (this.#isClosed || this.#incomingStreamCount >= streamsMax) return stream.close()
+    this.#incomingStreamCount++
     try {
       const message = await readMessage(stream, options.label, clock, options.tcpTimeoutMs)
       if (message.kind === 'user') payload.message(message.data)
-      else if (message.kind === 'ping' && (message.node === '' || message.node === self.name)) {
-        await stream.write(encodeStreamMessage(encodeMessage({ kind: 'ack', sequence: message.sequence }), ''))
+      else if (message.kind === 'ping' && isPingFor(self, message)) {
+        const ack = encodeMessage({ kind: 'ack', sequence: message.sequence })
+        await stream.write(encodeStreamMessage(ack, noLabel))
       } else if (message.kind === 'pushPull') {
-        await withDeadline(clock, stream, options.tcpTimeoutMs, stream.write(this.#encodeAll(message.join, '')))
-        this.#merge(message)
+        const response = this.#encodePushPull(message.join, noLabel)
+        await withDeadline(clock, stream, options.tcpTimeoutMs, stream.write(response))
+        this.#mergePushPull(message)
       }
+
       stream.end()
-      // the other side closes the stream after reading the response; closing it earlier could discard the response
+      // The other side closes the stream after reading the response; closing it earlier could discard the response
       await withDeadline(clock, stream, options.tcpTimeoutMs, drain(stream))
     } catch (thrown) {
       logger.debug({ from: printAddress(stream.remote), err: messageOf(thrown) }, 'A stream of a peer failed')
     } finally {
-      this.#streams--
+      this.#incomingStreamCount--
       stream.close()
     }
   }
 
-  #encodeAll(join: boolean, label: string): Uint8Array {
+  #encodePushPull(join: boolean, label: string): Uint8Array {
     return encodePushPull({ join, nodes: this.members.entries(), state: this.#deps.payload.encode() }, label)
   }
-  #merge({ nodes, state }: PushPull): void {
-    if (this.#closed) return
+
+  #mergePushPull({ nodes, state }: PushPull): void {
+    if (this.#isClosed) return
     this.members.merge(nodes)
-    for (const { name, state: nodeState } of nodes) if (nodeState === 'alive') this.#deps.events.heardAlive(name)
+    for (const { name, state: nodeState } of nodes) if (nodeState === 'alive') this.#deps.events.onAliveMessage(name)
     if (state.length > 0) this.#deps.payload.merge(state)
   }
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not respond, or violates the protocol */
   async exchange(to: NodeAddress, { join }: Readonly<{ join: boolean }>): Promise<void> {
-    const response = await this.#request(
-      to,
-      this.#encodeAll(join, this.#deps.options.label),
-      this.#deps.options.tcpTimeoutMs,
-    )
+    const { label, tcpTimeoutMs } = this.#deps.options
+    const response = await this.#request(to, this.#encodePushPull(join, label), tcpTimeoutMs)
     if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)
     if (response.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${response.kind}`)
-    this.#merge(response)
+    this.#mergePushPull(response)
   }
 
   /**
@@ -247,10 +270,10 @@ export class Gossip {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await stream.write(encodeStreamMessage(encodeMessage(ping), this.#deps.options.label))
-      const response = await readMessage(stream, '', this.#deps.clock, timeoutMs)
+      const response = await readMessage(stream, noLabel, this.#deps.clock, timeoutMs)
       return response.kind === 'ack' && response.sequence === ping.sequence
     } catch (thrown) {
-      // a member with another name closes the stream without a response
+      // A member with another name closes the stream without a response
       if (thrown instanceof PromhiveError && thrown.detail['isEof'] === true) return false
       throw thrown
     } finally {
@@ -263,7 +286,7 @@ export class Gossip {
     const stream = await this.#wire.open(to, timeoutMs)
     try {
       await withDeadline(clock, stream, timeoutMs, stream.write(message))
-      return await readMessage(stream, '', clock, timeoutMs)
+      return await readMessage(stream, noLabel, clock, timeoutMs)
     } finally {
       stream.close()
     }
@@ -274,12 +297,8 @@ export class Gossip {
     const { clock, options } = this.#deps
     const stream = await this.#wire.open(to, options.tcpTimeoutMs)
     try {
-      await withDeadline(
-        clock,
-        stream,
-        options.tcpTimeoutMs,
-        stream.write(encodeStreamMessage(encodeMessage({ kind: 'user', data }), options.label)),
-      )
+      const message = encodeStreamMessage(encodeMessage({ kind: 'user', data }), options.label)
+      await withDeadline(clock, stream, options.tcpTimeoutMs, stream.write(message))
       stream.end()
       await withDeadline(clock, stream, options.tcpTimeoutMs, drain(stream))
     } finally {
@@ -288,30 +307,31 @@ export class Gossip {
   }
 
   #scheduleExchange(delayMs: number): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { clock, options, logger } = this.#deps
-    this.#exchanging = clock.after(delayMs, () => {
-      const [other] = this.members.others(1, 'alive')
-      const done = other === undefined ? Promise.resolve() : this.exchange(other.address, { join: false })
-      void done
+    this.#pushPullTimer = clock.after(delayMs, () => {
+      const [other] = this.members.shuffledOthers({ countMax: 1, includesSuspects: false })
+      const exchanged = other === undefined ? Promise.resolve() : this.exchange(other.address, { join: false })
+      void exchanged
         .catch((thrown: unknown) => logger.debug({ peer: other?.name, err: messageOf(thrown) }, 'Push/pull failed'))
-        .then(() => this.#scheduleExchange(options.pushPullIntervalMs * crowdFactor(this.members.liveCount)))
+        .then(() => this.#scheduleExchange(options.pushPullIntervalMs * pushPullScale(this.members.liveCount)))
     })
   }
 
   /** Notifies all members that this one leaves, and closes. */
   async close(): Promise<void> {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { clock, options } = this.#deps
     const goodbye = encodeMessage(this.members.leave())
-    const others = this.members.others(Infinity)
-    for (let round = 0; round < 3 && others.length > 0; round++) {
+    const others = this.members.shuffledOthers()
+    for (let round = 0; round < leaveRounds && others.length > 0; round++) {
       for (const { address } of others) this.#send([goodbye], address)
-      await clock.sleep(Math.min(options.gossipIntervalMs, 200))
+      await clock.sleep(Math.min(options.gossipIntervalMs, leavePauseMsMax))
     }
-    this.#closed = true
-    this.#spreading?.cancel()
-    this.#exchanging?.cancel()
+
+    this.#isClosed = true
+    this.#gossipTimer?.cancel()
+    this.#pushPullTimer?.cancel()
     this.#prober.close()
     this.members.close()
     await this.#wire.close()
@@ -323,7 +343,14 @@ async function drain(stream: Stream): Promise<void> {
   while ((await stream.read()) !== null);
 }
 
-/** Large clusters exchange less often, so that the work of each member stays the same. */
-function crowdFactor(count: number): number {
-  return count <= 32 ? 1 : Math.ceil(Math.log2(count) - 5) + 1
+/**
+ * The factor for the interval between push-pulls. Large clusters exchange less often, so that the work of each member
+ * stays the same: each doubling beyond `unscaledMembersMax` adds one interval.
+ */
+function pushPullScale(memberCount: number): number {
+  const unscaledMembersMax = 32
+  if (memberCount <= unscaledMembersMax) return 1
+
+  const doublings = Math.ceil(Math.log2(memberCount) - Math.log2(unscaledMembersMax))
+  return 1 + doublings
 }

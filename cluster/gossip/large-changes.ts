@@ -1,6 +1,7 @@
 // Sends changes that are too large for a gossip packet directly to every member, over a stream. Changes that arrive
 // during a send are batched into the next one.
 import { encodePart } from '../../protocols/alertmanager/cluster.ts'
+import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
@@ -8,8 +9,8 @@ import type { Gossip } from './gossip.ts'
 import type { GossipMetrics } from './metrics.ts'
 
 /** Changes beyond this many queued bytes are dropped. They reach the others with a later exchange of the full state. */
-const waitingBytesMax = 16 << 20
-const messageBytesMax = 1 << 20
+const waitingBytesMax = 16 * 1024 * 1024
+const messageBytesMax = 1024 * 1024
 
 export class LargeChanges {
   readonly #key: string
@@ -19,7 +20,7 @@ export class LargeChanges {
   readonly #metrics: GossipMetrics
   #waiting: Uint8Array[] = []
   #waitingBytes = 0
-  #running = false
+  #isSending = false
 
   /** @param key names the state whose changes are sent, such as the silences. */
   constructor(key: string, gossip: Gossip, clock: Clock, logger: Logger, metrics: GossipMetrics) {
@@ -37,31 +38,38 @@ export class LargeChanges {
     if (this.#waitingBytes + data.length > waitingBytesMax) return this.#metrics.largeDropped.labels(this.#key).inc()
     this.#waiting.push(data)
     this.#waitingBytes += data.length
-    if (!this.#running) void this.#run()
+    if (!this.#isSending) void this.#sendWaiting()
   }
 
-  async #run(): Promise<void> {
-    this.#running = true
+  async #sendWaiting(): Promise<void> {
+    this.#isSending = true
     while (this.#waiting.length > 0) {
-      // Takes as many changes as fit into one message, but at least one
-      let bytes = 0
-      let count = 0
-      while (count < this.#waiting.length && (count === 0 || bytes + this.#waiting[count]!.length <= messageBytesMax))
-        bytes += this.#waiting[count++]!.length
-      this.#waitingBytes -= bytes
-      const part = encodePart({ key: this.#key, data: Buffer.concat(this.#waiting.splice(0, count)) })
-      await Promise.all(
-        this.#gossip.members.others(Infinity).map(({ name, address }) => this.#sendTo(name, address, part)),
-      )
+      const message = encodePart({ key: this.#key, data: this.#takeBatch() })
+      const receivers = this.#gossip.members.shuffledOthers()
+      await Promise.all(receivers.map(({ name, address }) => this.#sendTo(name, address, message)))
     }
-    this.#running = false
+    this.#isSending = false
   }
 
-  async #sendTo(name: string, address: Parameters<Gossip['sendLarge']>[1], part: Uint8Array): Promise<void> {
+  /** Takes as many waiting changes as fit into one message, but at least one, and joins them. */
+  #takeBatch(): Uint8Array {
+    let batchBytes = 0
+    let count = 0
+    for (const change of this.#waiting) {
+      if (count > 0 && batchBytes + change.length > messageBytesMax) break
+      batchBytes += change.length
+      count++
+    }
+
+    this.#waitingBytes -= batchBytes
+    return Buffer.concat(this.#waiting.splice(0, count))
+  }
+
+  async #sendTo(name: string, address: NodeAddress, message: Uint8Array): Promise<void> {
     const startMs = this.#clock.monotonicMs()
     this.#metrics.largeSent.labels(this.#key).inc()
     try {
-      await this.#gossip.sendLarge(part, address)
+      await this.#gossip.sendLarge(message, address)
       this.#metrics.largeSeconds.labels(this.#key).observe((this.#clock.monotonicMs() - startMs) / 1000)
     } catch (thrown) {
       this.#metrics.largeFailed.labels(this.#key).inc()

@@ -13,7 +13,7 @@ import type {
   NodeAddress,
   SuspectMessage,
 } from '../../protocols/memberlist/messages.ts'
-import { versions } from '../../protocols/memberlist/messages.ts'
+import { versions as ownVersions } from '../../protocols/memberlist/messages.ts'
 import type { NodeEntry, NodeState } from '../../protocols/memberlist/streams.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import { compareText } from '../../src/core/model/labels.ts'
@@ -23,7 +23,7 @@ export type MemberNode = Readonly<{ name: string; address: NodeAddress }>
 
 export interface MemberEvents {
   /** Passes a message on to the others; it replaces an earlier one about the same member. */
-  broadcast(about: string, message: Message): void
+  broadcast(memberName: string, message: Message): void
   joined(member: MemberNode): void
   /** The metadata of a member has changed. */
   updated(): void
@@ -32,7 +32,7 @@ export interface MemberEvents {
   /** A member that was gone for long is removed from the list. */
   forgotten(name: string): void
   /** Two live members claim the same name. */
-  conflict(name: string, known: NodeAddress, other: NodeAddress): void
+  conflict(name: string, knownAddress: NodeAddress, otherAddress: NodeAddress): void
   /** This member had to refute a message about itself, which suggests that it is unhealthy. */
   refuted(): void
 }
@@ -50,14 +50,24 @@ type Entry = {
   changedMs: number
   suspicion: Suspicion | null
 }
-/**
- * `from` has the members that suspect a member. The more there are, the sooner the suspect counts as dead: with
- * `wanted` confirmations, the timeout reaches its minimum, `leastMs`.
- */
-type Suspicion = { timer: Timer; startMs: number; from: Set<string>; wanted: number; leastMs: number }
+
+/** The more members confirm a suspicion, the sooner the suspect counts as dead. */
+type Suspicion = {
+  /** Declares the suspect dead. */
+  timer: Timer
+  startMs: number
+  /** The names of the member that has raised the suspicion, and of those that have confirmed it. */
+  accusers: Set<string>
+  /** With this many confirmations, the timeout has shrunk to `timeoutMsMin`. */
+  expectedConfirmations: number
+  timeoutMsMin: number
+}
+
+/** Narrows down the result of `shuffledOthers`, which by default has all other live members. */
+type MemberFilter = Readonly<{ countMax?: number; includesSuspects?: boolean; exceptName?: string }>
 
 /** How long a dead member is remembered, and still receives the message that it is dead. */
-const deadMs = 30_000
+const deadRememberedMs = 30_000
 /** The list is bounded because anyone who can reach the port can announce members. */
 const membersMax = 10_000
 /** The shortest timeout of a suspicion in a small cluster, in probe intervals (memberlist's SuspicionMult). */
@@ -67,6 +77,8 @@ const suspicionMult = 4
  * expects no confirmations, and always uses the shortest timeout.
  */
 const suspicionMaxMult = 6
+/** How many other members are expected to confirm a suspicion, if the cluster has enough of them. */
+const confirmationsMax = 2
 
 export class Members {
   readonly #clock: Clock
@@ -75,7 +87,7 @@ export class Members {
   readonly #probeIntervalMs: number
   readonly #entries = new Map<string, Entry>()
   readonly #self: Entry
-  #leaving = false
+  #isLeaving = false
 
   constructor(self: MemberNode, clock: Clock, rng: Rng, probeIntervalMs: number, events: MemberEvents) {
     this.#clock = clock
@@ -85,7 +97,7 @@ export class Members {
     const entry = {
       ...self,
       meta: new Uint8Array(0),
-      versions,
+      versions: ownVersions,
       incarnation: 1,
       state: 'alive' as const,
       changedMs: clock.monotonicMs(),
@@ -101,46 +113,49 @@ export class Members {
       .filter(isLive)
       .sort((a, b) => compareText(a.name, b.name))
   }
+
   get liveCount(): number {
     let count = 0
     for (const entry of this.#entries.values()) if (isLive(entry)) count++
     return count
   }
+
   find(name: string): (MemberNode & Readonly<{ state: NodeState; incarnation: number }>) | undefined {
     return this.#entries.get(name)
   }
-  /**
-   * Up to `most` other members in random order, without the one named `but`. 'live' includes suspected members; 'alive'
-   * does not.
-   */
-  others(most: number, which: 'alive' | 'live' = 'live', but = ''): MemberNode[] {
-    const wanted = Array.from(this.#entries.values()).filter(
-      (entry) =>
-        entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isLive(entry)),
-    )
+
+  /** Other live members, in random order. */
+  shuffledOthers({ countMax = Infinity, includesSuspects = true, exceptName = '' }: MemberFilter = {}): MemberNode[] {
+    const candidates = Array.from(this.#entries.values()).filter((entry) => {
+      if (entry === this.#self || entry.name === exceptName) return false
+      return includesSuspects ? isLive(entry) : entry.state === 'alive'
+    })
+
     // Shuffles only as many places as are returned
-    for (let i = 0; i < Math.min(most, wanted.length - 1); i++) {
-      const j = i + this.#rng.below(wanted.length - i)
-      ;[wanted[i], wanted[j]] = [wanted[j]!, wanted[i]!]
+    for (let i = 0; i < Math.min(countMax, candidates.length - 1); i++) {
+      const j = i + this.#rng.below(candidates.length - i)
+      ;[candidates[i], candidates[j]] = [candidates[j]!, candidates[i]!]
     }
-    return wanted.slice(0, most)
+    return candidates.slice(0, countMax)
   }
+
   /** Members that were recently declared dead: they still receive messages, so that they can refute this. */
-  lateDead(): MemberNode[] {
+  recentlyDead(): MemberNode[] {
     const nowMs = this.#clock.monotonicMs()
     return Array.from(this.#entries.values()).filter(
-      ({ state, changedMs }) => state === 'dead' && nowMs - changedMs <= deadMs,
+      ({ state, changedMs }) => state === 'dead' && nowMs - changedMs <= deadRememberedMs,
     )
   }
+
   /** All known members, for an exchange of the full state (a push-pull). */
   entries(): NodeEntry[] {
-    return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions: vsn }) => ({
+    return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions }) => ({
       name,
       address,
       meta,
       incarnation,
       state,
-      versions: vsn,
+      versions,
     }))
   }
 
@@ -151,81 +166,89 @@ export class Members {
   merge(nodes: readonly NodeEntry[]): void {
     for (const node of nodes) {
       const { name, incarnation, state } = node
-      if (state === 'alive') this.alive({ kind: 'alive', node: name, ...node })
-      else if (state === 'left') this.dead({ kind: 'dead', node: name, incarnation, from: name })
-      else this.suspect({ kind: 'suspect', node: name, incarnation, from: this.#self.name })
+      if (state === 'alive') this.onAlive({ kind: 'alive', node: name, ...node })
+      else if (state === 'left') this.onDead({ kind: 'dead', node: name, incarnation, from: name })
+      else this.onSuspect({ kind: 'suspect', node: name, incarnation, from: this.#self.name })
     }
   }
 
-  alive(message: AliveMessage): void {
-    const { node, incarnation, address, meta, versions: spoken } = message
-    if (node === this.#self.name) return this.#heardOfSelf(message)
+  onAlive(message: AliveMessage): void {
+    const { node, incarnation, address, meta, versions } = message
+    if (node === this.#self.name) return this.#onAliveAboutSelf(message)
+
     let entry = this.#entries.get(node)
-    const isMoved = entry !== undefined && (entry.address.host !== address.host || entry.address.port !== address.port)
-    if (entry !== undefined && isMoved && isLive(entry)) return this.#events.conflict(node, entry.address, address)
-    if (entry !== undefined && incarnation <= entry.incarnation && !isMoved) return
     const wasLive = entry !== undefined && isLive(entry)
     if (entry === undefined) {
       if (this.#entries.size >= membersMax) return
-      entry = {
-        name: node,
-        address,
-        meta,
-        versions: spoken,
-        incarnation,
-        state: 'alive',
-        changedMs: 0,
-        suspicion: null,
-      }
+      entry = { name: node, address, meta, versions, incarnation, state: 'alive', changedMs: 0, suspicion: null }
       this.#entries.set(node, entry)
+    } else {
+      // Only a member that is gone may return at another address, and then with any incarnation
+      const hasMoved = !isSameAddress(entry.address, address)
+      if (hasMoved && wasLive) return this.#events.conflict(node, entry.address, address)
+      if (!hasMoved && incarnation <= entry.incarnation) return
     }
+
     this.#cancelSuspicion(entry)
     if (wasLive && Buffer.compare(entry.meta, meta) !== 0) this.#events.updated()
-    Object.assign(entry, { address, meta, versions: spoken, incarnation })
-    this.#become(entry, 'alive')
+    Object.assign(entry, { address, meta, versions, incarnation })
+    this.#setState(entry, 'alive')
     this.#events.broadcast(node, message)
     if (!wasLive) this.#events.joined(entry)
   }
 
   /** Handles an alive message with this member's name, from another member of that name or from before a restart. */
-  #heardOfSelf({ incarnation, address }: AliveMessage): void {
+  #onAliveAboutSelf({ incarnation, address }: AliveMessage): void {
     const self = this.#self
-    if (this.#leaving || incarnation < self.incarnation) return
-    if (address.host !== self.address.host || address.port !== self.address.port)
-      this.#events.conflict(self.name, self.address, address)
+    if (this.#isLeaving || incarnation < self.incarnation) return
+    if (!isSameAddress(address, self.address)) this.#events.conflict(self.name, self.address, address)
     else if (incarnation > self.incarnation) this.#refute(incarnation)
   }
 
+  /** Announces that this member is alive, with a higher incarnation than that of the refuted message. */
   #refute(incarnation: number): void {
     const self = this.#self
     self.incarnation = Math.max(incarnation, self.incarnation) + 1
     this.#events.refuted()
-    const { name, address, meta } = self
+    const { name, address, meta, versions } = self
     this.#events.broadcast(name, { kind: 'alive', node: name, incarnation: self.incarnation, address, meta, versions })
   }
 
-  suspect(message: SuspectMessage): void {
+  onSuspect(message: SuspectMessage): void {
     const entry = this.#entries.get(message.node)
     if (entry === undefined || message.incarnation < entry.incarnation) return
+
     if (entry.suspicion !== null) {
-      if (this.#confirm(entry, entry.suspicion, message.from)) this.#events.broadcast(entry.name, message)
+      const isNewConfirmation = this.#addConfirmation(entry, entry.suspicion, message.from)
+      if (isNewConfirmation) this.#events.broadcast(entry.name, message)
       return
     }
     if (entry.state !== 'alive') return
-    if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
+    if (entry === this.#self) {
+      if (!this.#isLeaving) this.#refute(message.incarnation)
+      return
+    }
+
     this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
-    this.#become(entry, 'suspect')
-    const count = this.#entries.size
-    // Two confirmations are expected, unless there are fewer than two members besides this one and the suspect
-    const wanted = count - 2 < suspicionMult - 2 ? 0 : suspicionMult - 2
-    const leastMs = suspicionMult * Math.max(1, Math.log10(count)) * this.#probeIntervalMs
+    this.#setState(entry, 'suspect')
+    this.#startSuspicion(entry, message.from)
+  }
+
+  #startSuspicion(entry: Entry, accuser: string): void {
+    const memberCount = this.#entries.size
+    // Neither this member nor the suspect can confirm
+    const possibleConfirmations = memberCount - 2
+    const expectedConfirmations = possibleConfirmations < confirmationsMax ? 0 : confirmationsMax
+    const timeoutMsMin = suspicionMult * Math.max(1, Math.log10(memberCount)) * this.#probeIntervalMs
+    const timeoutMs = expectedConfirmations === 0 ? timeoutMsMin : timeoutMsMin * suspicionMaxMult
+
     entry.suspicion = {
-      timer: this.#clock.after(wanted === 0 ? leastMs : leastMs * suspicionMaxMult, () => this.#giveUp(entry)),
+      timer: this.#clock.after(timeoutMs, () => this.#declareDead(entry)),
       startMs: this.#clock.monotonicMs(),
-      from: new Set([message.from]),
-      wanted,
-      leastMs,
+      accusers: new Set([accuser]),
+      expectedConfirmations,
+      timeoutMsMin,
     }
   }
 
@@ -233,41 +256,50 @@ export class Members {
    * Counts another member's suspicion, which shortens the timeout. Returns false if it was already counted, or enough
    * have been.
    */
-  #confirm(entry: Entry, suspicion: Suspicion, from: string): boolean {
-    const { wanted, leastMs, startMs } = suspicion
-    // Counts the confirmations including this one, because the set's first entry is the original suspicion
-    const count = suspicion.from.size
-    if (count > wanted || suspicion.from.has(from)) return false
-    suspicion.from.add(from)
-    const part = Math.log(count + 1) / Math.log(wanted + 1)
-    const wholeMs = Math.max(leastMs, leastMs * (suspicionMaxMult - part * (suspicionMaxMult - 1)))
+  #addConfirmation(entry: Entry, suspicion: Suspicion, accuser: string): boolean {
+    const { accusers, expectedConfirmations, timeoutMsMin, startMs } = suspicion
+    // The first accuser is no confirmation, so the size is the number of confirmations including the new one
+    const confirmations = accusers.size
+    if (confirmations > expectedConfirmations || accusers.has(accuser)) return false
+    accusers.add(accuser)
+
+    // As `progress` goes from 0 to 1, the factor falls from `suspicionMaxMult` to 1
+    const progress = Math.log(confirmations + 1) / Math.log(expectedConfirmations + 1)
+    const factor = suspicionMaxMult - progress * (suspicionMaxMult - 1)
+    const timeoutMs = Math.max(timeoutMsMin, timeoutMsMin * factor)
+
     suspicion.timer.cancel()
-    suspicion.timer = this.#clock.after(wholeMs - (this.#clock.monotonicMs() - startMs), () => this.#giveUp(entry))
+    const elapsedMs = this.#clock.monotonicMs() - startMs
+    suspicion.timer = this.#clock.after(timeoutMs - elapsedMs, () => this.#declareDead(entry))
     return true
   }
 
-  #giveUp({ name, incarnation }: Entry): void {
-    this.dead({ kind: 'dead', node: name, incarnation, from: this.#self.name })
+  #declareDead({ name, incarnation }: Entry): void {
+    this.onDead({ kind: 'dead', node: name, incarnation, from: this.#self.name })
   }
 
-  dead(message: DeadMessage): void {
+  onDead(message: DeadMessage): void {
     const entry = this.#entries.get(message.node)
     if (entry === undefined || message.incarnation < entry.incarnation) return
     this.#cancelSuspicion(entry)
     if (!isLive(entry)) return
-    if (entry === this.#self) return this.#leaving ? undefined : this.#refute(message.incarnation)
+    if (entry === this.#self) {
+      if (!this.#isLeaving) this.#refute(message.incarnation)
+      return
+    }
+
     this.#events.broadcast(entry.name, message)
     entry.incarnation = message.incarnation
     // A member that declares itself dead has left on purpose
-    this.#become(entry, message.from === message.node ? 'left' : 'dead')
+    this.#setState(entry, message.from === message.node ? 'left' : 'dead')
     this.#events.gone(entry)
   }
 
   /** Marks this member as leaving. Returns the message for all others. */
   leave(): DeadMessage {
-    this.#leaving = true
+    this.#isLeaving = true
     const { name, incarnation } = this.#self
-    this.#become(this.#self, 'left')
+    this.#setState(this.#self, 'left')
     return { kind: 'dead', node: name, incarnation, from: name }
   }
 
@@ -275,7 +307,7 @@ export class Members {
   forgetDead(): void {
     const nowMs = this.#clock.monotonicMs()
     for (const entry of this.#entries.values()) {
-      if (isLive(entry) || entry === this.#self || nowMs - entry.changedMs <= deadMs) continue
+      if (isLive(entry) || entry === this.#self || nowMs - entry.changedMs <= deadRememberedMs) continue
       this.#entries.delete(entry.name)
       this.#events.forgotten(entry.name)
     }
@@ -284,14 +316,20 @@ export class Members {
   close(): void {
     for (const entry of this.#entries.values()) this.#cancelSuspicion(entry)
   }
+
   #cancelSuspicion(entry: Entry): void {
     entry.suspicion?.timer.cancel()
     entry.suspicion = null
   }
-  #become(entry: Entry, state: NodeState): void {
+
+  #setState(entry: Entry, state: NodeState): void {
     if (entry.state !== state) entry.changedMs = this.#clock.monotonicMs()
     entry.state = state
   }
+}
+
+function isSameAddress(a: NodeAddress, b: NodeAddress): boolean {
+  return a.host === b.host && a.port === b.port
 }
 
 function isLive({ state }: Entry): boolean {

@@ -1,6 +1,7 @@
 // Registers the metrics of a gossip peer, under the names that Prometheus' Alertmanager uses.
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../../src/core/base/metrics.ts'
 
+/** `Numbers` is a counter or a gauge, with one number for each set of labels. */
 export type GossipMetrics = Readonly<{
   received: Numbers
   receivedBytes: Numbers
@@ -35,16 +36,17 @@ export type GossipGauges = Readonly<{
   queued: () => number
 }>
 
-const cluster = 'alertmanager_cluster'
+const prefix = 'alertmanager_cluster'
 
+/** Registers only the gauges. */
 export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): void {
   metrics
-    .gauge(`${cluster}_peer_info`, "A metric with a constant '1' value labeled by peer name.", ['peer'])
+    .gauge(`${prefix}_peer_info`, "A metric with a constant '1' value labeled by peer name.", ['peer'])
     .labels(gauges.name)
     .set(1)
-  const members = metrics.gauge(`${cluster}_members`, 'Number indicating current number of members in cluster.')
+  const members = metrics.gauge(`${prefix}_members`, 'Number indicating current number of members in cluster.')
   const failed = metrics.gauge(
-    `${cluster}_failed_peers`,
+    `${prefix}_failed_peers`,
     'Number indicating the current number of failed peers in the cluster.',
   )
   const position = metrics.gauge(
@@ -52,10 +54,11 @@ export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): vo
     'Position the Alertmanager instance believes it is in. The position determines its behavior in the cluster.',
   )
   const health = metrics.gauge(
-    `${cluster}_health_score`,
+    `${prefix}_health_score`,
     "Health score of the cluster. Lower values are better and zero means 'totally healthy'.",
   )
-  const queued = metrics.gauge(`${cluster}_messages_queued`, 'Number of cluster messages which are queued.')
+  const queued = metrics.gauge(`${prefix}_messages_queued`, 'Number of cluster messages which are queued.')
+
   // The collector only refreshes the gauges, and has no families of its own
   metrics.collect(() => {
     members.set(gauges.members())
@@ -67,37 +70,38 @@ export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): vo
   })
 }
 
+/** Registers the gauges, counters and histograms. */
 export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): GossipMetrics {
   gossipGauges(metrics, gauges)
   const counter = (name: string, help: string, labels: string[] = []): Numbers => metrics.counter(name, help, labels)
-  const seconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5]
-  const made: GossipMetrics = {
-    received: counter(`${cluster}_messages_received_total`, 'Total number of cluster messages received.', ['msg_type']),
-    receivedBytes: counter(`${cluster}_messages_received_size_total`, 'Total size of cluster messages received.', [
+  const bucketsSeconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5]
+  const registered: GossipMetrics = {
+    received: counter(`${prefix}_messages_received_total`, 'Total number of cluster messages received.', ['msg_type']),
+    receivedBytes: counter(`${prefix}_messages_received_size_total`, 'Total size of cluster messages received.', [
       'msg_type',
     ]),
-    sent: counter(`${cluster}_messages_sent_total`, 'Total number of cluster messages sent.', ['msg_type']),
-    sentBytes: counter(`${cluster}_messages_sent_size_total`, 'Total size of cluster messages sent.', ['msg_type']),
-    pruned: counter(`${cluster}_messages_pruned_total`, 'Total number of cluster messages pruned.'),
-    alive: counter(`${cluster}_alive_messages_total`, 'Total number of received alive messages.', ['peer']),
-    pings: metrics.histogram(`${cluster}_pings_seconds`, 'Histogram of latencies for ping messages.', seconds, [
+    sent: counter(`${prefix}_messages_sent_total`, 'Total number of cluster messages sent.', ['msg_type']),
+    sentBytes: counter(`${prefix}_messages_sent_size_total`, 'Total size of cluster messages sent.', ['msg_type']),
+    pruned: counter(`${prefix}_messages_pruned_total`, 'Total number of cluster messages pruned.'),
+    alive: counter(`${prefix}_alive_messages_total`, 'Total number of received alive messages.', ['peer']),
+    pings: metrics.histogram(`${prefix}_pings_seconds`, 'Histogram of latencies for ping messages.', bucketsSeconds, [
       'peer',
     ]),
     conflicts: counter(
-      `${cluster}_peer_name_conflicts_total`,
+      `${prefix}_peer_name_conflicts_total`,
       'Total number of times two live members had the same name.',
     ),
-    joined: counter(`${cluster}_peers_joined_total`, 'A counter of the number of peers that have joined.'),
-    left: counter(`${cluster}_peers_left_total`, 'A counter of the number of peers that have left.'),
-    updated: counter(`${cluster}_peers_update_total`, 'A counter of the number of peers that have updated metadata.'),
-    reconnections: counter(`${cluster}_reconnections_total`, 'A counter of the number of cluster peer reconnections.'),
+    joined: counter(`${prefix}_peers_joined_total`, 'A counter of the number of peers that have joined.'),
+    left: counter(`${prefix}_peers_left_total`, 'A counter of the number of peers that have left.'),
+    updated: counter(`${prefix}_peers_update_total`, 'A counter of the number of peers that have updated metadata.'),
+    reconnections: counter(`${prefix}_reconnections_total`, 'A counter of the number of cluster peer reconnections.'),
     reconnectionsFailed: counter(
-      `${cluster}_reconnections_failed_total`,
+      `${prefix}_reconnections_failed_total`,
       'A counter of the number of failed cluster peer reconnection attempts.',
     ),
-    refreshes: counter(`${cluster}_refresh_join_total`, 'A counter of the number of cluster peer joined via refresh.'),
+    refreshes: counter(`${prefix}_refresh_join_total`, 'A counter of the number of cluster peer joined via refresh.'),
     refreshesFailed: counter(
-      `${cluster}_refresh_join_failed_total`,
+      `${prefix}_refresh_join_failed_total`,
       'A counter of the number of failed cluster peer joined attempts via refresh.',
     ),
     largeSent: counter('alertmanager_oversized_gossip_message_sent_total', 'Number of oversized gossip message sent.', [
@@ -116,12 +120,13 @@ export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): G
     largeSeconds: metrics.histogram(
       'alertmanager_oversize_gossip_message_duration_seconds',
       'Duration of oversized gossip message requests.',
-      [...seconds, 1, 2.5, 5, 10],
+      [...bucketsSeconds, 1, 2.5, 5, 10],
       ['key'],
     ),
   }
   // Creates the series, so that they exist before the first message
   for (const type of ['full_state', 'update'])
-    for (const metric of [made.received, made.receivedBytes, made.sent, made.sentBytes]) metric.labels(type)
-  return made
+    for (const metric of [registered.received, registered.receivedBytes, registered.sent, registered.sentBytes])
+      metric.labels(type)
+  return registered
 }

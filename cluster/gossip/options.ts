@@ -5,7 +5,7 @@ import type { TlsServing } from '../../src/core/ports/sockets.ts'
 /** The values of Alertmanager's `--cluster.*` flags, whose docs explain them. Addresses are `host:port`. */
 export type GossipOptions = Readonly<{
   listenAddress: string
-  /** '' = the address listened on, else a private one of this machine. */
+  /** If this is '', the peer advertises the address that it listens on, or else a private one of this machine. */
   advertiseAddress: string
   /** Names are resolved again for every attempt. */
   peers: readonly string[]

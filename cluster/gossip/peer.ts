@@ -13,7 +13,7 @@ import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { Random } from '../../src/core/ports/random.ts'
 import { printAddress, type Sockets } from '../../src/core/ports/sockets.ts'
 import { advertisedAddress, parseAddress } from './address.ts'
-import { fittingState } from './full-state.ts'
+import { encodeStatesWithin } from './full-state.ts'
 import { Gossip } from './gossip.ts'
 import { LargeChanges } from './large-changes.ts'
 import { gossipMetrics, type GossipMetrics } from './metrics.ts'
@@ -33,12 +33,14 @@ export type PeerDependencies = Readonly<{
 }>
 
 /** As in Alertmanager, changes up to this size, including their key, are gossiped in packets. */
-const smallBytes = 700
-/** Every `pruneMs`, the queue of outgoing gossip is cut down to this many messages. */
+const gossipedBytesMax = 700
+/** Every `pruneEveryMs`, the queue of outgoing gossip is cut down to this many messages. */
 const queuedMax = 4096
-const pruneMs = 15 * 60_000
+const pruneEveryMs = 15 * 60_000
 /** If the number of members is the same this many times in succession, the cluster is considered complete. */
-const equalCounts = 3
+const stableChecksNeeded = 3
+/** The time between those checks, in gossip intervals. */
+const gossipIntervalsPerCheck = 10
 
 export class GossipPeer {
   /** Resolves when the number of members is stable, or the settle timeout has passed. Notifications wait for it. */
@@ -49,8 +51,8 @@ export class GossipPeer {
   readonly #options: GossipOptions
   readonly #logger: Logger
   #isReady = false
-  #closed = false
-  #pruning: Timer
+  #isClosed = false
+  #pruneTimer: Timer
 
   constructor(
     gossip: Gossip,
@@ -65,34 +67,38 @@ export class GossipPeer {
     this.#options = options
     this.#logger = logger
     this.settled = reconnector.start().then(() => this.#settle())
+
     const prune = (): void => {
       const pruned = gossip.prune(queuedMax)
       if (pruned > 0) logger.warn({ pruned, limit: queuedMax }, 'Dropping messages because too many are queued')
       metrics.pruned.inc(pruned)
-      this.#pruning = clock.after(pruneMs, prune)
+      this.#pruneTimer = clock.after(pruneEveryMs, prune)
     }
-    this.#pruning = clock.after(pruneMs, prune)
+    this.#pruneTimer = clock.after(pruneEveryMs, prune)
   }
 
   get name(): string {
     return this.#gossip.self.name
   }
+
   status(): 'ready' | 'settling' {
     return this.#isReady ? 'ready' : 'settling'
   }
+
   members(): { name: string; address: string }[] {
     return this.#gossip.members.live().map(({ name, address }) => ({ name, address: printAddress(address) }))
   }
+
   /** The addresses of configured peers and former members that are not in the cluster now. */
   missing(): string[] {
     return this.#reconnector.missing()
   }
+
   /** The number of live members whose names sort before this one's. */
   position(): number {
-    return Math.max(
-      0,
-      this.#gossip.members.live().findIndex(({ name }) => name === this.name),
-    )
+    const index = this.#gossip.members.live().findIndex(({ name }) => name === this.name)
+    // This peer is missing from the list once it has left
+    return Math.max(0, index)
   }
 
   /**
@@ -100,26 +106,29 @@ export class GossipPeer {
    */
   async #settle(): Promise<void> {
     const startMs = this.#clock.monotonicMs()
-    const intervalMs = this.#options.gossipIntervalMs * 10
-    const leftMs = (): number => this.#options.settleTimeoutMs - (this.#clock.monotonicMs() - startMs)
-    let count = 0
-    for (let equal = 0; equal < equalCounts && leftMs() > 0 && !this.#closed;) {
-      await this.#clock.sleep(Math.min(intervalMs, leftMs()))
-      const now = this.#gossip.members.liveCount
-      equal = now === count ? equal + 1 : 0
-      count = now
+    const intervalMs = this.#options.gossipIntervalMs * gossipIntervalsPerCheck
+    const remainingMs = (): number => this.#options.settleTimeoutMs - (this.#clock.monotonicMs() - startMs)
+
+    let memberCount = 0
+    let stableChecks = 0
+    while (stableChecks < stableChecksNeeded && remainingMs() > 0 && !this.#isClosed) {
+      await this.#clock.sleep(Math.min(intervalMs, remainingMs()))
+      const { liveCount } = this.#gossip.members
+      stableChecks = liveCount === memberCount ? stableChecks + 1 : 0
+      memberCount = liveCount
     }
+
     this.#isReady = true
     this.#logger.info(
-      { members: count, elapsedMs: Math.round(this.#clock.monotonicMs() - startMs) },
+      { members: memberCount, elapsedMs: Math.round(this.#clock.monotonicMs() - startMs) },
       'Gossip settled; proceeding',
     )
   }
 
   /** Leaves the cluster and closes. */
   async close(): Promise<void> {
-    this.#closed = true
-    this.#pruning.cancel()
+    this.#isClosed = true
+    this.#pruneTimer.cancel()
     this.#reconnector.close()
     await this.#gossip.close()
   }
@@ -128,37 +137,38 @@ export class GossipPeer {
 /** Listens, and begins to join the others. @throws PromhiveError if an address is invalid or in use */
 export async function openPeer(options: GossipOptions, deps: PeerDependencies): Promise<GossipPeer> {
   const { sockets, clock, random, logger, metrics: registry, states } = deps
-  const listen = parseAddress(options.listenAddress, 'listen address')
-  const configured = options.peers.map((peer) => parseAddress(peer, 'peer address'))
+  const listenAddress = parseAddress(options.listenAddress, 'listen address')
+  const configuredPeers = options.peers.map((peer) => parseAddress(peer, 'peer address'))
   const name = options.peerName === '' ? newName(clock.nowMs(), random) : options.peerName
-  const byKey = new Map(states.map((state) => [state.key, state]))
+  const statesByKey = new Map(states.map((state) => [state.key, state]))
+
+  // The callbacks below refer to `gossip` and `reconnector`, which are created further down
   let reconnector: Reconnector | null = null
-  const failed = (): number => reconnector?.missing().length ?? 0
   const metrics = gossipMetrics(registry, {
     name,
     members: () => gossip.members.liveCount,
-    failed,
+    failed: () => reconnector?.missing().length ?? 0,
     position: () => gossip.members.live().findIndex((member) => member.name === name),
-    health: () => gossip.health,
-    queued: () => gossip.queued,
+    health: () => gossip.healthScore,
+    queued: () => gossip.queuedCount,
   })
 
-  const count = (direction: 'received' | 'sent', type: 'full_state' | 'update', bytes: number): void => {
+  const countMessage = (direction: 'received' | 'sent', type: 'full_state' | 'update', bytes: number): void => {
     metrics[direction].labels(type).inc()
     metrics[`${direction}Bytes`].labels(type).inc(bytes)
   }
-  const merge = (key: string, data: Uint8Array, messageBytes: number): void => {
-    const state = byKey.get(key)
-    // the sender of a large change sends it to all members, so it need not be passed on
-    const passOn = messageBytes <= smallBytes
+  const mergeIntoState = (key: string, data: Uint8Array, messageBytes: number): void => {
+    const state = statesByKey.get(key)
+    // The sender of a large change sends it to all members, so it need not be passed on
+    const passOn = messageBytes <= gossipedBytesMax
     if (state !== undefined) state.merge(data, passOn)
     else logger.debug({ key }, 'A peer shares a state that is not known')
   }
-  const guarded = (what: string, work: () => void): void => {
+  const warnOnFailure = (warning: string, work: () => void): void => {
     try {
       work()
     } catch (thrown) {
-      logger.warn({ err: messageOf(thrown) }, what)
+      logger.warn({ err: messageOf(thrown) }, warning)
     }
   }
 
@@ -172,29 +182,25 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       // `encode` and `merge` serve the exchange of all states, and `message` receives a single change
       payload: {
         encode() {
-          // Cuts the states down to the size that peers accept. Transient states are unknown to Prometheus'
-          // Alertmanager, and are left out
-          const all = fittingState(
-            states
-              .filter(({ isTransient }) => isTransient !== true)
-              .map((state) => ({ key: state.key, data: state.encode() })),
-            stateBytesMax,
-            random,
-          )
-          count('sent', 'full_state', all.length)
-          return all
+          // Transient states are unknown to Prometheus' Alertmanager, and are left out
+          const exchangedStates = states.filter(({ isTransient }) => isTransient !== true)
+          const parts = exchangedStates.map((state) => ({ key: state.key, data: state.encode() }))
+          // Cuts the states down to the size that peers accept
+          const fullState = encodeStatesWithin(parts, stateBytesMax, random)
+          countMessage('sent', 'full_state', fullState.length)
+          return fullState
         },
         merge(bytes) {
-          count('received', 'full_state', bytes.length)
-          guarded('Cannot read the state of a peer', () => {
-            for (const { key, data } of decodeFullState(bytes)) merge(key, data, data.length)
+          countMessage('received', 'full_state', bytes.length)
+          warnOnFailure('Cannot read the state of a peer', () => {
+            for (const { key, data } of decodeFullState(bytes)) mergeIntoState(key, data, data.length)
           })
         },
         message(bytes) {
-          count('received', 'update', bytes.length)
-          guarded('Cannot read a change from a peer', () => {
+          countMessage('received', 'update', bytes.length)
+          warnOnFailure('Cannot read a change from a peer', () => {
             const { key, data } = decodePart(bytes)
-            merge(key, data, bytes.length)
+            mergeIntoState(key, data, bytes.length)
           })
         },
       },
@@ -218,17 +224,19 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
           metrics.conflicts.inc()
           logger.warn({ peer, known: printAddress(known), other: printAddress(other) }, 'Found conflicting peer IDs')
         },
-        // peers that were not accepted as members, because there are too many, get no metrics
-        heardAlive: (peer) => void (gossip.members.find(peer) !== undefined && metrics.alive.labels(peer).inc()),
-        answered: (peer, seconds) => metrics.pings.labels(peer).observe(seconds),
+        onAliveMessage(peer) {
+          // Peers that were not accepted as members, because there are too many, get no metrics
+          if (gossip.members.find(peer) !== undefined) metrics.alive.labels(peer).inc()
+        },
+        onPingAnswered: (peer, seconds) => metrics.pings.labels(peer).observe(seconds),
       },
     },
     // Opens the listener, and determines the address that other peers are to use
     async (events) => {
       const { tls, tcpTimeoutMs } = options
       const wire = await (tls === null
-        ? openPlainWire(sockets, listen, events)
-        : openTlsWire(sockets, listen, { tls, tcpTimeoutMs }, events, logger, registry))
+        ? openPlainWire(sockets, listenAddress, events)
+        : openTlsWire(sockets, listenAddress, { tls, tcpTimeoutMs }, events, logger, registry))
       return { wire, advertised: await advertisedAddress(options, wire.address, sockets, logger) }
     },
   )
@@ -236,24 +244,32 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
 
   // From now on, the states send their changes to the other peers
   for (const state of states) {
-    const large = new LargeChanges(state.key, gossip, clock, logger, metrics)
+    const largeChanges = new LargeChanges(state.key, gossip, clock, logger, metrics)
     state.broadcast = (data) => {
       const part = encodePart({ key: state.key, data })
-      count('sent', 'update', part.length)
-      if (part.length > smallBytes) large.send(data)
+      countMessage('sent', 'update', part.length)
+      if (part.length > gossipedBytesMax) largeChanges.send(data)
       else gossip.spread(part)
     }
   }
 
-  reconnector = new Reconnector(gossip, configured, options, sockets, clock, logger, metrics)
+  reconnector = new Reconnector(gossip, configuredPeers, options, sockets, clock, logger, metrics)
   return new GossipPeer(gossip, reconnector, options, deps, metrics)
 }
 
-const crockford = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
+const base32Digits = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
+const ulidTimeDigits = 10
+const ulidRandomDigits = 16
 
-/** A ULID: sorts by the time it was made. */
+/** Makes a name for a peer. It is a ULID, so names sort by the time at which they were made. */
 export function newName(nowMs: number, random: Random): string {
-  let time = ''
-  for (let rest = nowMs, i = 0; i < 10; i++, rest = Math.floor(rest / 32)) time = crockford[rest % 32]! + time
-  return time + Array.from(random.bytes(16), (byte) => crockford[byte & 31]).join('')
+  let timePart = ''
+  let quotient = nowMs
+  for (let i = 0; i < ulidTimeDigits; i++) {
+    timePart = base32Digits[quotient % 32]! + timePart
+    quotient = Math.floor(quotient / 32)
+  }
+
+  const randomPart = Array.from(random.bytes(ulidRandomDigits), (byte) => base32Digits[byte % 32]).join('')
+  return timePart + randomPart
 }

@@ -10,6 +10,7 @@ import type {
   Message,
   NodeAddress,
   PingMessage,
+  SuspectMessage,
 } from '../../protocols/memberlist/messages.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
@@ -24,29 +25,35 @@ export type ProberOptions = Readonly<{
   probeTimeoutMs: number
   send: (messages: readonly Message[], to: NodeAddress) => void
   /** Pings a member over a stream; resolves with whether it answered. */
-  requestByStream: (ping: PingMessage, to: NodeAddress, timeoutMs: number) => Promise<boolean>
+  pingByStream: (ping: PingMessage, to: NodeAddress, timeoutMs: number) => Promise<boolean>
   /** Reports the round trip of a direct ping. */
-  answered: (name: string, seconds: number) => void
+  onPingAnswered: (name: string, seconds: number) => void
 }>
 
 type PendingProbe = { ack: () => void; nack: () => void }
 
+/** The change of the health score after a probe that was answered. */
+const successPoints = -1
 /** How many other members are asked for an indirect ping. */
 const helpersMax = 3
 /** At the worst, a probe takes eight times the interval. */
-const healthMax = 7
+const healthScoreMax = 7
+
+/** A ping with an empty name is for any member. One with another name is for an earlier owner of the address. */
+export const isPingFor = (member: MemberNode, ping: PingMessage): boolean =>
+  ping.node === '' || ping.node === member.name
 
 export class Prober {
   /** The health score, where 0 is healthy. Each point adds one interval to the time that a probe waits. */
-  health = 0
+  healthScore = 0
   readonly #options: ProberOptions
   /** The pings that wait for an ack, by their sequence numbers. */
   readonly #pendingPings = new Map<number, PendingProbe>()
   #sequence = 0
   /** The members that have yet to be probed in this round. */
-  #order: string[] = []
+  #namesToProbe: string[] = []
   #timer: Timer | null = null
-  #closed = false
+  #isClosed = false
 
   constructor(options: ProberOptions) {
     this.#options = options
@@ -54,21 +61,22 @@ export class Prober {
   }
 
   #schedule(delayMs: number): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { clock, probeIntervalMs } = this.#options
     this.#timer = clock.after(delayMs, () => {
       const startMs = clock.monotonicMs()
       void this.#probeNext().then(() => this.#schedule(Math.max(0, startMs + probeIntervalMs - clock.monotonicMs())))
     })
   }
+
   close(): void {
-    this.#closed = true
+    this.#isClosed = true
     this.#timer?.cancel()
   }
 
-  /** Changes the health score. A negative number improves it. */
-  worsen(by: number): void {
-    this.health = Math.min(healthMax, Math.max(0, this.health + by))
+  /** Negative points improve the score. */
+  addToHealthScore(points: number): void {
+    this.healthScore = Math.min(healthScoreMax, Math.max(0, this.healthScore + points))
   }
 
   /** Probes the next member. Each one has its turn once a round, in a new random order. */
@@ -76,50 +84,59 @@ export class Prober {
     const { members } = this.#options
     // If the round is over, the second attempt takes a member from a new one
     for (let attempt = 0; attempt < 2; attempt++) {
-      for (let name = this.#order.pop(); name !== undefined; name = this.#order.pop()) {
+      while (this.#namesToProbe.length > 0) {
+        const name = this.#namesToProbe.pop()!
         const member = members.find(name)
         if (member?.state === 'alive' || member?.state === 'suspect') return this.#probe(name)
       }
+
       members.forgetDead()
-      this.#order = members.others(Infinity).map(({ name }) => name)
+      this.#namesToProbe = members.shuffledOthers().map(({ name }) => name)
     }
   }
 
   async #probe(name: string): Promise<void> {
-    const { members, self, clock, probeIntervalMs, probeTimeoutMs, send, requestByStream, answered } = this.#options
+    const { members, self, clock, probeIntervalMs, probeTimeoutMs, send, pingByStream, onPingAnswered } = this.#options
     const { address, state, incarnation } = members.find(name)!
     const sequence = this.#nextSequence()
     const ping: PingMessage = { kind: 'ping', sequence, node: name, source: self.address, sourceNode: self.name }
+    const suspicion: SuspectMessage = { kind: 'suspect', node: name, incarnation, from: self.name }
     const startMs = clock.monotonicMs()
-    const wholeMs = probeIntervalMs * (this.health + 1)
-    let nacks = 0
+    const totalWaitMs = probeIntervalMs * (this.healthScore + 1)
+
+    // Waits for an ack, which comes from the member itself or through a helper
+    let nackCount = 0
     let isDirect = true
-    const done = new Promise<boolean>((resolve) => {
-      const timer = clock.after(wholeMs, () => resolve(false))
+    const acknowledged = new Promise<boolean>((resolve) => {
+      const timer = clock.after(totalWaitMs, () => resolve(false))
       const ack = (): void => {
         timer.cancel()
-        if (isDirect) answered(name, (clock.monotonicMs() - startMs) / 1000)
+        if (isDirect) onPingAnswered(name, (clock.monotonicMs() - startMs) / 1000)
         resolve(true)
       }
-      this.#pendingPings.set(sequence, { ack, nack: () => nacks++ })
+      this.#pendingPings.set(sequence, { ack, nack: () => nackCount++ })
     }).finally(() => this.#pendingPings.delete(sequence))
-    // a suspected member should soon be informed, so that it can refute the suspicion
-    send(state === 'alive' ? [ping] : [ping, { kind: 'suspect', node: name, incarnation, from: self.name }], address)
-    const soon = await this.#within(done, Math.min(probeTimeoutMs, wholeMs))
-    if (soon === true) return this.worsen(-1)
+
+    // First a direct ping. A suspected member is also told of the suspicion, so that it can soon refute it
+    send(state === 'alive' ? [ping] : [ping, suspicion], address)
+    const directResult = await this.#withTimeout(acknowledged, Math.min(probeTimeoutMs, totalWaitMs))
+    if (directResult === true) return this.addToHealthScore(successPoints)
+
+    // Then indirect pings through other members (the helpers), and a ping over a stream
     isDirect = false
-    const helpers = members.others(helpersMax, 'alive', name)
+    const helpers = members.shuffledOthers({ countMax: helpersMax, includesSuspects: false, exceptName: name })
     for (const helper of helpers) send([{ ...ping, kind: 'indirectPing', target: address, nack: true }], helper.address)
-    const leftMs = Math.max(0, startMs + wholeMs - clock.monotonicMs())
-    const byStream = requestByStream(ping, address, leftMs)
-    if ((await done) || (await byStream)) return this.worsen(-1)
+    const remainingMs = Math.max(0, startMs + totalWaitMs - clock.monotonicMs())
+    const answeredOnStream = pingByStream(ping, address, remainingMs)
+    if ((await acknowledged) || (await answeredOnStream)) return this.addToHealthScore(successPoints)
+
     // A helper that cannot reach the member sends a nack. Missing nacks suggest that this member's own network fails.
-    this.worsen(helpers.length === 0 ? 1 : helpers.length - nacks)
-    if (!this.#closed) members.suspect({ kind: 'suspect', node: name, incarnation, from: self.name })
+    this.addToHealthScore(helpers.length === 0 ? 1 : helpers.length - nackCount)
+    if (!this.#isClosed) members.onSuspect(suspicion)
   }
 
   /** The result of `work`, or null after the timeout. */
-  #within<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
+  #withTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
     return new Promise((resolve) => {
       const timer = this.#options.clock.after(timeoutMs, () => resolve(null))
       void work.then((value) => {
@@ -128,35 +145,39 @@ export class Prober {
       })
     })
   }
+
+  /** Sequence numbers have 32 bits, and wrap around. */
   #nextSequence(): number {
     this.#sequence = (this.#sequence + 1) >>> 0
     return this.#sequence
   }
 
   onResponse({ kind, sequence }: AckMessage): void {
-    // Calls the waiting probe's `ack` or `nack`
-    this.#pendingPings.get(sequence)?.[kind]()
+    const pending = this.#pendingPings.get(sequence)
+    if (kind === 'ack') pending?.ack()
+    else pending?.nack()
   }
 
-  onPing({ sequence, node, source }: PingMessage, from: NodeAddress): void {
+  onPing(ping: PingMessage, from: NodeAddress): void {
     const { self, send } = this.#options
-    // a ping with another name is for a member that had this address before
-    if (node === '' || node === self.name) send([{ kind: 'ack', sequence }], source ?? from)
+    if (isPingFor(self, ping)) send([{ kind: 'ack', sequence: ping.sequence }], ping.source ?? from)
   }
 
   /** Pings a member on behalf of another one. */
-  onIndirectPing({ sequence: theirs, node, target, nack, source }: IndirectPingMessage, from: NodeAddress): void {
+  onIndirectPing(request: IndirectPingMessage, from: NodeAddress): void {
+    const { sequence: requesterSequence, node, target, nack: wantsNack, source } = request
     const { self, send, clock, probeTimeoutMs } = this.#options
     const requester = source ?? from
     const sequence = this.#nextSequence()
+
     const timer = clock.after(probeTimeoutMs, () => {
       this.#pendingPings.delete(sequence)
-      if (nack) send([{ kind: 'nack', sequence: theirs }], requester)
+      if (wantsNack) send([{ kind: 'nack', sequence: requesterSequence }], requester)
     })
     const ack = (): void => {
       timer.cancel()
       this.#pendingPings.delete(sequence)
-      send([{ kind: 'ack', sequence: theirs }], requester)
+      send([{ kind: 'ack', sequence: requesterSequence }], requester)
     }
     this.#pendingPings.set(sequence, { ack, nack: () => {} })
     send([{ kind: 'ping', sequence, node, source: self.address, sourceNode: self.name }], target)

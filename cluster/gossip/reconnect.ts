@@ -15,7 +15,7 @@ import type { GossipMetrics } from './metrics.ts'
 import type { GossipOptions } from './options.ts'
 
 /** How often configured peers are resolved and joined if `reconnectIntervalMs` is 0. */
-const refreshMs = 15_000
+const refreshEveryMs = 15_000
 
 export class Reconnector {
   readonly #gossip: Gossip
@@ -24,15 +24,15 @@ export class Reconnector {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #metrics: GossipMetrics
-  readonly #configured: readonly NodeAddress[]
+  readonly #configuredPeers: readonly NodeAddress[]
   /** Members that are gone, by address. */
-  readonly #gone = new Map<string, MemberNode & Readonly<{ sinceMs: number }>>()
+  readonly #lostMembers = new Map<string, MemberNode & Readonly<{ sinceMs: number }>>()
   /** Configured addresses that lead back to this peer. */
-  readonly #own = new Set<string>()
+  readonly #ownAddresses = new Set<string>()
   /** The configured peers that the last attempt could not resolve or join. */
-  #missing: readonly string[] = []
+  #unreachedPeers: readonly string[] = []
   #timer: Timer | null = null
-  #closed = false
+  #isClosed = false
 
   constructor(
     gossip: Gossip,
@@ -49,90 +49,105 @@ export class Reconnector {
     this.#clock = clock
     this.#logger = logger
     this.#metrics = metrics
-    this.#configured = configured
-    this.#own.add(printAddress(gossip.self.address))
+    this.#configuredPeers = configured
+    this.#ownAddresses.add(printAddress(gossip.self.address))
   }
 
   /** Joins the configured peers, and schedules regular retries. Resolves after the first attempt. */
   async start(): Promise<void> {
-    const joined = await this.#joinConfigured()
-    if (this.#configured.length > 0 && joined === 0 && this.#missing.length > 0)
-      this.#logger.warn({ peers: this.#missing }, 'Failed to join cluster; trying again')
+    const joinedCount = await this.#joinConfigured()
+    const hasJoinedNone = this.#configuredPeers.length > 0 && joinedCount === 0
+    if (hasJoinedNone && this.#unreachedPeers.length > 0)
+      this.#logger.warn({ peers: this.#unreachedPeers }, 'Failed to join cluster; trying again')
     this.#schedule()
   }
+
   #schedule(): void {
-    if (this.#closed) return
-    this.#timer = this.#clock.after(this.#options.reconnectIntervalMs || refreshMs, () => {
-      void Promise.all([this.#joinConfigured(), this.#findGone()]).then(() => this.#schedule())
+    if (this.#isClosed) return
+    const delayMs = this.#options.reconnectIntervalMs || refreshEveryMs
+    this.#timer = this.#clock.after(delayMs, () => {
+      void Promise.all([this.#joinConfigured(), this.#rejoinLostMembers()]).then(() => this.#schedule())
     })
   }
+
   close(): void {
-    this.#closed = true
+    this.#isClosed = true
     this.#timer?.cancel()
   }
 
   onJoined({ address }: MemberNode): void {
-    this.#gone.delete(printAddress(address))
-  }
-  onGone({ name, address }: MemberNode): void {
-    this.#gone.set(printAddress(address), { name, address, sinceMs: this.#clock.monotonicMs() })
+    this.#lostMembers.delete(printAddress(address))
   }
 
-  #live(): Set<string> {
+  onGone({ name, address }: MemberNode): void {
+    this.#lostMembers.set(printAddress(address), { name, address, sinceMs: this.#clock.monotonicMs() })
+  }
+
+  #liveAddresses(): Set<string> {
     return new Set(this.#gossip.members.live().map(({ address }) => printAddress(address)))
   }
+
   /** The addresses of configured peers and former members that are not in the cluster now. */
   missing(): string[] {
-    const live = this.#live()
-    return [...new Set([...this.#missing, ...this.#gone.keys()])].filter((address) => !live.has(address))
+    const liveAddresses = this.#liveAddresses()
+    const candidates = new Set([...this.#unreachedPeers, ...this.#lostMembers.keys()])
+    return [...candidates].filter((address) => !liveAddresses.has(address))
   }
 
   /** Joins the configured peers that are not members yet, and returns how many of them responded. */
   async #joinConfigured(): Promise<number> {
-    const lists = await Promise.all(this.#configured.map((peer) => this.#resolve(peer)))
-    const live = this.#live()
-    const addresses = new Map(lists.flat().map((address) => [printAddress(address), address]))
-    const missing = this.#configured.filter((_, i) => lists[i]!.length === 0).map(printAddress)
-    let joined = 0
+    const resolvedByPeer = await Promise.all(this.#configuredPeers.map((peer) => this.#resolve(peer)))
+    const liveAddresses = this.#liveAddresses()
+    const addresses = new Map(resolvedByPeer.flat().map((address) => [printAddress(address), address]))
+    const unresolvedPeers = this.#configuredPeers.filter((_, i) => resolvedByPeer[i]!.length === 0)
+
+    const unreachedPeers = unresolvedPeers.map(printAddress)
+    let joinedCount = 0
     await Promise.all(
-      Array.from(addresses, async ([text, address]) => {
-        if (live.has(text) || this.#own.has(text) || this.#closed) return
-        const wasHere = this.#gone.has(text)
+      Array.from(addresses, async ([addressText, address]) => {
+        const isInCluster = liveAddresses.has(addressText) || this.#ownAddresses.has(addressText)
+        if (isInCluster || this.#isClosed) return
+
+        const wasMember = this.#lostMembers.has(addressText)
         try {
           await this.#gossip.exchange(address, { join: true })
-          joined++
-          this.#metrics[wasHere ? 'reconnections' : 'refreshes'].inc()
+          joinedCount++
+          this.#metrics[wasMember ? 'reconnections' : 'refreshes'].inc()
           // An address that responds without becoming a member may be another address of this peer
-          if (!this.#live().has(text) && (await this.#isSelf(address))) this.#own.add(text)
+          const hasBecomeMember = this.#liveAddresses().has(addressText)
+          if (!hasBecomeMember && (await this.#isSelf(address))) this.#ownAddresses.add(addressText)
         } catch (thrown) {
-          missing.push(text)
-          this.#metrics[wasHere ? 'reconnectionsFailed' : 'refreshesFailed'].inc()
-          this.#logger.debug({ addr: text, err: messageOf(thrown) }, 'Failed to join a peer')
+          unreachedPeers.push(addressText)
+          this.#metrics[wasMember ? 'reconnectionsFailed' : 'refreshesFailed'].inc()
+          this.#logger.debug({ addr: addressText, err: messageOf(thrown) }, 'Failed to join a peer')
         }
       }),
     )
-    this.#missing = missing
-    return joined
+    this.#unreachedPeers = unreachedPeers
+    return joinedCount
   }
 
   /** The addresses of a peer; [] if its name is unknown, or resolving it takes too long. */
   async #resolve({ host, port }: NodeAddress): Promise<NodeAddress[]> {
-    const late = new Promise<readonly string[]>((resolve) => {
+    const lookup = new Promise<readonly string[]>((resolve) => {
       const timer = this.#clock.after(this.#options.peersResolveTimeoutMs, () => resolve([]))
       void this.#sockets.lookUp(host).then((found) => {
         timer.cancel()
         resolve(found)
       })
     })
-    return (await late).map((address) => ({ host: address, port }))
+    const ips = await lookup
+    return ips.map((ip) => ({ host: ip, port }))
   }
 
   /** Resolves to whether the member at an address has this name. Rejects if nothing responds. */
   #ping(name: string, address: NodeAddress): Promise<boolean> {
     const { self } = this.#gossip
+    // Any sequence number will do, because this ping has a stream of its own
     const ping = { kind: 'ping', sequence: 0, node: name, source: self.address, sourceNode: self.name } as const
     return this.#gossip.ping(ping, address, this.#options.tcpTimeoutMs)
   }
+
   #isSelf(address: NodeAddress): Promise<boolean> {
     return this.#ping(this.#gossip.self.name, address).catch(() => false)
   }
@@ -140,29 +155,37 @@ export class Reconnector {
   /**
    * Tries to rejoin the lost members, and forgets those that are gone for too long or whose address has a new owner.
    */
-  async #findGone(): Promise<void> {
+  async #rejoinLostMembers(): Promise<void> {
     const { reconnectTimeoutMs, reconnectIntervalMs } = this.#options
-    if (reconnectIntervalMs === 0) return
-    const configured = new Set(this.#missing)
+    const isReconnectingOff = reconnectIntervalMs === 0
+    if (isReconnectingOff) return
+
+    // `#joinConfigured` already retries these addresses
+    const configuredAddresses = new Set(this.#unreachedPeers)
+    const hasTimeLimit = reconnectTimeoutMs > 0
     await Promise.all(
-      Array.from(this.#gone, async ([text, { name, address, sinceMs }]) => {
-        if (reconnectTimeoutMs > 0 && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs)
-          return void this.#gone.delete(text)
-        if (configured.has(text) || this.#closed) return
+      Array.from(this.#lostMembers, async ([addressText, { name, address, sinceMs }]) => {
+        if (hasTimeLimit && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs) {
+          this.#lostMembers.delete(addressText)
+          return
+        }
+        if (configuredAddresses.has(addressText) || this.#isClosed) return
+
         try {
-          if (await this.#ping(name, address)) {
+          const hasSameName = await this.#ping(name, address)
+          if (hasSameName) {
             await this.#gossip.exchange(address, { join: true })
             this.#metrics.reconnections.inc()
-          } else if (this.#gone.get(text)?.name === name) {
-            this.#gone.delete(text)
+          } else if (this.#lostMembers.get(addressText)?.name === name) {
+            this.#lostMembers.delete(addressText)
             this.#logger.debug(
-              { peer: name, addr: text },
+              { peer: name, addr: addressText },
               'Another machine now has the address of a lost peer: it is no longer tried',
             )
           }
         } catch (thrown) {
           this.#metrics.reconnectionsFailed.inc()
-          this.#logger.debug({ peer: name, addr: text, err: messageOf(thrown) }, 'Failed to reconnect')
+          this.#logger.debug({ peer: name, addr: addressText, err: messageOf(thrown) }, 'Failed to reconnect')
         }
       }),
     )

@@ -11,11 +11,11 @@ import type { GossipOptions } from './options.ts'
 import type { Wire, WireEvents } from './wire.ts'
 
 /** The maximum number of packets queued per connection. Further ones are dropped, which the protocol tolerates. */
-const waitingMax = 256
+const queuedFramesMax = 256
 
 export async function openTlsWire(
   sockets: Sockets,
-  at: NodeAddress,
+  listenAddress: NodeAddress,
   { tls, tcpTimeoutMs }: Readonly<{ tls: NonNullable<GossipOptions['tls']>; tcpTimeoutMs: number }>,
   events: WireEvents,
   logger: Logger,
@@ -23,24 +23,26 @@ export async function openTlsWire(
 ): Promise<Wire> {
   const metrics = tlsMetrics(registry)
   // The incoming connections that are being read for frames
-  const open = new Set<Stream>()
+  const incomingConnections = new Set<Stream>()
   const receive = async (stream: Stream): Promise<void> => {
-    open.add(stream)
+    incomingConnections.add(stream)
     try {
       let bytes: Uint8Array = new Uint8Array(0)
       for (;;) {
-        const part = await stream.read()
-        if (part === null) return stream.close()
-        bytes = bytes.length === 0 ? part : Buffer.concat([bytes, part])
-        for (let next = decodeTlsFrame(bytes); next !== null; next = decodeTlsFrame(bytes)) {
-          bytes = bytes.subarray(next.end)
+        const chunk = await stream.read()
+        if (chunk === null) return stream.close()
+        bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk])
+
+        // Handles all complete frames, and leaves an incomplete one in `bytes`
+        for (let decoded = decodeTlsFrame(bytes); decoded !== null; decoded = decodeTlsFrame(bytes)) {
+          bytes = bytes.subarray(decoded.end)
           // This frame says that the rest of the connection is a stream
-          if (next.frame.kind === 'stream') {
+          if (decoded.frame.kind === 'stream') {
             metrics.streamsReceived.inc()
             return events.stream(withHead(stream, bytes))
           }
-          metrics.packetsReceived.inc(next.frame.packet.length)
-          events.packet(next.frame.packet, parseAddress(next.frame.from, 'sender of a packet'))
+          metrics.packetsReceived.inc(decoded.frame.packet.length)
+          events.packet(decoded.frame.packet, parseAddress(decoded.frame.from, 'sender of a packet'))
         }
       }
     } catch (thrown) {
@@ -48,31 +50,33 @@ export async function openTlsWire(
       logger.debug({ from: printAddress(stream.remote), err: messageOf(thrown) }, 'error reading from connection')
       stream.close()
     } finally {
-      open.delete(stream)
+      incomingConnections.delete(stream)
     }
   }
-  const listener = await sockets.listen(at, (stream) => void receive(stream), tls.server)
-  const from = printAddress(listener.address)
+
+  const listener = await sockets.listen(listenAddress, (stream) => void receive(stream), tls.server)
+  const senderAddress = printAddress(listener.address)
   // By address: the connection for the packets to that member
-  const lines = new Map<string, PacketConnection>()
+  const packetConnections = new Map<string, PacketConnection>()
   const connect = (to: NodeAddress, timeoutMs: number): Promise<Stream> =>
     sockets.connect({ ...to, timeoutMs, tls: tls.client })
 
   return {
     address: listener.address,
     send(packet, to) {
-      const key = printAddress(to)
-      let line = lines.get(key)
-      if (line === undefined) {
-        const failed = (thrown: unknown): void => {
+      const addressText = printAddress(to)
+      let connection = packetConnections.get(addressText)
+      if (connection === undefined) {
+        const onError = (thrown: unknown): void => {
           metrics.writeErrors.labels('packet').inc()
-          logger.debug({ to: key, err: messageOf(thrown) }, 'Cannot send packets over TLS')
+          logger.debug({ to: addressText, err: messageOf(thrown) }, 'Cannot send packets over TLS')
         }
-        const closed = (): void => void lines.delete(key)
-        lines.set(key, (line = new PacketConnection(() => connect(to, tcpTimeoutMs), failed, closed)))
+        const onClose = (): void => void packetConnections.delete(addressText)
+        connection = new PacketConnection(() => connect(to, tcpTimeoutMs), onError, onClose)
+        packetConnections.set(addressText, connection)
       }
       metrics.packetsSent.inc(packet.length)
-      line.send(encodeTlsFrame({ kind: 'packet', from, packet }))
+      connection.send(encodeTlsFrame({ kind: 'packet', from: senderAddress, packet }))
     },
     async open(to, timeoutMs) {
       try {
@@ -87,62 +91,67 @@ export async function openTlsWire(
     },
     async close() {
       await listener.close()
-      for (const line of lines.values()) line.close()
-      for (const stream of open) stream.close()
+      for (const connection of packetConnections.values()) connection.close()
+      for (const stream of incomingConnections) stream.close()
     },
   }
 }
 
 /** The connection that carries the packets to one member. Once it is broken, the next packet creates a new one. */
 class PacketConnection {
-  #isBroken = false
-  readonly #waiting: Uint8Array[] = []
-  readonly #failed: (thrown: unknown) => void
-  readonly #closed: () => void
+  #isClosed = false
+  readonly #queuedFrames: Uint8Array[] = []
+  readonly #onError: (thrown: unknown) => void
+  readonly #onClose: () => void
   readonly #stream: Promise<Stream>
-  #writing = false
+  #isWriting = false
 
-  constructor(connect: () => Promise<Stream>, failed: (thrown: unknown) => void, closed: () => void) {
-    this.#failed = failed
-    this.#closed = closed
+  constructor(connect: () => Promise<Stream>, onError: (thrown: unknown) => void, onClose: () => void) {
+    this.#onError = onError
+    this.#onClose = onClose
     this.#stream = connect()
-    void this.#watch()
+    void this.#closeOnEnd()
   }
+
   /** Reads only to notice the end of the connection, because the other side sends nothing on it. */
-  async #watch(): Promise<void> {
+  async #closeOnEnd(): Promise<void> {
     try {
-      while ((await (await this.#stream).read()) !== null);
+      const stream = await this.#stream
+      while ((await stream.read()) !== null);
       this.close()
     } catch (thrown) {
-      if (!this.#isBroken) this.#failed(thrown)
+      if (!this.#isClosed) this.#onError(thrown)
       this.close()
     }
   }
+
   send(frame: Uint8Array): void {
-    if (this.#waiting.length >= waitingMax) return
-    this.#waiting.push(frame)
-    if (!this.#writing) void this.#write()
+    if (this.#queuedFrames.length >= queuedFramesMax) return
+    this.#queuedFrames.push(frame)
+    if (!this.#isWriting) void this.#writeQueued()
   }
+
   /**
-   * Writes packets one by one, each in its own TLS record: Prometheus' Alertmanager loses data after a packet in the
-   * same record.
+   * Writes packets one by one, each in its own TLS record. Prometheus' Alertmanager loses any data that follows a
+   * packet within one record.
    */
-  async #write(): Promise<void> {
-    this.#writing = true
+  async #writeQueued(): Promise<void> {
+    this.#isWriting = true
     try {
       const stream = await this.#stream
-      for (let frame = this.#waiting.shift(); frame !== undefined; frame = this.#waiting.shift())
-        await stream.write(frame)
+      while (this.#queuedFrames.length > 0) await stream.write(this.#queuedFrames.shift()!)
     } catch {
       this.close()
     }
-    this.#writing = false
+    this.#isWriting = false
   }
+
   close(): void {
-    if (this.#isBroken) return
-    this.#isBroken = true
-    this.#closed()
-    this.#waiting.length = 0
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#onClose()
+    this.#queuedFrames.length = 0
+    // If connecting has failed, there is nothing to close
     void this.#stream.then(
       (stream) => stream.close(),
       () => {},
@@ -153,13 +162,13 @@ class PacketConnection {
 /** Returns the stream with `head`, bytes that were already read from it, put back in front. */
 function withHead(stream: Stream, head: Uint8Array): Stream {
   if (head.length === 0) return stream
-  let first: Uint8Array | null = head
+  let unreadHead: Uint8Array | null = head
   return {
     remote: stream.remote,
     secure: stream.secure,
     read: async () => {
-      const bytes = first
-      first = null
+      const bytes = unreadHead
+      unreadHead = null
       return bytes ?? stream.read()
     },
     write: (bytes) => stream.write(bytes),

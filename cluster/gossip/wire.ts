@@ -22,11 +22,12 @@ export type WireEvents = Readonly<{
 
 /** With port 0, this many ports are tried, because the one that the system picks for TCP may be in use for UDP. */
 const portAttempts = 10
+const initialBufferBytes = 4096
 
-export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: WireEvents): Promise<Wire> {
+export async function openPlainWire(sockets: Sockets, listenAddress: NodeAddress, events: WireEvents): Promise<Wire> {
   for (let attempt = 1; ; attempt++) {
-    const listener = await sockets.listen(at, events.stream)
-    const address = { host: at.host, port: listener.address.port }
+    const listener = await sockets.listen(listenAddress, events.stream)
+    const address = { host: listenAddress.host, port: listener.address.port }
     try {
       const datagrams = await sockets.datagrams(address, events.packet)
       return {
@@ -37,7 +38,8 @@ export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: W
       }
     } catch (thrown) {
       await listener.close()
-      if (at.port !== 0 || attempt === portAttempts) throw thrown
+      const isPortFixed = listenAddress.port !== 0
+      if (isPortFixed || attempt === portAttempts) throw thrown
     }
   }
 }
@@ -48,24 +50,26 @@ export async function openPlainWire(sockets: Sockets, at: NodeAddress, events: W
  */
 export function readMessage(stream: Stream, label: string, clock: Clock, timeoutMs: number): Promise<StreamMessage> {
   const read = async (): Promise<StreamMessage> => {
-    let bytes = new Uint8Array(4096)
-    let length = 0
-    let wanted = 1
+    let buffer = new Uint8Array(initialBufferBytes)
+    let receivedBytes = 0
+    let neededBytes = 1
     for (;;) {
-      const part = await stream.read()
-      if (part === null) throw new PromhiveError('UNAVAILABLE', 'EOF', { isEof: true })
-      if (length + part.length > bytes.length) {
-        const grown = new Uint8Array(Math.max(2 * bytes.length, length + part.length))
-        grown.set(bytes.subarray(0, length))
-        bytes = grown
+      const chunk = await stream.read()
+      if (chunk === null) throw new PromhiveError('UNAVAILABLE', 'EOF', { isEof: true })
+
+      if (receivedBytes + chunk.length > buffer.length) {
+        const grown = new Uint8Array(Math.max(2 * buffer.length, receivedBytes + chunk.length))
+        grown.set(buffer.subarray(0, receivedBytes))
+        buffer = grown
       }
-      bytes.set(part, length)
-      length += part.length
-      if (length < wanted) continue
-      const message = decodeStreamMessage(bytes.subarray(0, length), label)
+      buffer.set(chunk, receivedBytes)
+      receivedBytes += chunk.length
+      if (receivedBytes < neededBytes) continue
+
+      const message = decodeStreamMessage(buffer.subarray(0, receivedBytes), label)
       // A number means that the message is incomplete, and says how many bytes to have before trying again
       if (typeof message !== 'number') return message
-      wanted = message
+      neededBytes = message
     }
   }
   return withDeadline(clock, stream, timeoutMs, read())

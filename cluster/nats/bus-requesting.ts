@@ -5,14 +5,24 @@ import { PromhiveError } from '../../src/core/base/errors.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 import { checkSubject } from '../embedded/subjects.ts'
 import type { BusMessage } from '../ports.ts'
-import { busTransport, isSingle, joinParts, orderSubject, type Order } from './bus-transport.ts'
+import {
+  allProcesses,
+  busTransport,
+  cancellation,
+  joinParts,
+  orderSubject,
+  takesOneResponse,
+  type Order,
+} from './bus-transport.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 import type { Reply } from './responder.ts'
 import { PartJoiner, type ResponsePart } from './response-parts.ts'
 
 /** The status with which NATS itself responds if a subject has no subscriber. */
-const noResponders = 503
+const noRespondersStatus = 503
+/** A responder pauses once `windowMessages` are unacknowledged, so they are acknowledged well before that. */
+const messagesPerAck = windowMessages / 4
 
 type PendingRequest = {
   /** Hands the responses to the caller. */
@@ -30,32 +40,31 @@ type PendingRequest = {
 export function requestingSide(link: NatsLink, names: HiveNames, processId: string) {
   const { publish, unpack } = busTransport(link)
   /** By request id. */
-  const pending = new Map<string, PendingRequest>()
+  const pendingRequests = new Map<string, PendingRequest>()
   let requestCount = 0
 
-  // `taken` is the number of messages to acknowledge, and 0 cancels. A null `responder` addresses all responders
+  // `taken` is the number of messages to acknowledge, or `cancellation`. A null `responder` addresses all responders
   const sendOrder = (requestId: string, responder: string | null, taken: number): void => {
     // A responder's id is ‹processId›/‹number›
-    const to = responder === null ? 'all' : responder.slice(0, responder.indexOf('/'))
-    publish(orderSubject(names, to), { question: requestId, responder, taken } satisfies Order)
+    const receivingProcess = responder === null ? allProcesses : responder.slice(0, responder.indexOf('/'))
+    publish(orderSubject(names, receivingProcess), { question: requestId, responder, taken } satisfies Order)
   }
-  const cancel = (requestId: string, responder: string | null): void => sendOrder(requestId, responder, 0)
+  const cancel = (requestId: string, responder: string | null): void => sendOrder(requestId, responder, cancellation)
 
   /** Acknowledges in batches, and only while the reader has room, so that a slow reader slows the responder down. */
   const acknowledge = async (requestId: string, request: PendingRequest): Promise<void> => {
     await request.target.room()
-    // A responder waits once `windowMessages` are unacknowledged, so a quarter of that is acknowledged at a time
     request.unacked++
-    if (request.unacked < windowMessages / 4 || !pending.has(requestId)) return
+    if (request.unacked < messagesPerAck || !pendingRequests.has(requestId)) return
 
     sendOrder(requestId, request.responder, request.unacked)
     request.unacked = 0
   }
 
   /** Passes a message of the chosen responder on to the requester. */
-  const accept = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
+  const deliverResponse = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
     const { target, parts } = request
-    // A `part` is a slice of a large response, and must continue the previous slices. Nothing may come between them
+    // An `answer` is a whole response. A `part` is a slice of a large one, and must directly follow the previous slice
     const lacksPart = response.kind === 'part' ? !parts.follows(response) : parts.isWaiting
     if (lacksPart)
       return target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))
@@ -67,16 +76,17 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
       return
     }
 
-    pending.delete(requestId)
+    pendingRequests.delete(requestId)
     if (response.kind === 'end') target.end()
     else target.fail(new PromhiveError(response.code, response.message, response.detail))
   }
 
   const onResponse = (message: Msg): void => {
+    // The subject is ‹names.reply›.‹requestId›
     const requestId = message.subject.slice(names.reply.length + 1)
-    const request = pending.get(requestId)
-    if (message.headers?.code === noResponders) {
-      pending.delete(requestId)
+    const request = pendingRequests.get(requestId)
+    if (message.headers?.code === noRespondersStatus) {
+      pendingRequests.delete(requestId)
       return request?.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
     }
 
@@ -85,11 +95,12 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
 
     if (request !== undefined) {
       request.responder ??= response.from
-      if (request.responder === response.from) return accept(requestId, request, response)
+      if (request.responder === response.from) return deliverResponse(requestId, request, response)
     }
 
     // The request is over, or another responder was first
-    const maySendMore = !isSingle(requestId) && (response.kind === 'answer' || response.kind === 'part')
+    const hasResponderFinished = response.kind !== 'answer' && response.kind !== 'part'
+    const maySendMore = !takesOneResponse(requestId) && !hasResponderFinished
     if (maySendMore) cancel(requestId, response.from)
   }
 
@@ -100,28 +111,30 @@ export function requestingSide(link: NatsLink, names: HiveNames, processId: stri
         subject,
       })
 
-    const requestId = `${processId}.${expects}.${++requestCount}`
+    requestCount++
+    const requestId = `${processId}.${expects}.${requestCount}`
     const request: PendingRequest = { target, expects, parts: new PartJoiner(), responder: null, unacked: 0 }
-    pending.set(requestId, request)
+    pendingRequests.set(requestId, request)
     target.onUnwanted(() => {
       // After the only response to a single request, the responder has finished and needs no cancellation.
       const hasFinished = expects === 'one' && request.responder !== null
-      const wasPending = pending.delete(requestId)
+      const wasPending = pendingRequests.delete(requestId)
       if (wasPending && !hasFinished) cancel(requestId, request.responder)
     })
 
     try {
-      publish(`${names.bus}.${subject}`, message.body, `${names.reply}.${requestId}`)
+      const replySubject = `${names.reply}.${requestId}`
+      publish(`${names.bus}.${subject}`, message.body, replySubject)
     } catch (thrown) {
-      pending.delete(requestId)
+      pendingRequests.delete(requestId)
       throw thrown
     }
   }
 
   const failAll = (): void => {
-    for (const { target } of pending.values())
+    for (const { target } of pendingRequests.values())
       target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
-    pending.clear()
+    pendingRequests.clear()
   }
 
   return { sendRequest, onResponse, failAll }

@@ -3,43 +3,46 @@
 import type { Msg } from '@nats-io/transport-node'
 import { noReply, type ReplyTarget } from '../embedded/replies.ts'
 import type { BusMessage } from '../ports.ts'
-import { busTransport, isSingle, type Order } from './bus-transport.ts'
+import { busTransport, cancellation, takesOneResponse, type Order } from './bus-transport.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
-import { Responder } from './responder.ts'
+import { Responder, type Reply } from './responder.ts'
 
 export function respondingSide(link: NatsLink, names: HiveNames, processId: string) {
   const { publishReply, unpack } = busTransport(link)
   /** The active responders, by request id and then by responder id. */
-  const active = new Map<string, Map<string, Responder>>()
+  const respondersByRequest = new Map<string, Map<string, Responder>>()
   let responderCount = 0
 
   const onOrder = (message: Msg): void => {
     const order = unpack<Order>(message)?.value
     if (order === undefined) return
 
-    // `question` is the request's id, and a null `responder` addresses all. `taken` messages are acknowledged, and 0
-    // cancels
-    for (const [id, responder] of active.get(order.question) ?? []) {
-      if (order.responder !== null && order.responder !== id) continue
-      if (order.taken > 0) responder.acknowledge(order.taken)
+    const { question: requestId, responder: addressedId, taken: readCount } = order
+    const isForAllResponders = addressedId === null
+    const isAcknowledgement = readCount > cancellation
+    for (const [id, responder] of respondersByRequest.get(requestId) ?? []) {
+      if (!isForAllResponders && id !== addressedId) continue
+      if (isAcknowledgement) responder.acknowledge(readCount)
       else responder.close()
     }
   }
 
   const openResponder = (replySubject: string): Responder => {
+    // The subject is ‹names.reply›.‹requestId›
     const requestId = replySubject.slice(names.reply.length + 1)
-    const id = `${processId}/${++responderCount}`
-    const ofRequest = active.get(requestId) ?? new Map<string, Responder>()
+    responderCount++
+    const id = `${processId}/${responderCount}`
+    const respondersById = respondersByRequest.get(requestId) ?? new Map<string, Responder>()
     const onClose = (): void => {
-      ofRequest.delete(id)
-      if (ofRequest.size === 0) active.delete(requestId)
+      respondersById.delete(id)
+      if (respondersById.size === 0) respondersByRequest.delete(requestId)
     }
 
-    // `isSingle` says that the request takes only one response
-    const responder = new Responder(id, isSingle(requestId), (reply) => publishReply(replySubject, reply), onClose)
-    ofRequest.set(id, responder)
-    active.set(requestId, ofRequest)
+    const publish = (reply: Reply): number => publishReply(replySubject, reply)
+    const responder = new Responder(id, takesOneResponse(requestId), publish, onClose)
+    respondersById.set(id, responder)
+    respondersByRequest.set(requestId, respondersById)
     return responder
   }
 
@@ -51,7 +54,9 @@ export function respondingSide(link: NatsLink, names: HiveNames, processId: stri
     try {
       handler({ body: body.value }, reply)
     } catch (thrown) {
-      if (reply.wanted) return reply.fail(thrown)
+      const isRequesterWaiting = reply.wanted
+      if (isRequesterWaiting) return reply.fail(thrown)
+
       // No requester waits for this error. It is rethrown outside the NATS callback, so that it does not break the
       // connection.
       queueMicrotask(() => {
@@ -61,7 +66,8 @@ export function respondingSide(link: NatsLink, names: HiveNames, processId: stri
   }
 
   const closeAll = (): void => {
-    for (const ofRequest of active.values()) for (const responder of ofRequest.values()) responder.close()
+    for (const respondersById of respondersByRequest.values())
+      for (const responder of respondersById.values()) responder.close()
   }
 
   return { onOrder, onMessage, closeAll }

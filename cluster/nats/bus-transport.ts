@@ -1,4 +1,5 @@
-// What both sides of the NATS bus (bus.ts) share: the encoding of messages, and the orders that control a responder.
+// What both sides of the NATS bus (bus.ts) share: the encoding of messages, and the orders by which a requester
+// acknowledges responses or cancels its request.
 import type { Msg } from '@nats-io/transport-node'
 import { msgpackCodec } from '../../protocols/msgpack.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
@@ -6,23 +7,30 @@ import type { BusMessage } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 import type { Reply } from './responder.ts'
-import { partsOf, type PartJoiner, type ResponsePart } from './response-parts.ts'
+import { splitIntoParts, type PartJoiner, type ResponsePart } from './response-parts.ts'
 
 const codec = msgpackCodec({ sharesObjects: true })
 
 /**
  * Whether a request takes only one response, rather than a stream of them. Its id is ‹process›.‹one or many›.‹number›.
  */
-export const isSingle = (requestId: string): boolean => requestId.includes('.one.')
+export const takesOneResponse = (requestId: string): boolean => requestId.includes('.one.')
 
-/**
- * Acknowledges `taken` messages in response to the request `question`, or cancels it if `taken` is 0. A null
- * `responder` addresses all.
- */
-export type Order = Readonly<{ question: string; responder: string | null; taken: number }>
+export type Order = Readonly<{
+  /** The id of the request. */
+  question: string
+  /** The id of the responder that the order is for; null for all responders. */
+  responder: string | null
+  /** The number of messages that the requester has read, or `cancellation`. */
+  taken: number
+}>
 
-/** @param to the id of a process, or `all`. */
-export const orderSubject = (names: HiveNames, to: string): string => `${names.root}.order.${to}`
+/** The value of `taken` in an order that cancels the request. */
+export const cancellation = 0
+/** Takes the place of a process id, for an order to all processes. */
+export const allProcesses = 'all'
+
+export const orderSubject = (names: HiveNames, processId: string): string => `${names.root}.order.${processId}`
 
 /**
  * Adds one part of a response that is too large for a NATS message. Returns the response after its last part, and null
@@ -41,11 +49,9 @@ export function busTransport(link: NatsLink) {
       throw new PromhiveError(
         'TOO_LARGE',
         `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`,
-        {
-          subject,
-          bytes: bytes.length,
-        },
+        { subject, bytes: bytes.length },
       )
+
     // Without a connection the message is dropped: it would arrive late or never, and no sender relies on delivery.
     if (link.connected)
       link.connection!.publish(subject, bytes, replySubject === undefined ? {} : { reply: replySubject })
@@ -60,7 +66,8 @@ export function busTransport(link: NatsLink) {
       send(subject, bytes)
       return 1
     }
-    const parts = partsOf(reply.from, bytes, link.payloadBytesMax)
+
+    const parts = splitIntoParts(reply.from, bytes, link.payloadBytesMax)
     for (const part of parts) publish(subject, part)
     return parts.length
   }

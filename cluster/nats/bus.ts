@@ -13,7 +13,7 @@ import { checkSubject } from '../embedded/subjects.ts'
 import type { Bus } from '../ports.ts'
 import { requestingSide } from './bus-requesting.ts'
 import { respondingSide } from './bus-responding.ts'
-import { busTransport, orderSubject } from './bus-transport.ts'
+import { allProcesses, busTransport, orderSubject } from './bus-transport.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 
@@ -24,7 +24,8 @@ export function natsBus(link: NatsLink, names: HiveNames, processId: string): Bu
   const responding = respondingSide(link, names, processId)
 
   link.subscribe(`${names.reply}.${processId}.>`, requesting.onResponse)
-  for (const to of [processId, 'all']) link.subscribe(orderSubject(names, to), responding.onOrder)
+  link.subscribe(orderSubject(names, processId), responding.onOrder)
+  link.subscribe(orderSubject(names, allProcesses), responding.onOrder)
   link.onConnectionChange((connected) => {
     if (connected) return
     // Responses that were in transit are lost, so no pending request can complete.

@@ -9,6 +9,7 @@ import type { ConnectOptions } from './transport.ts'
 
 /** For one attempt to connect to one server. */
 const connectTimeoutMs = 5000
+const unlimitedAttempts = -1
 
 export function clientOptions(options: NatsOptions): ConnectOptions {
   const { managed } = options
@@ -21,11 +22,11 @@ export function clientOptions(options: NatsOptions): ConnectOptions {
     name: options.name,
     inboxPrefix: hiveNames(options.hive).inbox,
     timeout: connectTimeoutMs,
-    // These pings detect a connection that died without being closed within 15 s.
+    // If the connection dies without being closed, these pings detect that within 15 s
     pingInterval: 5000,
     maxPingOut: 2,
     // Reconnects for ever, also after rejected credentials, which the operator may renew
-    maxReconnectAttempts: -1,
+    maxReconnectAttempts: unlimitedAttempts,
     reconnectTimeWait: 500,
     ignoreAuthErrorAbort: true,
     noAsyncTraces: true,

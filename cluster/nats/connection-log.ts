@@ -37,7 +37,8 @@ export class ConnectionLog {
 
   /** Logs each reason once, because attempts are repeated twice a second. */
   noteFailedAttempt(why: string): void {
-    if (this.#state !== 'lost' || this.#loggedReasons.has(why) || this.#loggedReasons.size >= reasonsMax) return
+    if (this.#state !== 'lost') return
+    if (this.#loggedReasons.has(why) || this.#loggedReasons.size >= reasonsMax) return
 
     this.#loggedReasons.add(why)
     this.#deps.logger.warn({ why }, 'Cannot reconnect to NATS')

@@ -22,8 +22,9 @@ export type NatsCredentials = Readonly<
   | { kind: 'jwt'; file: string }
 >
 
-/** The file may have other lines, such as the public key. */
+/** The line with a user's seed: `SU` and base32 digits. The file may have other lines, such as the public key. */
 const seedLine = /^[ \t]*(SU[A-Z2-7]{40,})[ \t]*$/m
+const jwtAndSeed = /BEGIN NATS USER JWT[\s\S]*BEGIN USER NKEY SEED/
 
 /** @throws PromhiveError CONFIG_INVALID if a file can't be read or has the wrong content. */
 export function authenticator(credentials: NatsCredentials): Authenticator | null {
@@ -35,13 +36,16 @@ export function authenticator(credentials: NatsCredentials): Authenticator | nul
     case 'token':
       return tokenAuthenticator(credentials.token.reveal())
     case 'nkey': {
-      const seed = rereadable(credentials.file, 'an NKey seed', seedLine)
-      return nkeyAuthenticator(() => Buffer.from(seedLine.exec(seed())![1]!))
+      const readText = openRereadableFile(credentials.file, 'an NKey seed', seedLine)
+      return nkeyAuthenticator(() => {
+        const [, seed] = seedLine.exec(readText())!
+        return Buffer.from(seed!)
+      })
     }
     case 'jwt': {
-      const file = rereadable(credentials.file, 'NATS credentials', /BEGIN NATS USER JWT[\s\S]*BEGIN USER NKEY SEED/)
+      const readText = openRereadableFile(credentials.file, 'NATS credentials', jwtAndSeed)
       // The client's parser needs every line to end with a bare line feed.
-      return credsAuthenticator(() => Buffer.from(`${file().replaceAll('\r', '')}\n`))
+      return credsAuthenticator(() => Buffer.from(`${readText().replaceAll('\r', '')}\n`))
     }
   }
 }
@@ -49,7 +53,8 @@ export function authenticator(credentials: NatsCredentials): Authenticator | nul
 /** Determines the kind of credentials in a file. @throws PromhiveError CONFIG_INVALID if it can't be read. */
 export function credentialsOfFile(path: string): NatsCredentials {
   try {
-    return { kind: decodeText(readFileSync(path)).includes('BEGIN NATS USER JWT') ? 'jwt' : 'nkey', file: path }
+    const hasJwt = decodeText(readFileSync(path)).includes('BEGIN NATS USER JWT')
+    return { kind: hasJwt ? 'jwt' : 'nkey', file: path }
   } catch (thrown) {
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -64,35 +69,38 @@ export function credentialsOfFile(path: string): NatsCredentials {
  * Returns a function that reads the file again, and falls back on the last contents that matched `pattern`. Throws if
  * the first read fails.
  */
-function rereadable(path: string, what: string, pattern: RegExp): () => string {
+function openRereadableFile(path: string, description: string, pattern: RegExp): () => string {
+  const withoutArticle = description.replace(/^an? /, '')
   const read = (): string => {
     const text = decodeText(readFileSync(path))
-    if (!pattern.test(text)) throw new Error(`it holds no ${what.replace(/^an? /, '')}`)
+    if (!pattern.test(text)) throw new Error(`it holds no ${withoutArticle}`)
     return text
   }
-  let last: string
+
+  let lastValidText: string
   try {
-    last = read()
+    lastValidText = read()
   } catch (thrown) {
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `cannot read ${what} from ${path}: ${messageOf(thrown)}`,
+      `cannot read ${description} from ${path}: ${messageOf(thrown)}`,
       { path },
       thrown,
     )
   }
+
   return () => {
     try {
-      last = read()
+      lastValidText = read()
     } catch {
       // The file is being replaced or is gone. The server decides whether the previous contents are still valid.
     }
-    return last
+    return lastValidText
   }
 }
 
 /** Describes credentials for messages, without secrets. */
-export function describe(credentials: NatsCredentials): string {
+export function describeCredentials(credentials: NatsCredentials): string {
   switch (credentials.kind) {
     case 'none':
       return 'no credentials'

@@ -14,7 +14,7 @@ import { isNoResponse, type NatsLink } from './link.ts'
 import { withAdvice } from './rejections.ts'
 import { decodeRecord } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
-import { errorCodeOf, streamNotFound } from './streams.ts'
+import { errorCodeOf, notFromJetStream, streamNotFound } from './streams.ts'
 import { nextWaitMs } from '../../src/core/base/back-off.ts'
 import { nsPerMs, PullConsumer } from './pull-consumer.ts'
 import { consumerExpiryMs } from './timers.ts'
@@ -22,6 +22,7 @@ import { consumerExpiryMs } from './timers.ts'
 export type FeedOptions = Readonly<{
   link: NatsLink
   stream: string
+  /** The offset of the first record to deliver. */
   from: number
   /** The prefix of the subjects on which this node receives responses. */
   inbox: string
@@ -48,8 +49,10 @@ export type FeedOptions = Readonly<{
  */
 const missingMsMin = 1500
 const missingMsMax = 20_000
+/** Offsets begin at 1. */
+const beforeFirstOffset = 0
 /** The pauses between attempts to create a consumer. The last one repeats. */
-const retryMs = [50, 100, 200, 400, 800, 1600] as const
+const retryPausesMs = [50, 100, 200, 400, 800, 1600] as const
 
 export class Feed {
   readonly #options: FeedOptions
@@ -59,7 +62,7 @@ export class Feed {
   #lastDelivered: { offset: number; storedAt: string } | null = null
   #consumer: PullConsumer | null = null
   /** Counts stops and restarts, so that asynchronous steps of an earlier run notice that they are outdated. */
-  #run = 0
+  #runNumber = 0
   #isCancelled = false
   /** How late a stored record may be before the consumer is replaced: from `missingMsMin` up to `missingMsMax`. */
   #missingMsAllowed = missingMsMin
@@ -91,7 +94,7 @@ export class Feed {
   }
 
   #stop(): void {
-    this.#run++
+    this.#runNumber++
     const consumer = this.#consumer
     this.#consumer = null
     consumer?.close()
@@ -99,42 +102,45 @@ export class Feed {
 
   #restart(): void {
     this.#stop()
-    if (!this.#isCancelled && this.#options.link.connected) void this.#openConsumer(this.#run)
+    if (!this.#isCancelled && this.#options.link.connected) void this.#openConsumer(this.#runNumber)
   }
 
   /** Retries until a consumer runs, the next record turns out to be gone, or this run is outdated. */
-  async #openConsumer(run: number): Promise<void> {
+  async #openConsumer(runNumber: number): Promise<void> {
     const { link, fetchEnds, stream } = this.#options
-    for (let tries = 0; run === this.#run; tries++) {
+    for (let attempt = 0; runNumber === this.#runNumber; attempt++) {
       const nextBeforeAttempt = this.#nextOffset
       try {
         const { first, end } = await fetchEnds()
-        if (run !== this.#run) return
+        if (runNumber !== this.#runNumber) return
         if (this.#nextOffset > end + 1) return this.#fail({ kind: 'regressed', last: Math.max(0, end) })
         if (this.#nextOffset < first) return this.#fail({ kind: 'truncated', first })
 
         // The last delivered record is read again for comparison, unless it has been trimmed
         const last = this.#lastDelivered
-        const from = last !== null && last.offset >= first ? last.offset : this.#nextOffset
-        const { name, num_pending } = await this.#requestConsumer(from, run)
+        const canRereadLast = last !== null && last.offset >= first
+        const from = canRereadLast ? last.offset : this.#nextOffset
+        const { name, num_pending: backlog } = await this.#requestConsumer(from, runNumber)
         link.unreadableStreams.delete(stream)
-        if (run === this.#run) this.#consume(name, num_pending)
+        if (runNumber === this.#runNumber) this.#startConsumer(name, backlog)
         return
       } catch (thrown) {
-        if (run !== this.#run) return
+        if (runNumber !== this.#runNumber) return
         this.#logFailure(thrown)
         // Polling runs only during an attempt. While it delivers records, keep the pauses between attempts short
-        if (this.#nextOffset > nextBeforeAttempt) tries = 0
-        await link.options.clock.sleep(retryMs[Math.min(tries, retryMs.length - 1)]!)
+        const hasPollingDelivered = this.#nextOffset > nextBeforeAttempt
+        if (hasPollingDelivered) attempt = 0
+        const pauseMs = retryPausesMs[Math.min(attempt, retryPausesMs.length - 1)]!
+        await link.options.clock.sleep(pauseMs)
       }
     }
   }
 
   /** Asks NATS for a consumer, and polls the stream until that request has succeeded or failed. */
-  async #requestConsumer(from: number, run: number): Promise<ConsumerInfo> {
+  async #requestConsumer(from: number, runNumber: number): Promise<ConsumerInfo> {
     const { link, stream, room } = this.#options
     let isPending = true
-    const isNeeded = (): boolean => isPending && run === this.#run
+    const isNeeded = (): boolean => isPending && runNumber === this.#runNumber
     void pollRecords({
       link,
       stream,
@@ -163,28 +169,27 @@ export class Feed {
   }
 
   /**
-   * Logs why a stream cannot be read. A refusal is kept in `link.unreadableStreams`, and logged as an error
-   * once for all streams.
-   * A timeout is only logged at debug level, because it is normal during a leader election.
+   * Logs why a stream cannot be read. A refusal is kept in `link.unreadableStreams`, and logged as an error once for
+   * all streams. A timeout is only logged at debug level, because it is normal during a leader election.
    */
   #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
     const why = withAdvice(messageOf(cause))
     const code = errorCodeOf(cause)
-    const isFromJetStream = code !== 0
+    const isFromJetStream = code !== notFromJetStream
     // A stream is missing after each move to new servers, and the next attempt reports it as lost
     const isRefused = isFromJetStream && code !== streamNotFound && !isNoResponse(cause)
 
-    const isKnown = [...link.unreadableStreams.values()].includes(why)
+    const wasLoggedBefore = [...link.unreadableStreams.values()].includes(why)
     if (isRefused) link.unreadableStreams.set(stream, why)
-    if (isRefused && !isKnown)
+    if (isRefused && !wasLoggedBefore)
       link.options.logger.error({ stream, why }, 'NATS does not let this node read the log of the hive')
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
   }
 
   /** Begins to pull from a consumer that NATS has just created, and for which `backlog` records are waiting. */
-  #consume(name: string, backlog: number): void {
+  #startConsumer(name: string, backlog: number): void {
     const { link, inbox, stream, room } = this.#options
     this.#consumer = new PullConsumer({
       link,
@@ -193,7 +198,7 @@ export class Feed {
       name,
       backlog,
       room,
-      from: this.#lastDelivered?.offset ?? 0,
+      from: this.#lastDelivered?.offset ?? beforeFirstOffset,
       nextOffset: () => this.#nextOffset,
       storedOffset: () => this.#options.end(),
       missingMsAllowed: () => this.#missingMsAllowed,
@@ -209,10 +214,10 @@ export class Feed {
 
   /** Passes a record from the consumer or from polling to the handler, if it is the next one. */
   #deliver({ offset, storedAt, data }: StoredRecord): void {
-    const before = this.#lastDelivered
-    if (before !== null && offset === before.offset) {
+    const previous = this.#lastDelivered
+    if (previous !== null && offset === previous.offset) {
       // The last delivered record was read again, and is only compared
-      if (storedAt !== before.storedAt) this.#fail({ kind: 'regressed', last: offset - 1 })
+      if (storedAt !== previous.storedAt) this.#fail({ kind: 'regressed', last: offset - 1 })
       return
     }
     // A record was skipped. Starting over finds out whether the stream still has it.
@@ -220,6 +225,7 @@ export class Feed {
 
     const { value: record, problem } = decodeRecord(offset, data)
     if (problem !== null) return this.#fail({ kind: 'corrupt', offset, why: problem })
+
     this.#nextOffset++
     this.#missingMsAllowed = missingMsMin
     this.#lastDelivered = { offset, storedAt }

@@ -31,13 +31,13 @@ export class FullStorage {
   /** Begins to send and receive the notifications. To be called with the first connection. */
   attach(connection: NatsConnection, subscribe: (subject: string, receive: (message: Msg) => void) => void): void {
     this.#connection = connection
-    subscribe(this.#subject, (message) => this.#record(message.string()))
+    subscribe(this.#subject, (message) => this.#rememberRejection(message.string()))
   }
 
   /** Call this with JetStream's description of any rejected request. Reasons other than lack of storage are ignored. */
   noteRejection(description: string): void {
     if (!isOutOfStorage(description)) return
-    this.#record(description)
+    this.#rememberRejection(description)
 
     const hasJustNotified = this.#rejectedAtMs - this.#notifiedAtMs < notifyEveryMs
     if (hasJustNotified || this.#connection === null || this.#connection.isClosed()) return
@@ -45,7 +45,7 @@ export class FullStorage {
     this.#connection.publish(this.#subject, this.#reason)
   }
 
-  #record(reason: string): void {
+  #rememberRejection(reason: string): void {
     this.#reason = reason.slice(0, reasonLengthMax)
     this.#rejectedAtMs = this.#clock.monotonicMs()
   }

@@ -8,7 +8,7 @@ import { natsBus } from './bus.ts'
 import { lastMessage } from './last-message.ts'
 import { NatsLink } from './link.ts'
 import { openNatsLog } from './log.ts'
-import { NatsCounts } from './metrics.ts'
+import { NatsMetrics } from './metrics.ts'
 import { hiveNames, type HiveNames } from './names.ts'
 import { ServerHealth } from './server-health.ts'
 import { serveRequests, type ServiceHandler } from './service.ts'
@@ -21,7 +21,7 @@ export interface HiveStreams {
   /** How far remote write has sent a shard's log. */
   sent(shard: number): VersionedValue
   /** Begins to check the health of the NATS servers that store the table and the logs. */
-  watchServers(shards: () => number): ServerHealth
+  watchServers(shardCount: () => number): ServerHealth
   /** Deletes the streams from NATS. */
   remove(): Promise<void>
 }
@@ -31,7 +31,7 @@ export interface NatsHive {
   readonly table: Table
   /**
    * Opens the streams of the hive that the table names.
-   * @param scope the hive's id, which keeps them apart from those of other hives of the same name (`scopeOf` in
+   * @param scope the hive's id, which keeps its streams apart from those of other hives of the same name (`scopeOf` in
    * cluster-table.ts).
    */
   streamsOf(scope: string): Promise<HiveStreams>
@@ -43,27 +43,28 @@ export interface NatsHive {
 }
 
 /**
- * @param process letters and digits that identify this process; they must differ even after a restart of the same node.
+ * @param processId letters and digits that identify this process. They must differ after each restart of a node.
  * @throws PromhiveError UNAVAILABLE (unless `options.patient` allows a start without NATS) or CONFIG_INVALID, with
  * instructions in the message.
  */
-export async function openNatsHive(options: NatsOptions, process: string): Promise<NatsHive> {
+export async function openNatsHive(options: NatsOptions, processId: string): Promise<NatsHive> {
   const names = hiveNames(options.hive)
   const link = await NatsLink.open(options)
-  const counts = new NatsCounts(link)
+  const metrics = new NatsMetrics(link)
   const logs: SharedLog[] = []
   const table = natsTable(link, names)
+
   return {
-    bus: natsBus(link, names, process),
+    bus: natsBus(link, names, processId),
     table,
     async streamsOf(scope) {
-      const streams = await openStreams(link, hiveNames(options.hive, scope), counts)
+      const streams = await openStreams(link, hiveNames(options.hive, scope), metrics)
       logs.push(streams.log)
       return streams
     },
     serve: (handler) => serveRequests(link, names, handler),
     link,
-    metrics: () => counts.families(),
+    metrics: () => metrics.families(),
     async close() {
       await Promise.all(logs.map((log) => log.close()))
       table.close()
@@ -72,26 +73,32 @@ export async function openNatsHive(options: NatsOptions, process: string): Promi
   }
 }
 
-async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<HiveStreams> {
+async function openStreams(link: NatsLink, names: HiveNames, metrics: NatsMetrics): Promise<HiveStreams> {
   const streams = new Streams(link)
   // The progress of remote write is one stream, which keeps the last message for each shard
-  const config = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
+  const progressConfig = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
+  const logStreams = (shardCount: number): string[] =>
+    Array.from({ length: shardCount }, (_, shard) => names.logStream(shard))
+  // A hive that runs NATS itself knows its servers. External servers announce each other's addresses
+  const serverAddresses = (): readonly string[] =>
+    link.options.managed?.current().addresses ?? link.connection?.info?.connect_urls ?? []
+
   return {
-    log: await openNatsLog(link, names, counts),
+    log: await openNatsLog(link, names, metrics),
     // `isShared` says that all shards share the stream, so that versions are compared per subject
     sent: (shard) =>
       lastMessage(link, streams, {
         what: 'how far remote write has come',
         stream: names.sentStream,
         subject: names.sentSubject(shard),
-        config,
+        config: progressConfig,
         isShared: true,
       }),
-    watchServers: (shards) =>
+    watchServers: (shardCount) =>
       new ServerHealth({
-        streams: () => [names.tableStream, ...Array.from({ length: shards() }, (_, shard) => names.logStream(shard))],
+        streams: () => [names.tableStream, ...logStreams(shardCount())],
         info: (stream) => streams.info(stream),
-        addresses: () => link.options.managed?.current().addresses ?? link.connection?.info?.connect_urls ?? [],
+        addresses: serverAddresses,
         clock: link.options.clock,
         logger: link.options.logger,
       }),

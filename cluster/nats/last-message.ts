@@ -10,14 +10,14 @@ import { unavailableError } from './rejections.ts'
 import { errorCodeOf, streamNotFound, type Streams } from './streams.ts'
 
 // JetStream's error codes
-const noMessage = 10037
+const noMessageFound = 10037
 const wrongLastSequence = new Set([10071, 10164])
 
 /**
  * The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all
  * shards.
  */
-const bytesWhereRequired = 16 << 20
+const bytesWhereRequired = 16 * 1024 * 1024
 
 export type LastMessageOptions = Readonly<{
   /** A description of the value, for messages. */
@@ -34,40 +34,42 @@ export function lastMessage(
   streams: Streams,
   { what, stream, subject, config, isShared }: LastMessageOptions,
 ): VersionedValue {
-  const header = isShared ? 'Nats-Expected-Last-Subject-Sequence' : 'Nats-Expected-Last-Sequence'
+  const expectedVersionHeader = isShared ? 'Nats-Expected-Last-Subject-Sequence' : 'Nats-Expected-Last-Sequence'
   return {
     async read(): Promise<TableValue | null> {
       try {
         const message = await link.request((manager) => manager.streams.getMessage(stream, { last_by_subj: subject }))
         return message === null ? null : { value: message.data, version: message.seq }
       } catch (thrown) {
-        if ([noMessage, streamNotFound].includes(errorCodeOf(thrown))) return null
+        if ([noMessageFound, streamNotFound].includes(errorCodeOf(thrown))) return null
         throw unavailableError(`read ${what}`, thrown)
       }
     },
-    // Returns the new version, or null if another writer was faster. `expected` is 0 if there is no value yet
-    async write(value, expected) {
+    // Returns the new version, or null if another writer was faster. `expectedVersion` is 0 if there is no value yet
+    async write(value, expectedVersion) {
+      // The caller may reuse its array while this function waits
       const copy = value.slice()
-      const unknownOutcome = (thrown: unknown): PromhiveError =>
+      const unknownOutcomeError = (thrown: unknown): PromhiveError =>
         unavailableError(`tell whether ${what} was written`, thrown)
-      if (!link.connected) throw unknownOutcome('there is no connection to NATS')
+      if (!link.connected) throw unknownOutcomeError('there is no connection to NATS')
       await streams.ensure(stream, config, { bytesWhereRequired })
 
       const condition = headers()
-      condition.set(header, String(expected))
+      condition.set(expectedVersionHeader, String(expectedVersion))
       const response = await link.store(subject, copy, condition).catch((thrown: unknown) => {
-        throw unknownOutcome(thrown)
+        throw unknownOutcomeError(thrown)
       })
       if (response === null) {
         // The stream may be gone, so the next write checks that it exists
         streams.forget(stream)
-        throw unknownOutcome('no NATS server leads its stream at the moment')
+        throw unknownOutcomeError('no NATS server leads its stream at the moment')
       }
 
       const { seq, error } = response
-      if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
+      const wasOtherWriterFaster = error?.err_code !== undefined && wrongLastSequence.has(error.err_code)
+      if (wasOtherWriterFaster) return null
       if (seq === undefined || error !== undefined)
-        throw unknownOutcome(error?.description ?? 'the response of NATS cannot be read')
+        throw unknownOutcomeError(error?.description ?? 'the response of NATS cannot be read')
       return seq
     },
   }

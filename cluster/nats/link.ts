@@ -41,6 +41,12 @@ import { checkedManager } from './server-check.ts'
 
 /** The pause between attempts to connect, until the first one succeeds. */
 const connectRetryMs = 1000
+/** The first pause before an unanswered request or append is repeated. It doubles with each attempt. */
+const firstRetryWaitMs = 20
+/** NATS' default, which is assumed until a server has named its limit. */
+const defaultPayloadBytesMax = 1024 * 1024
+/** The status of JetStream's error while it is temporarily unavailable. */
+const unavailableStatus = 503
 
 /** JetStream's response to a published message: its offset, or why it was rejected. */
 export type StoreResponse = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
@@ -49,14 +55,14 @@ export class NatsLink {
   readonly options: NatsOptions
   /** Null until the first connection succeeds. The same object is then kept across reconnections. */
   connection: NatsConnection | null = null
-  /** The client of JetStream's API, with the timeout `requestMs`. It has nothing to do with managed servers. */
+  /** The client of JetStream's API, which NATS' library calls a manager. Its timeout is `requestMs`. */
   #manager: JetStreamManager | null = null
   /** Like `#manager`, with the timeout `distantRequestMs`. It is used while `#isDistant`. */
   #distantManager: JetStreamManager | null = null
   /** Whether the round trip is too long for `requestMs`. It is measured whenever a request is retried. */
   #isDistant = false
   connected = false
-  #closed = false
+  #isClosed = false
   /** Chooses the server of the next reconnection, when this node leaves a slow one. */
   #serverChoice: ServerChoice | null = null
   /**
@@ -97,7 +103,7 @@ export class NatsLink {
     try {
       await link.#connect()
     } catch (thrown) {
-      // A managed server lacks JetStream only while its disk is full
+      // With managed servers, CONFIG_INVALID is temporary too: they lack JetStream only while their disk is full
       const mayBeTemporary =
         thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
       if (!options.patient || !mayBeTemporary) throw thrown
@@ -121,11 +127,14 @@ export class NatsLink {
   async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
-    for (let waitMs = 20; ; waitMs = nextWaitMs(waitMs)) {
+    for (let waitMs = firstRetryWaitMs; ; waitMs = nextWaitMs(waitMs)) {
       try {
         return await request(this.manager)
       } catch (thrown) {
-        if (!isNoResponse(thrown) || clock.monotonicMs() + waitMs - startMs > requestRetryMsMax) throw thrown
+        if (!isNoResponse(thrown)) throw thrown
+        const isOutOfTime = clock.monotonicMs() + waitMs - startMs > requestRetryMsMax
+        if (isOutOfTime) throw thrown
+
         void this.#measureDistance()
         await clock.sleep(waitMs)
       }
@@ -135,16 +144,21 @@ export class NatsLink {
   /** Like `request`, but earlier attempts stay open (hedge.ts), so the late response of a slow server still counts. */
   hedgedRequest<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const attempt = async (): Promise<T> => {
-      // The client would keep the request, and send it after the outage
+      // Without this check, NATS' client would queue the request, and send it after the outage
       if (!this.connected) throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
-      return request(await jetstreamManager(this.connection!, { timeout: slowServerMs, checkAPI: false }))
+      const patientManager = await jetstreamManager(this.connection!, { timeout: slowServerMs, checkAPI: false })
+      return request(patientManager)
     }
-    return this.request(() => hedge(this.options.clock, this.#isDistant ? distantRequestMs : requestMs, attempt))
+
+    return this.request(() => {
+      const repeatAfterMs = this.#isDistant ? distantRequestMs : requestMs
+      return hedge(this.options.clock, repeatAfterMs, attempt)
+    })
   }
 
   async #measureDistance(): Promise<void> {
-    const roundTripMs = await this.connection?.rtt().catch(() => 0)
-    this.#isDistant = (roundTripMs ?? 0) > distantRoundTripMs
+    const roundTripMs = await this.connection?.rtt().catch(() => undefined)
+    this.#isDistant = roundTripMs !== undefined && roundTripMs > distantRoundTripMs
   }
 
   /** What the server has said about itself and this node. It is cached, because the client drops it to reconnect. */
@@ -155,7 +169,7 @@ export class NatsLink {
 
   /** Bytes of the largest message. */
   get payloadBytesMax(): number {
-    return this.#serverInfo?.max_payload ?? 1 << 20
+    return this.#serverInfo?.max_payload ?? defaultPayloadBytesMax
   }
 
   /** This node's IP address as the NATS server sees it; null if it is not known. */
@@ -174,7 +188,8 @@ export class NatsLink {
    */
   async leaveServer(name: string): Promise<void> {
     const { servers, managed, logger } = this.options
-    if (servers.length < 2 || managed !== undefined || !this.connected) return
+    const hasChoice = servers.length > 1 && managed === undefined
+    if (!hasChoice || !this.connected) return
 
     const hasLeft = await this.#serverChoice!.leave(this.connection!, name).catch(() => false)
     if (hasLeft) logger.info({ server: name }, 'Leaving a slow NATS server')
@@ -194,14 +209,16 @@ export class NatsLink {
   async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreResponse | null> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
-    for (let waitMs = 20; this.connected; waitMs = nextWaitMs(waitMs)) {
+    for (let waitMs = firstRetryWaitMs; this.connected; waitMs = nextWaitMs(waitMs)) {
       const response = await this.#storeResponses!.request(subject, message, ackTimeoutMs, headers)
       if (response !== null) {
         const result = response.json<StoreResponse>()
         if (result.error !== undefined) this.fullStorage.noteRejection(result.error.description ?? '')
         return result
       }
-      if (clock.monotonicMs() + waitMs - startMs > ackTimeoutMs) break
+
+      const isOutOfTime = clock.monotonicMs() + waitMs - startMs > ackTimeoutMs
+      if (isOutOfTime) break
       await clock.sleep(waitMs)
     }
     return null
@@ -223,7 +240,7 @@ export class NatsLink {
   subscribe(subject: string, receive: (message: Msg) => void, queue?: string): () => void {
     let current: Subscription | undefined
     const renew = (): void => {
-      if (this.#closed || !this.#subscriptions.has(entry)) return
+      if (this.#isClosed || !this.#subscriptions.has(entry)) return
       current?.unsubscribe()
       current = this.connection!.subscribe(subject, {
         ...(queue !== undefined && { queue }),
@@ -232,6 +249,7 @@ export class NatsLink {
         },
       })
     }
+
     const entry = { subject, renew }
     this.#subscriptions.add(entry)
     this.whenConnected(renew)
@@ -242,7 +260,7 @@ export class NatsLink {
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     this.#connectionLog.close()
     this.#setConnected(false)
     this.#connectionListeners.clear()
@@ -259,10 +277,14 @@ export class NatsLink {
     const choice = new ServerChoice((address) => serverNameAt(address, connectOptions))
     this.#serverChoice = choice
 
+    const onReconnectFailed = (error: Error): void =>
+      this.#connectionLog.noteFailedAttempt(connectionProblem(error, this.#currentOptions).message)
+
     let connection: NatsConnection
     try {
-      connection = await connectToNats({ ...connectOptions, chooseServer: (pool) => choice.choose(pool) }, (error) =>
-        this.#connectionLog.noteFailedAttempt(connectionProblem(error, this.#currentOptions).message),
+      connection = await connectToNats(
+        { ...connectOptions, chooseServer: (pool) => choice.choose(pool) },
+        onReconnectFailed,
       )
     } catch (thrown) {
       throw connectionProblem(thrown, options)
@@ -276,13 +298,13 @@ export class NatsLink {
       await connection.close()
       throw thrown
     }
-    if (this.#closed) return connection.close()
+    if (this.#isClosed) return connection.close()
 
-    this.#adopt(connection, generationId)
+    this.#useConnection(connection, generationId)
   }
 
   /** Puts the first connection to use, after its server has passed the checks. */
-  #adopt(connection: NatsConnection, generationId: string): void {
+  #useConnection(connection: NatsConnection, generationId: string): void {
     const { hive, clock, managed } = this.options
     this.connection = connection
     this.#lastServerInfo = connection.info
@@ -294,7 +316,10 @@ export class NatsLink {
     if (managed === undefined) return
     followGenerations(connection, managed, generationId)
     // Received messages show that this node's own server is alive, so that it needs fewer probes
-    managed.countMessagesBy((server) => (connection.info?.server_name === server ? connection.stats().inMsgs : 0))
+    managed.countMessagesBy((serverName) => {
+      const isConnectedToServer = connection.info?.server_name === serverName
+      return isConnectedToServer ? connection.stats().inMsgs : 0
+    })
   }
 
   /** The options, with the present addresses of managed servers. */
@@ -304,16 +329,16 @@ export class NatsLink {
   }
 
   async #connectInBackground(): Promise<void> {
-    let loggedWhy: string | null = null
-    while (!this.#closed && this.connection === null) {
+    let lastLoggedReason: string | null = null
+    while (!this.#isClosed && this.connection === null) {
       await this.options.clock.sleep(connectRetryMs)
       try {
         await this.#connect()
         this.options.logger.info({}, 'Connected to NATS')
       } catch (thrown) {
         const why = messageOf(thrown)
-        if (why !== loggedWhy) this.options.logger.warn({ why }, 'NATS cannot be reached yet')
-        loggedWhy = why
+        if (why !== lastLoggedReason) this.options.logger.warn({ why }, 'NATS cannot be reached yet')
+        lastLoggedReason = why
       }
     }
   }
@@ -360,7 +385,8 @@ function followGenerations(connection: NatsConnection, managed: ManagedServers, 
 /** Whether an error only means that no server has responded, so that the request may be retried. */
 export function isNoResponse(thrown: unknown): boolean {
   if (thrown instanceof TimeoutError) return true
-  if (thrown instanceof JetStreamApiError) return thrown.status === 503
+  if (thrown instanceof JetStreamApiError) return thrown.status === unavailableStatus
+
   const cause = thrown instanceof Error ? (thrown.cause ?? thrown) : thrown
   return cause instanceof NoRespondersError || (cause instanceof RequestError && cause.isNoResponders())
 }

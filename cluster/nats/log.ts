@@ -4,6 +4,7 @@
 //
 // cluster/ports.ts documents the methods. NATS can lose a whole stream, or only its newest records, and `restart`
 // recovers from both. An append is `unavailable` if it was not stored, and `ambiguous` if it may have been.
+import type { StreamState } from '@nats-io/jetstream'
 import { assert } from '../../src/core/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
@@ -11,7 +12,7 @@ import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'
 import { Feed } from './feed.ts'
 import type { NatsLink, StoreResponse } from './link.ts'
-import type { NatsCounts } from './metrics.ts'
+import type { NatsMetrics } from './metrics.ts'
 import type { HiveNames } from './names.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.ts'
@@ -23,9 +24,19 @@ import type { Offset, ShardId } from '../../src/core/model/ids.ts'
 /** How long a reader waits for the next record. */
 const recordTimeoutMs = 10_000
 
+/** The first and the last offset of a log. */
+type LogEnds = Readonly<{ first: Offset; end: Offset }>
+
+const emptyLogEnds: LogEnds = { first: 1, end: 0 }
+/** Ends below those of an empty log, from which a feed concludes that records are lost, whatever its offset. */
+const lostLogEnds: LogEnds = { first: 1, end: -1 }
+
+/** NATS reports a first sequence number of 0 for a stream that has never had a message. */
+const endsOfStream = (state: StreamState): LogEnds => ({ first: Math.max(1, state.first_seq), end: state.last_seq })
+
 /** Opens the log. If there is a connection, reads the start and end of the existing streams. */
-export async function openNatsLog(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<SharedLog> {
-  const log = new NatsLog(link, names, counts)
+export async function openNatsLog(link: NatsLink, names: HiveNames, metrics: NatsMetrics): Promise<SharedLog> {
+  const log = new NatsLog(link, names, metrics)
   if (link.connected) await log.refreshAll()
   return log
 }
@@ -33,7 +44,7 @@ export async function openNatsLog(link: NatsLink, names: HiveNames, counts: Nats
 class NatsLog implements SharedLog {
   readonly #link: NatsLink
   readonly #names: HiveNames
-  readonly #counts: NatsCounts
+  readonly #metrics: NatsMetrics
   readonly #streams: Streams
   /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   readonly #ends = new SharedEnds()
@@ -41,19 +52,19 @@ class NatsLog implements SharedLog {
    * Shards whose log is known to have existed, from a call of `expect`. If such a stream is missing, only `restart`
    * creates it again.
    */
-  readonly #createdBefore = new Set<ShardId>()
+  readonly #shardsWithLog = new Set<ShardId>()
   readonly #appendsInFlight = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
   /** Announces the first append after a pause to all nodes, because idle feeds get no heartbeats from NATS. */
-  readonly #resumed: ResumedLogs
-  #closed = false
+  readonly #resumedLogs: ResumedLogs
+  #isClosed = false
 
-  constructor(link: NatsLink, names: HiveNames, counts: NatsCounts) {
+  constructor(link: NatsLink, names: HiveNames, metrics: NatsMetrics) {
     this.#link = link
-    this.#counts = counts
+    this.#metrics = metrics
     this.#names = names
     this.#streams = new Streams(link)
-    this.#resumed = new ResumedLogs(link, names.resumedSubject, (shard, offset) => {
+    this.#resumedLogs = new ResumedLogs(link, names.resumedSubject, (shard, offset) => {
       for (const feed of this.#feeds) feed.noteAppend(names.logStream(shard), offset)
     })
   }
@@ -63,7 +74,7 @@ class NatsLog implements SharedLog {
     try {
       for await (const { config, state } of this.#link.manager.streams.list(this.#names.logSubject('*'))) {
         const shard = this.#names.shardOf(config.name)
-        if (shard !== null) this.#ends.update(shard, { first: Math.max(1, state.first_seq), end: state.last_seq })
+        if (shard !== null) this.#ends.update(shard, endsOfStream(state))
       }
     } catch (thrown) {
       this.#link.options.logger.warn({ why: messageOf(thrown) }, 'Cannot list the streams of the hive yet')
@@ -80,18 +91,18 @@ class NatsLog implements SharedLog {
     id: Readonly<{ publisher: number; sequence: number }>,
   ): Promise<AppendOutcome> {
     assert(Number.isInteger(shard) && shard >= 0, `shard ${shard}`)
-    const refuse = (outcome: AppendOutcome): Promise<AppendOutcome> => Promise.resolve(this.#counts.count(outcome))
+    const refuse = (outcome: AppendOutcome): Promise<AppendOutcome> =>
+      Promise.resolve(this.#metrics.countAppend(outcome))
     const bytesMax = this.recordBytesMax
     if (record.length > bytesMax) return refuse({ kind: 'tooBig', bytesMax })
-    if (this.#closed) return refuse({ kind: 'unavailable', why: 'the log is closed' })
+    if (this.#isClosed) return refuse({ kind: 'unavailable', why: 'the log is closed' })
     if (!this.#link.connected) return refuse({ kind: 'unavailable', why: 'there is no connection to NATS' })
     // The hive is about to replace its own NATS servers, so their logs must not grow
     if (this.#link.options.managed?.isRetiring() === true)
       return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
 
-    const appending = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) =>
-      this.#counts.count(outcome),
-    )
+    const message = encodeRecord(record, id.publisher, id.sequence)
+    const appending = this.#append(shard, message).then((outcome) => this.#metrics.countAppend(outcome))
     this.#appendsInFlight.add(appending)
     return appending.finally(() => this.#appendsInFlight.delete(appending))
   }
@@ -102,6 +113,7 @@ class NatsLog implements SharedLog {
     } catch (thrown) {
       return { kind: 'unavailable', why: messageOf(thrown) }
     }
+
     if (this.#ends.isLost(shard)) {
       // A log that has lost its newest records would reuse offsets that readers have passed. So it takes no appends
       // until some node's `restart` has moved it beyond its previous end.
@@ -123,12 +135,13 @@ class NatsLog implements SharedLog {
       return { kind: 'unavailable', why: 'no NATS server leads the stream at the moment' }
     }
 
-    const { seq, error } = response
-    if (seq !== undefined && error === undefined) {
-      this.#resumed.noteAppend(shard, seq)
+    const { seq: offset, error } = response
+    if (offset !== undefined && error === undefined) {
+      this.#resumedLogs.noteAppend(shard, offset)
       // The outcome is `ok`, or `ambiguous` if the offset was used before
-      return this.#ends.noteAppend(shard, seq, highestDurable)
+      return this.#ends.noteAppend(shard, offset, highestDurable)
     }
+
     const why = error?.description ?? 'the response of NATS cannot be read'
     return { kind: isOutOfStorage(why) ? 'full' : 'unavailable', why: withAdvice(why) }
   }
@@ -137,7 +150,7 @@ class NatsLog implements SharedLog {
    * Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for
    * the old one.
    */
-  #ensureStream(shard: ShardId, { mayCreate = !this.#createdBefore.has(shard) } = {}): Promise<void> {
+  #ensureStream(shard: ShardId, { mayCreate = !this.#shardsWithLog.has(shard) } = {}): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {
       subjects: [this.#names.logSubject(shard)],
@@ -146,13 +159,10 @@ class NatsLog implements SharedLog {
     return this.#streams.ensure(this.#names.logStream(shard), config, { mayCreate })
   }
 
-  async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
+  async refresh(shard: ShardId): Promise<LogEnds> {
     const state = await this.#streams.state(this.#names.logStream(shard))
     // A missing stream counts as an empty log
-    return this.#ends.update(
-      shard,
-      state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq },
-    )
+    return this.#ends.update(shard, state === null ? emptyLogEnds : endsOfStream(state))
   }
 
   async isThere(shard: ShardId): Promise<boolean> {
@@ -173,7 +183,7 @@ class NatsLog implements SharedLog {
 
   /** Declares that a shard's log has been created, and begins at `first` or later. */
   expect(shard: ShardId, first: Offset): void {
-    this.#createdBefore.add(shard)
+    this.#shardsWithLog.add(shard)
     this.#ends.setLogStart(shard, first)
   }
 
@@ -199,13 +209,13 @@ class NatsLog implements SharedLog {
     }
   }
 
-  /** Drops the records below the offset `seq`. */
-  async #purge(shard: ShardId, seq: number): Promise<void> {
+  /** Drops the records below the offset `first`. */
+  async #purge(shard: ShardId, first: Offset): Promise<void> {
     const name = this.#names.logStream(shard)
     try {
-      await this.#link.request(({ streams }) => streams.purge(name, { seq }))
+      await this.#link.request(({ streams }) => streams.purge(name, { seq: first }))
     } catch (thrown) {
-      throw unavailableError(`drop records below ${seq} of the stream ${name}`, thrown)
+      throw unavailableError(`drop records below ${first} of the stream ${name}`, thrown)
     }
   }
 
@@ -242,14 +252,14 @@ class NatsLog implements SharedLog {
     }
   }
 
-  /** Like `refresh`, but creates a new shard's stream first, and reports a lost stream by an `end` of -1. */
-  async #fetchEndsForFeed(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
+  /** Like `refresh`, but creates a new shard's stream first, and returns `lostLogEnds` for a lost stream. */
+  async #fetchEndsForFeed(shard: ShardId): Promise<LogEnds> {
     try {
       await this.#ensureStream(shard)
     } catch (thrown) {
-      const isStreamLost = this.#createdBefore.has(shard) && !(await this.isThere(shard))
+      const isStreamLost = this.#shardsWithLog.has(shard) && !(await this.isThere(shard))
       if (!isStreamLost) throw thrown
-      return { first: 1, end: -1 }
+      return lostLogEnds
     }
     return this.refresh(shard)
   }
@@ -299,10 +309,10 @@ class NatsLog implements SharedLog {
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     await Promise.all(this.#appendsInFlight)
     for (const feed of this.#feeds) feed.cancel()
     this.#feeds.clear()
-    this.#resumed.stop()
+    this.#resumedLogs.stop()
   }
 }

@@ -4,7 +4,7 @@ import { singleMetric, type MetricFamily } from '../../src/core/base/metrics.ts'
 import type { AppendOutcome } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 
-export class NatsCounts {
+export class NatsMetrics {
   readonly appends: Record<AppendOutcome['kind'], number> = { ok: 0, ambiguous: 0, full: 0, unavailable: 0, tooBig: 0 }
   #connectionsLost = 0
   readonly #link: NatsLink
@@ -17,7 +17,7 @@ export class NatsCounts {
   }
 
   /** Counts an append, and returns its outcome unchanged. */
-  count(outcome: AppendOutcome): AppendOutcome {
+  countAppend(outcome: AppendOutcome): AppendOutcome {
     this.appends[outcome.kind]++
     return outcome
   }

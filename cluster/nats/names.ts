@@ -26,13 +26,14 @@ export interface HiveNames {
   logStream(shard: ShardId): string
   /** The shard in a stream's name, null for other streams. */
   shardOf(stream: string): number | null
-  /** On it, a node announces that it has appended to logs after a pause. */
+  /** The subject on which a node announces that it has appended to logs after a pause. */
   readonly resumedSubject: string
   readonly tableSubject: string
   readonly tableStream: string
-  /** `*` stands for all shards. */
+  /** The subject with the progress of remote write in a shard. `*` stands for all shards. */
   sentSubject(shard: number | '*'): string
   readonly sentStream: string
+  /** The subject on which a node announces that JetStream is out of storage. */
   readonly fullSubject: string
   /** The prefix of the subjects of messages between nodes. `reply` and `inbox` are prefixes too. */
   readonly bus: string
@@ -50,25 +51,27 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
       'CONFIG_INVALID',
       `cannot name a hive ${JSON.stringify(hive)}: 1 to 64 letters, digits, "-" and "_" are allowed`,
     )
+
   const root = `promhive.${hive}`
-  const subjects = scope === '' ? root : `${root}.${scope}`
-  const streams = scope === '' ? `promhive-${hive}` : `promhive-${hive}-${scope}`
-  const logPrefix = `${streams}-log-`
+  const subjectPrefix = scope === '' ? root : `${root}.${scope}`
+  const streamPrefix = scope === '' ? `promhive-${hive}` : `promhive-${hive}-${scope}`
+  const logPrefix = `${streamPrefix}-log-`
 
   return {
     hive,
     root,
-    logSubject: (shard) => `${subjects}.log.${shard}`,
+    logSubject: (shard) => `${subjectPrefix}.log.${shard}`,
     logStream: (shard) => `${logPrefix}${shard}`,
     shardOf(stream) {
-      const shard = stream.startsWith(logPrefix) ? stream.slice(logPrefix.length) : ''
+      if (!stream.startsWith(logPrefix)) return null
+      const shard = stream.slice(logPrefix.length)
       return /^\d+$/.test(shard) ? Number(shard) : null
     },
-    resumedSubject: `${subjects}.news.logs`,
+    resumedSubject: `${subjectPrefix}.news.logs`,
     tableSubject: `${root}.table`,
     tableStream: `promhive-${hive}-table`,
-    sentSubject: (shard) => `${subjects}.sent.${shard}`,
-    sentStream: `${streams}-sent`,
+    sentSubject: (shard) => `${subjectPrefix}.sent.${shard}`,
+    sentStream: `${streamPrefix}-sent`,
     fullSubject: `${root}.full`,
     bus: `${root}.bus`,
     reply: `${root}.reply`,

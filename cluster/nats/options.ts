@@ -10,7 +10,7 @@ export interface ManagedServers {
   current(): Readonly<{ id: string; addresses: readonly string[]; tls: TlsOptions }>
   /** Whether the servers are about to be replaced, so that their logs must not grow. */
   isRetiring(): boolean
-  /** Sets the function that is called when the result of `current` may have changed. */
+  /** Adds a function that is called when the result of `current` may have changed. */
   onChange(handler: () => void): void
   /**
    * Lets the supervisor of this node's server see that the server is alive. `count` returns the number of messages that

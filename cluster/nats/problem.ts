@@ -3,13 +3,16 @@ import { certificateRemedy } from '../../src/core/ports/node/net/errors.ts'
 import type { NatsOptions } from './options.ts'
 import { AuthorizationError, TimeoutError, UserAuthenticationExpiredError } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
-import { describe } from './credentials.ts'
+import { describeCredentials } from './credentials.ts'
 import { ClientCertificateError } from './transport.ts'
 
 /** UNAVAILABLE if trying again may succeed, CONFIG_INVALID if the configuration must be changed. */
 type Diagnosis = Readonly<{ code: 'UNAVAILABLE' | 'CONFIG_INVALID'; why: string }>
 /** What the client has thrown. `systemCode` is that of Node's socket or TLS error, such as ECONNREFUSED, or ''. */
 type Failure = Readonly<{ thrown: unknown; message: string; systemCode: string }>
+
+/** Node's error codes for a certificate that fails its verification. */
+const badCertificateCode = /^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO|INVALID_PURPOSE)/
 
 const temporary = (why: string): Diagnosis => ({ code: 'UNAVAILABLE', why })
 const misconfigured = (why: string): Diagnosis => ({ code: 'CONFIG_INVALID', why })
@@ -29,11 +32,14 @@ function diagnose(failure: Failure, options: NatsOptions): Diagnosis {
   // the hive replaces them
   if (options.managed !== undefined) return temporary(message.trim())
 
-  const known = diagnoseLogin(failure, options) ?? diagnoseNetwork(failure, options) ?? diagnoseTls(failure, options)
-  if (known !== null) return known
+  const diagnosis =
+    diagnoseLogin(failure, options) ?? diagnoseNetwork(failure, options) ?? diagnoseTls(failure, options)
+  if (diagnosis !== null) return diagnosis
 
   if (/unexpected response|JSON/.test(message)) return misconfigured('what listens there is no NATS server')
-  return temporary(message === '' || message === 'undefined' ? 'the server closed the connection' : message)
+
+  const hasNoMessage = message === '' || message === 'undefined'
+  return temporary(hasNoMessage ? 'the server closed the connection' : message)
 }
 
 function diagnoseLogin({ thrown, message }: Failure, { credentials, tls }: NatsOptions): Diagnosis | null {
@@ -44,12 +50,13 @@ function diagnoseLogin({ thrown, message }: Failure, { credentials, tls }: NatsO
         ? 'the server wants a client certificate; set --cluster.nats-cert and --cluster.nats-key'
         : `the server refuses the client certificate ${tls.cert}; it may have expired, or be signed by another CA`,
     )
-  if (thrown instanceof UserAuthenticationExpiredError) return misconfigured(`${describe(credentials)} has expired`)
+  if (thrown instanceof UserAuthenticationExpiredError)
+    return misconfigured(`${describeCredentials(credentials)} has expired`)
   if (thrown instanceof AuthorizationError || /authorization|authentication/i.test(message))
     return misconfigured(
       credentials.kind === 'none'
         ? 'the server wants credentials, and none are given'
-        : `the server refuses ${describe(credentials)}`,
+        : `the server refuses ${describeCredentials(credentials)}`,
     )
   return null
 }
@@ -66,10 +73,10 @@ function diagnoseNetwork({ thrown, message, systemCode }: Failure, { tls }: Nats
     )
   }
   // This is the client's message if the server closes the connection before its greeting
-  if (/provided an undefined error/.test(message))
-    return temporary(
-      `the server closed the connection without a greeting${tls === null ? '; if it has handshake_first, use a tls:// address' : ''}`,
-    )
+  if (/provided an undefined error/.test(message)) {
+    const hint = tls === null ? '; if it has handshake_first, use a tls:// address' : ''
+    return temporary(`the server closed the connection without a greeting${hint}`)
+  }
   return null
 }
 
@@ -79,10 +86,11 @@ function diagnoseTls({ message, systemCode }: Failure, { tls }: NatsOptions): Di
     return misconfigured(
       `the server's certificate is not good (${message.trim()}); use an address that is in the certificate`,
     )
-  if (/^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO|INVALID_PURPOSE)/.test(systemCode))
-    return misconfigured(
-      `the server's certificate is not good (${message})${tls?.ca === undefined ? '; name the CA that signed it in --cluster.nats-ca' : certificateRemedy(message)}`,
-    )
+  if (badCertificateCode.test(systemCode)) {
+    const remedy =
+      tls?.ca === undefined ? '; name the CA that signed it in --cluster.nats-ca' : certificateRemedy(message)
+    return misconfigured(`the server's certificate is not good (${message})${remedy}`)
+  }
   if (/certificate required|bad certificate|ERR_SSL|EPROTO/i.test(`${message} ${systemCode}`))
     return misconfigured(`TLS fails (${message}); the server may want a client certificate`)
   return null

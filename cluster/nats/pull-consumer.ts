@@ -20,7 +20,7 @@ type PullConsumerOptions = Readonly<{
   name: string
   /** The number of records that were waiting when the consumer was created. */
   backlog: number
-  /** The first offset to pass on. The feed has got earlier records by polling, while it waited for this consumer. */
+  /** The first offset to pass on. The feed has read earlier records by polling, while it waited for this consumer. */
   from: number
   /** Resolves when the reader has room for more. */
   room: (() => Promise<void>) | undefined
@@ -41,7 +41,9 @@ export const nsPerMs = 1e6
 const stallCheckEveryMs = 1000
 const batchRecords = 256
 /** A batch's byte limit is the size of the largest message plus this margin. */
-const batchSpareBytes = 64 << 10
+const batchSpareBytes = 64 * 1024
+/** A backlog of more than this share of a batch counts as large. */
+const largeBacklogShare = 1 / 4
 /** The pause before a consumer that NATS has deleted or moved is replaced. */
 const consumerMoveMs = 200
 
@@ -52,13 +54,13 @@ export class PullConsumer {
   readonly #options: PullConsumerOptions
   readonly #subscription: Subscription
   /** The number of records that the open pull request may still deliver; 0 if none is open. */
-  #batchLeft = 0
+  #recordsLeftInBatch = 0
   /** Records that the stream has beyond those delivered. */
   #backlog: number
   /** Whether the consumer has reached `from`. From then on, the feed gets every record and checks the order. */
   #hasReachedFrom = false
   /** When the last message of any kind arrived, or the last pull request was sent. */
-  #heardMs: number
+  #lastActivityMs: number
   #lastRecordMs: number
   /** Whether the open pull request gets no heartbeats. */
   #isIdle = false
@@ -79,7 +81,10 @@ export class PullConsumer {
       callback: (error, message) => this.#onMessage(error, message),
     })
     this.#backlog = backlog
-    this.#heardMs = this.#lastRecordMs = link.options.clock.monotonicMs()
+
+    const nowMs = link.options.clock.monotonicMs()
+    this.#lastActivityMs = nowMs
+    this.#lastRecordMs = nowMs
   }
 
   start(): void {
@@ -103,11 +108,11 @@ export class PullConsumer {
   #watchForStall(): void {
     const { clock } = this.#options.link.options
     // The timers of all feeds are aligned, so that they wake the process only once.
-    const inMs = untilMark(clock, stallCheckEveryMs)
-    const dueMs = clock.monotonicMs() + inMs
+    const delayMs = untilMark(clock, stallCheckEveryMs)
+    const dueMs = clock.monotonicMs() + delayMs
     const awaitedOffset = this.#options.nextOffset()
 
-    this.#timer = clock.after(inMs, () => {
+    this.#timer = clock.after(delayMs, () => {
       const isStalled = this.#checkForStall(dueMs, awaitedOffset)
       if (isStalled) this.#options.onStall()
       else this.#watchForStall()
@@ -119,63 +124,65 @@ export class PullConsumer {
     const nowMs = this.#options.link.options.clock.monotonicMs()
     // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's
     // fault.
-    const isLate = nowMs - dueMs > stallCheckEveryMs
-    if (isLate) this.#heardMs = nowMs
+    const isTimerLate = nowMs - dueMs > stallCheckEveryMs
+    if (isTimerLate) this.#lastActivityMs = nowMs
 
     // Without an open pull request, no message is expected
-    const isWaiting = this.#batchLeft > 0
+    const hasOpenRequest = this.#recordsLeftInBatch > 0
 
     // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on
     // another server.
     const isStored = Math.max(this.#options.storedOffset(), this.#announcedOffset) >= awaitedOffset
-    const isMissing = isWaiting && isStored && this.#options.nextOffset() === awaitedOffset
+    const isMissing = hasOpenRequest && isStored && this.#options.nextOffset() === awaitedOffset
     if (!isMissing) this.#missingMs = 0
-    else if (!isLate) this.#missingMs += stallCheckEveryMs
+    else if (!isTimerLate) this.#missingMs += stallCheckEveryMs
 
     const silenceMsMax = this.#isIdle ? idleConsumerSilenceMsMax : consumerSilenceMsMax
-    const isHealthy = nowMs - this.#heardMs < silenceMsMax && this.#missingMs < this.#options.missingMsAllowed()
-    return isWaiting && !isHealthy
+    const isResponsive = nowMs - this.#lastActivityMs < silenceMsMax
+    const isHealthy = isResponsive && this.#missingMs < this.#options.missingMsAllowed()
+    return hasOpenRequest && !isHealthy
   }
 
   /** Sends the next pull request, once the reader has room. */
   async #pull(): Promise<void> {
     const { link, room, stream } = this.#options
     this.#releasePermit()
-    this.#batchLeft = 0
+    this.#recordsLeftInBatch = 0
     if (room !== undefined) await room()
 
     this.#isIdle = this.#backlog === 0 && link.options.clock.monotonicMs() - this.#lastRecordMs > idleMs
     // The first record ends an idle request, so that the next one has heartbeats again.
     const batch = this.#isIdle ? 1 : Math.min(batchRecords, link.batchRecordsMax)
     // Only a few feeds may fetch a backlog at once, because NATS disconnects a client with too many unread messages
-    if (this.#backlog > batch / 4) {
+    if (this.#backlog > batch * largeBacklogShare) {
       const release = await link.backlogPermits.take()
       if (this.#isClosed) return release()
       this.#releasePermit = release
     }
     if (this.#isClosed || !link.connected) return
 
-    this.#batchLeft = batch
-    this.#heardMs = link.options.clock.monotonicMs()
+    this.#recordsLeftInBatch = batch
+    this.#lastActivityMs = link.options.clock.monotonicMs()
     const request = {
       batch,
       max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + batchSpareBytes,
       expires: pullExpiryMs * nsPerMs,
       ...(!this.#isIdle && { idle_heartbeat: consumerHeartbeatMs * nsPerMs }),
     }
-    link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${this.#options.name}`, JSON.stringify(request), {
-      reply: this.#subscription.getSubject(),
-    })
+    const pullSubject = `$JS.API.CONSUMER.MSG.NEXT.${stream}.${this.#options.name}`
+    link.connection!.publish(pullSubject, JSON.stringify(request), { reply: this.#subscription.getSubject() })
   }
 
   #onMessage(error: Error | null, message: Msg): void {
     if (this.#isClosed) return
     const { link, stream } = this.#options
-    this.#heardMs = link.options.clock.monotonicMs()
+    this.#lastActivityMs = link.options.clock.monotonicMs()
 
-    if (error !== null) link.options.logger.error({ stream, why: error.message }, 'Cannot read a stream')
-    else if (message.headers !== undefined && message.headers.code > 0)
-      this.#onStatus(message.headers.code, message.headers.description)
+    if (error !== null) return link.options.logger.error({ stream, why: error.message }, 'Cannot read a stream')
+
+    const { headers } = message
+    const isStatus = headers !== undefined && headers.code > 0
+    if (isStatus) this.#onStatus(headers.code, headers.description)
     else this.#onRecord(message)
   }
 
@@ -189,9 +196,9 @@ export class PullConsumer {
 
     const { link } = this.#options
     // The server names its limit for a batch when a request exceeds it
-    const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
-    if (allowed < link.batchRecordsMax) {
-      link.batchRecordsMax = Math.max(1, allowed)
+    const [, namedLimit] = /MaxRequestBatch of (\d+)/.exec(description) ?? []
+    if (namedLimit !== undefined && Number(namedLimit) < link.batchRecordsMax) {
+      link.batchRecordsMax = Math.max(1, Number(namedLimit))
       return void this.#pull()
     }
 
@@ -200,15 +207,15 @@ export class PullConsumer {
 
     // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
-    this.#batchLeft = 0
+    this.#recordsLeftInBatch = 0
     this.#timer?.cancel()
     this.#timer = clock.after(consumerMoveMs, () => this.#options.onGone())
   }
 
   #onRecord(message: Msg): void {
-    const { offset, storedAt, pending } = deliveryOf(message.reply ?? '')
-    this.#batchLeft--
-    this.#lastRecordMs = this.#heardMs
+    const { offset, storedAt, pending } = parseReplySubject(message.reply ?? '')
+    this.#recordsLeftInBatch--
+    this.#lastRecordMs = this.#lastActivityMs
     this.#backlog = pending
     // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
     if (pending === 0) this.#releasePermit()
@@ -221,18 +228,26 @@ export class PullConsumer {
       this.#hasReachedFrom = true
       this.#options.onRecord({ offset, storedAt, data: message.data })
     }
-    if (this.#batchLeft === 0 && !this.#isClosed) void this.#pull()
+    if (this.#recordsLeftInBatch === 0 && !this.#isClosed) void this.#pull()
   }
 }
+
+// The two forms of a reply subject (see below), and the indexes of the words that are read from each
+const wordsWithoutDomain = 9
+const indexesWithoutDomain = { offset: 5, storedAt: 7, pending: 8 }
+const indexesWithDomain = { offset: 7, storedAt: 9, pending: 10 }
 
 /**
  * The reply subject of a message contains its position in the stream:
  *   $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<offset>.<delivered>
  *     .<stored at ns>.<pending>[.<random>]
  */
-function deliveryOf(reply: string): { offset: number; storedAt: string; pending: number } {
+function parseReplySubject(reply: string): { offset: number; storedAt: string; pending: number } {
   const words = reply.split('.')
-  // The index of <offset>, without or with domain and account
-  const at = words.length === 9 ? 5 : 7
-  return { offset: Number(words[at]), storedAt: words[at + 2] ?? '', pending: Number(words[at + 3]) }
+  const layout = words.length === wordsWithoutDomain ? indexesWithoutDomain : indexesWithDomain
+  return {
+    offset: Number(words[layout.offset]),
+    storedAt: words[layout.storedAt] ?? '',
+    pending: Number(words[layout.pending]),
+  }
 }

@@ -29,7 +29,9 @@ export class ReadAhead {
 
   readonly waitForRoom = (): Promise<void> => {
     if (this.#records.length < recordsMax) return Promise.resolve()
-    return new Promise((resolve) => (this.#resumeFeed = resolve))
+    return new Promise((resolve) => {
+      this.#resumeFeed = resolve
+    })
   }
 
   get isEmpty(): boolean {

@@ -24,8 +24,10 @@ export type PollingOptions = Readonly<{
 /** The pause at the end of the stream, and before the first request: a healthy cluster creates a consumer sooner. */
 const pauseMs = 250
 /** A longer round trip suggests that a congested connection delays the consumer. Polling would make that worse. */
-const congestedMs = 250
+const congestedRoundTripMs = 250
+/** On a congested connection, polling pauses for this many round trips. */
 const congestedPauseFactor = 8
+const nanosecondDigits = 9
 
 export async function pollRecords(options: PollingOptions): Promise<void> {
   const { link, stream, isNeeded, room } = options
@@ -49,16 +51,18 @@ export async function pollRecords(options: PollingOptions): Promise<void> {
 async function pollOnce({ link, stream, position, isNeeded, handler }: PollingOptions): Promise<boolean> {
   if (!isNeeded()) return false
   const roundTripMs = await link.connection!.rtt()
-  if (roundTripMs > congestedMs) {
+  if (roundTripMs > congestedRoundTripMs) {
     // The semaphore is held meanwhile, so that other feeds pause too
     await link.options.clock.sleep(Math.min(congestedPauseFactor * roundTripMs, slowServerMs))
     return false
   }
 
-  const read = async (seq: number): Promise<StoredRecord | null> => {
-    const message = isNeeded() ? await link.manager.streams.getMessage(stream, { seq }) : null
-    return message && { offset: seq, storedAt: nanosecondsOf(message.timestamp), data: message.data }
+  const read = async (offset: number): Promise<StoredRecord | null> => {
+    if (!isNeeded()) return null
+    const message = await link.manager.streams.getMessage(stream, { seq: offset })
+    return message && { offset, storedAt: toUnixNanoseconds(message.timestamp), data: message.data }
   }
+
   const { next, hasDelivered } = position()
   const record = await read(next)
   if (record === null) return false
@@ -72,7 +76,8 @@ async function pollOnce({ link, stream, position, isNeeded, handler }: PollingOp
 }
 
 /** Converts an RFC 3339 time, whose fraction lacks its trailing zeros. */
-function nanosecondsOf(time: string): string {
-  const fraction = /\.(\d+)/.exec(time)?.[1] ?? ''
-  return `${Math.floor(Date.parse(time) / 1000)}${fraction.padEnd(9, '0')}`
+function toUnixNanoseconds(time: string): string {
+  const seconds = Math.floor(Date.parse(time) / 1000)
+  const [, fraction = ''] = /\.(\d+)/.exec(time) ?? []
+  return `${seconds}${fraction.padEnd(nanosecondDigits, '0')}`
 }

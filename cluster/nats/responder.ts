@@ -21,55 +21,48 @@ export class Responder implements ReplyTarget {
   /** False once the request has been completed or cancelled. */
   wanted = true
   readonly #id: string
-  readonly #post: (response: Reply) => number
+  readonly #publish: (response: Reply) => number
   /** Whether the request takes only one response, rather than a stream of them. */
-  readonly #single: boolean
+  readonly #takesOneResponse: boolean
   readonly #onClose: () => void
   /** The number of sent messages that the requester has not read yet. From `windowMessages` on, `room` waits. */
-  #unacked = 0
+  #unackedCount = 0
   readonly #waitingForRoom: (() => void)[] = []
   readonly #closeListeners: (() => void)[] = []
 
-  /** @param post returns the number of messages that the response took, and throws if it can't be sent. */
-  constructor(id: string, single: boolean, post: (response: Reply) => number, onClose: () => void) {
+  /** @param publish returns the number of messages that the response took, and throws if it can't be sent. */
+  constructor(id: string, takesOneResponse: boolean, publish: (response: Reply) => number, onClose: () => void) {
     this.#id = id
-    this.#single = single
-    this.#post = post
+    this.#takesOneResponse = takesOneResponse
+    this.#publish = publish
     this.#onClose = onClose
   }
 
   send(message: BusMessage): void {
     if (!this.wanted) return
     try {
-      this.#unacked += this.#post({ from: this.#id, kind: 'answer', body: message.body })
+      this.#unackedCount += this.#publish({ from: this.#id, kind: 'answer', body: message.body })
     } catch (thrown) {
       return this.fail(thrown)
     }
-    if (this.#single) this.close()
+    if (this.#takesOneResponse) this.close()
   }
 
   end(): void {
     if (!this.wanted) return
-    this.#post({ from: this.#id, kind: 'end' })
+    this.#publish({ from: this.#id, kind: 'end' })
     this.close()
   }
 
   fail(thrown: unknown): void {
     if (!this.wanted) return
-    const error =
-      thrown instanceof PromhiveError
-        ? { code: thrown.code, message: thrown.message, detail: plain(thrown.detail) }
-        : {
-            code: 'INTERNAL' as const,
-            message: thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown),
-            detail: {},
-          }
-    this.#post({ from: this.#id, kind: 'fail', ...error })
+    this.#publish({ from: this.#id, kind: 'fail', ...describeError(thrown) })
     this.close()
   }
 
+  /** Resolves when the requester can take more responses, or no longer wants any. */
   room(): Promise<void> {
-    if (!this.wanted || this.#unacked < windowMessages) return Promise.resolve()
+    if (!this.wanted || this.#unackedCount < windowMessages) return Promise.resolve()
     return new Promise((resolve) => this.#waitingForRoom.push(resolve))
   }
 
@@ -79,9 +72,9 @@ export class Responder implements ReplyTarget {
   }
 
   /** Called when the requester has read this number of messages. */
-  acknowledge(messages: number): void {
-    this.#unacked -= messages
-    if (this.#unacked < windowMessages) for (const resolve of this.#waitingForRoom.splice(0)) resolve()
+  acknowledge(messageCount: number): void {
+    this.#unackedCount -= messageCount
+    if (this.#unackedCount < windowMessages) for (const resolve of this.#waitingForRoom.splice(0)) resolve()
   }
 
   /** Marks the request as finished or cancelled, and wakes everything that waits on it. */
@@ -89,12 +82,22 @@ export class Responder implements ReplyTarget {
     if (!this.wanted) return
     this.wanted = false
     this.#onClose()
-    for (const call of [...this.#waitingForRoom.splice(0), ...this.#closeListeners.splice(0)]) call()
+
+    const callbacks = [...this.#waitingForRoom.splice(0), ...this.#closeListeners.splice(0)]
+    for (const callback of callbacks) callback()
   }
 }
 
+function describeError(thrown: unknown): { code: ErrorCode; message: string; detail: Record<string, unknown> } {
+  if (thrown instanceof PromhiveError)
+    return { code: thrown.code, message: thrown.message, detail: toJsonValues(thrown.detail) }
+
+  const message = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown)
+  return { code: 'INTERNAL', message, detail: {} }
+}
+
 /** The details of an error that JSON can carry. */
-function plain(detail: Readonly<Record<string, unknown>>): Record<string, unknown> {
+function toJsonValues(detail: Readonly<Record<string, unknown>>): Record<string, unknown> {
   try {
     return JSON.parse(JSON.stringify(detail)) as Record<string, unknown>
   } catch {

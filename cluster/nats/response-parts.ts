@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
 /** Half of what a NATS server buffers for a client by default, before it disconnects the client as too slow. */
-export const responseBytesMax = 32 << 20
+export const responseBytesMax = 32 * 1024 * 1024
 /** Room for the other fields of a part. */
 const envelopeBytes = 512
 
@@ -22,40 +22,42 @@ export type ResponsePart = Readonly<{
   message: string
 }>
 
-/** Throws TOO_LARGE. */
-export function partsOf(from: string, encoded: Uint8Array, payloadBytesMax: number): ResponsePart[] {
+/** Throws TOO_LARGE if the response exceeds `responseBytesMax`. */
+export function splitIntoParts(from: string, encoded: Uint8Array, payloadBytesMax: number): ResponsePart[] {
   const total = encoded.length
   const message = `cannot send a response of ${total} bytes`
   if (total > responseBytesMax)
     throw new PromhiveError('TOO_LARGE', `${message}: the limit is ${responseBytesMax}`, { bytes: total })
-  const step = payloadBytesMax - envelopeBytes
-  return Array.from({ length: Math.ceil(total / step) }, (_, i) => {
-    const bytes = encoded.subarray(i * step, (i + 1) * step)
-    return { from, kind: 'part', position: i * step, total, bytes, code: 'TOO_LARGE', message }
+
+  const partBytes = payloadBytesMax - envelopeBytes
+  return Array.from({ length: Math.ceil(total / partBytes) }, (_, i) => {
+    const position = i * partBytes
+    const bytes = encoded.subarray(position, position + partBytes)
+    return { from, kind: 'part', position, total, bytes, code: 'TOO_LARGE', message }
   })
 }
 
 /** Joins the parts of one response after the other. */
 export class PartJoiner {
   #parts: Uint8Array[] = []
-  #length = 0
+  #receivedBytes = 0
 
   /** Whether a response has begun and is not complete. */
   get isWaiting(): boolean {
-    return this.#length > 0
+    return this.#receivedBytes > 0
   }
 
   /** Whether this is the next part, so that none was dropped. */
   follows({ position }: ResponsePart): boolean {
-    return position === this.#length
+    return position === this.#receivedBytes
   }
 
   /** Returns the encoded response after its last part, and null before. */
   add({ bytes, total }: ResponsePart): Uint8Array | null {
     this.#parts.push(bytes)
-    this.#length += bytes.length
-    if (this.#length < total) return null
-    this.#length = 0
+    this.#receivedBytes += bytes.length
+    if (this.#receivedBytes < total) return null
+    this.#receivedBytes = 0
     return Buffer.concat(this.#parts.splice(0))
   }
 }

@@ -4,23 +4,23 @@ import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 
-type Waiting = Readonly<{
-  untilMs: number
+type PendingRequest = Readonly<{
+  deadlineMs: number
   resolve: (response: Msg | null) => void
   reject: (why: PromhiveError) => void
 }>
 
 /** The status with which NATS itself responds if a subject has no subscriber. */
-const noResponders = 503
+const noRespondersStatus = 503
 const timeoutCheckEveryMs = 500
 
 export class StoreResponses {
   readonly #connection: NatsConnection
   readonly #clock: Clock
   readonly #inbox: string
-  /** Pending requests, by the number at the end of their reply subject. */
-  readonly #waiting = new Map<string, Waiting>()
-  #requests = 0
+  /** Pending requests, by their id, which is the last word of their reply subject. */
+  readonly #pendingRequests = new Map<string, PendingRequest>()
+  #requestCount = 0
   #isCheckScheduled = false
 
   constructor(
@@ -33,10 +33,12 @@ export class StoreResponses {
     this.#clock = clock
     this.#inbox = createInbox(inbox)
     subscribe(`${this.#inbox}.*`, (message) => {
-      const number = message.subject.slice(this.#inbox.length + 1)
-      const waiting = this.#waiting.get(number)
-      this.#waiting.delete(number)
-      waiting?.resolve(message.data.length === 0 && message.headers?.code === noResponders ? null : message)
+      const requestId = message.subject.slice(this.#inbox.length + 1)
+      const pending = this.#pendingRequests.get(requestId)
+      this.#pendingRequests.delete(requestId)
+
+      const hasNoStream = message.data.length === 0 && message.headers?.code === noRespondersStatus
+      pending?.resolve(hasNoStream ? null : message)
     })
   }
 
@@ -46,10 +48,11 @@ export class StoreResponses {
    */
   request(subject: string, message: Uint8Array, timeoutMs: number, headers?: MsgHdrs): Promise<Msg | null> {
     return new Promise((resolve, reject) => {
-      const number = String(++this.#requests)
-      this.#waiting.set(number, { untilMs: this.#clock.monotonicMs() + timeoutMs, resolve, reject })
+      this.#requestCount++
+      const requestId = String(this.#requestCount)
+      this.#pendingRequests.set(requestId, { deadlineMs: this.#clock.monotonicMs() + timeoutMs, resolve, reject })
       this.#connection.publish(subject, message, {
-        reply: `${this.#inbox}.${number}`,
+        reply: `${this.#inbox}.${requestId}`,
         ...(headers !== undefined && { headers }),
       })
       if (!this.#isCheckScheduled) this.#checkTimeoutsLater()
@@ -61,21 +64,21 @@ export class StoreResponses {
     this.#clock.after(timeoutCheckEveryMs, () => {
       this.#isCheckScheduled = false
       const nowMs = this.#clock.monotonicMs()
-      this.#fail('NATS has not responded in time', ({ untilMs }) => untilMs <= nowMs)
-      if (this.#waiting.size > 0) this.#checkTimeoutsLater()
+      this.#failWhere('NATS has not responded in time', ({ deadlineMs }) => deadlineMs <= nowMs)
+      if (this.#pendingRequests.size > 0) this.#checkTimeoutsLater()
     })
   }
 
   /** Fails all waiting requests, because responses that were being sent when the connection broke never arrive. */
   failAll(): void {
-    this.#fail('the connection to NATS was lost', () => true)
+    this.#failWhere('the connection to NATS was lost', () => true)
   }
 
-  #fail(why: string, shouldFail: (waiting: Waiting) => boolean): void {
-    for (const [number, waiting] of this.#waiting) {
-      if (!shouldFail(waiting)) continue
-      this.#waiting.delete(number)
-      waiting.reject(new PromhiveError('UNAVAILABLE', why))
+  #failWhere(why: string, shouldFail: (pending: PendingRequest) => boolean): void {
+    for (const [requestId, pending] of this.#pendingRequests) {
+      if (!shouldFail(pending)) continue
+      this.#pendingRequests.delete(requestId)
+      pending.reject(new PromhiveError('UNAVAILABLE', why))
     }
   }
 }

@@ -11,13 +11,14 @@ import { idleConsumerSilenceMsMax, writerIdleMs } from './timers.ts'
 const collectMs = 500
 
 export class ResumedLogs {
+  /** Stops receiving announcements. */
   readonly stop: () => void
   readonly #link: NatsLink
   readonly #subject: string
   /** By shard: the times of this node's last append, and of its first one after a pause. */
-  readonly #times: { lastMs: number; resumedMs: number }[] = []
+  readonly #appendTimes: { lastMs: number; resumedMs: number }[] = []
   /** By shard: the newest offset that has yet to be announced. */
-  readonly #unsent = new Map<ShardId, Offset>()
+  readonly #unannounced = new Map<ShardId, Offset>()
 
   /** @param onAppend gets the announcements of all nodes. */
   constructor(link: NatsLink, subject: string, onAppend: (shard: ShardId, offset: Offset) => void) {
@@ -32,20 +33,23 @@ export class ResumedLogs {
   noteAppend(shard: ShardId, offset: Offset): void {
     const { clock } = this.#link.options
     const nowMs = clock.monotonicMs()
-    const times = (this.#times[shard] ??= { lastMs: nowMs, resumedMs: nowMs })
-    if (nowMs - times.lastMs > writerIdleMs) times.resumedMs = nowMs
+    this.#appendTimes[shard] ??= { lastMs: nowMs, resumedMs: nowMs }
+    const times = this.#appendTimes[shard]
+    const followsPause = nowMs - times.lastMs > writerIdleMs
+    if (followsPause) times.resumedMs = nowMs
     times.lastMs = nowMs
 
+    // After this time, readers have replaced a dead consumer by themselves
     const haveReadersNoticed = nowMs - times.resumedMs > idleConsumerSilenceMsMax
     if (haveReadersNoticed) return
 
-    if (this.#unsent.size === 0) clock.after(collectMs, () => this.#send())
-    this.#unsent.set(shard, offset)
+    if (this.#unannounced.size === 0) clock.after(collectMs, () => this.#announce())
+    this.#unannounced.set(shard, offset)
   }
 
-  #send(): void {
-    const pairs = Array.from(this.#unsent, ([shard, offset]) => `${shard},${offset}`)
+  #announce(): void {
+    const pairs = Array.from(this.#unannounced, ([shard, offset]) => `${shard},${offset}`)
     if (this.#link.connected) this.#link.connection!.publish(this.#subject, pairs.join(' '))
-    this.#unsent.clear()
+    this.#unannounced.clear()
   }
 }

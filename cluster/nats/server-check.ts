@@ -12,21 +12,21 @@ const versionMin = '2.9'
 /** Returns the JetStream API. Throws if the server is too old, or does not offer JetStream to this account. */
 export async function checkedManager(connection: NatsConnection, { servers }: NatsOptions): Promise<JetStreamManager> {
   const { version, jetstream } = connection.info!
-  const refuse = (why: string): PromhiveError =>
+  const refusal = (why: string): PromhiveError =>
     new PromhiveError('CONFIG_INVALID', `cannot use NATS at ${servers.join(', ')}: ${why}`)
   if (isOlderVersion(version, versionMin))
-    throw refuse(`it is version ${version}, and ${versionMin} is the oldest that works`)
+    throw refusal(`it is version ${version}, and ${versionMin} is the oldest that works`)
 
   const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false })
   try {
     await manager.getAccountInfo()
   } catch (thrown) {
     const why = messageOf(thrown)
-    if (/not enabled for account/.test(why)) throw refuse('JetStream is not enabled for this account')
+    if (/not enabled for account/.test(why)) throw refusal('JetStream is not enabled for this account')
     // A cluster also fails this request during a leader election, so the server's own info decides whether it has
     // JetStream.
     if (jetstream !== true)
-      throw refuse(
+      throw refusal(
         'it runs without JetStream; start it with `nats-server -js`, or with a `jetstream` block in its configuration',
       )
   }

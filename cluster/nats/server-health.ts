@@ -30,7 +30,7 @@ export type NatsHealth = Readonly<{
   laggingNow: ServerHealth['laggingNow']
 }>
 
-/** The last response of a stream's leader. `isOutdated`: no leader has responded to the latest poll. */
+/** The last response of a stream's leader. It is outdated if no leader has responded to the latest poll. */
 type StreamView = Readonly<{ info: StreamInfo; servers: readonly NatsServerStatus[]; isOutdated: boolean }>
 
 const pollEveryMs = 10_000
@@ -42,8 +42,10 @@ const streamsPerPoll = 17
  */
 const missingAfterNs = 15e9
 /** Stricter limits, for the decision to stop another server. Under load, a follower always lacks a few records. */
-const recentNs = 3e9
-const lagMax = 20
+const silenceNsMax = 3e9
+const lagRecordsMax = 20
+/** The fewest replicas of which a majority is left after a loss. */
+const redundantReplicasMin = 3
 const worstFirst = ['missing', 'behind', 'current'] as const
 
 export class ServerHealth {
@@ -51,7 +53,7 @@ export class ServerHealth {
   readonly #deps: ServerHealthDependencies
   /** By the name of the stream. */
   readonly #views = new Map<string, StreamView>()
-  #polls = 0
+  #pollCount = 0
   #isPolling = false
 
   constructor(deps: ServerHealthDependencies) {
@@ -63,24 +65,26 @@ export class ServerHealth {
   /** The worst state of each server in any stream. While no stream has a leader, the last known states. */
   get servers(): NatsServerStatus[] {
     const views = [...this.#views.values()]
-    const recent = views.filter(({ isOutdated }) => !isOutdated)
-    const all = (recent.length > 0 ? recent : views).flatMap(({ servers }) => servers)
-    all.sort((a, b) => compareText(a.name, b.name) || worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state))
+    const recentViews = views.filter(({ isOutdated }) => !isOutdated)
+    const bestViews = recentViews.length > 0 ? recentViews : views
+
+    const statuses = bestViews.flatMap(({ servers }) => servers)
+    statuses.sort((a, b) => compareText(a.name, b.name) || worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state))
     // Keeps the first entry of each server, which is its worst state
-    return all.filter(({ name }, i) => name !== all[i - 1]?.name)
+    return statuses.filter(({ name }, i) => name !== statuses[i - 1]?.name)
   }
 
   get redundancy(): NatsRedundancy {
     const views = [...this.#views.values()]
     const hasRecentView = (stream: string): boolean => this.#views.get(stream)?.isOutdated === false
     if (!this.#deps.streams().every(hasRecentView)) return 'unknown'
-    if (views.some(({ info }) => info.config.num_replicas < 3)) return 'too-few-replicas'
-    if (views.some((view) => spareServers(view) < 1)) return 'server-lost'
+    if (views.some(({ info }) => info.config.num_replicas < redundantReplicasMin)) return 'too-few-replicas'
+    if (views.some((view) => countSpareServers(view) < 1)) return 'server-lost'
 
     // A machine must not run more servers than any stream can lose
     const byHost = Map.groupBy(new Set(this.#deps.addresses()), (address) => splitHostPort(address).host)
-    const exceedsSpares = (ofHost: readonly string[]): boolean =>
-      views.some((view) => ofHost.length > spareServers(view))
+    const exceedsSpares = (addressesOfHost: readonly string[]): boolean =>
+      views.some((view) => addressesOfHost.length > countSpareServers(view))
     return byHost.values().some(exceedsSpares) ? 'shared-machine' : 'redundant'
   }
 
@@ -89,9 +93,13 @@ export class ServerHealth {
    * Unlike `servers`, which must not raise false alarms, it gives no server the benefit of the doubt.
    */
   async laggingNow(): Promise<string[] | null> {
+    const infos = await Promise.all(this.#deps.streams().map((name) => this.#deps.info(name)))
     const lagging = new Set<string>()
-    for (const info of await Promise.all(this.#deps.streams().map((name) => this.#deps.info(name)))) {
-      if (info === null || (info.config.num_replicas > 1 && !info.cluster?.leader)) return null
+    for (const info of infos) {
+      if (info === null) return null
+      const lacksLeader = info.config.num_replicas > 1 && !info.cluster?.leader
+      if (lacksLeader) return null
+
       for (const peer of followersOf(info)) if (!canStandIn(peer)) lagging.add(peer.name)
     }
     return [...lagging].sort(compareText)
@@ -112,41 +120,49 @@ export class ServerHealth {
 
   async #poll(): Promise<void> {
     if (this.#isPolling) return
-    const before = this.servers
+    const previous = this.servers
     const streams = this.#deps.streams()
-    // The streams are divided into groups of `streamsPerPoll`, and this is the group whose turn it is
-    const turn = this.#polls++ % Math.ceil(streams.length / streamsPerPoll)
-    const due = streams.filter(
-      (name, i) => Math.floor(i / streamsPerPoll) === turn || !isHealthy(this.#views.get(name)),
-    )
+
+    // The streams are divided into groups of `streamsPerPoll`, which take turns
+    const groupCount = Math.ceil(streams.length / streamsPerPoll)
+    const currentGroup = this.#pollCount % groupCount
+    this.#pollCount++
+    const streamsToPoll = streams.filter((name, i) => {
+      const isInCurrentGroup = Math.floor(i / streamsPerPoll) === currentGroup
+      return isInCurrentGroup || !isHealthy(this.#views.get(name))
+    })
 
     this.#isPolling = true
-    await Promise.all(due.map((name) => this.#update(name)))
+    await Promise.all(streamsToPoll.map((name) => this.#update(name)))
     this.#isPolling = false
 
-    this.#logChanges(before)
+    this.#logChanges(previous)
   }
 
-  #logChanges(before: readonly NatsServerStatus[]): void {
+  #logChanges(previous: readonly NatsServerStatus[]): void {
     for (const server of this.servers) {
-      const previousState = before.find(({ name }) => name === server.name)?.state ?? 'current'
+      const previousState = previous.find(({ name }) => name === server.name)?.state ?? 'current'
       if (server.state === previousState) continue
-      this.#deps.logger[server.state === 'current' ? 'info' : 'warn']({}, natsServerText(server))
+      const level = server.state === 'current' ? 'info' : 'warn'
+      this.#deps.logger[level]({}, natsServerText(server))
     }
   }
 
   async #update(stream: string): Promise<void> {
     const info = await this.#deps.info(stream)
-    const before = this.#views.get(stream)
+    const previous = this.#views.get(stream)
     const leader = info?.cluster?.leader
 
     if (info?.config.num_replicas === 1) {
       this.#views.set(stream, { info, servers: [], isOutdated: false })
     } else if (info !== null && leader) {
-      const followers = followersOf(info).map((peer) => ({ name: peer.name, state: stateOf(peer, info, before?.info) }))
+      const followers = followersOf(info).map((peer) => ({
+        name: peer.name,
+        state: judgeFollower(peer, info, previous?.info),
+      }))
       this.#views.set(stream, { info, servers: [{ name: leader, state: 'current' }, ...followers], isOutdated: false })
-    } else if (before !== undefined) {
-      this.#views.set(stream, { ...before, isOutdated: true })
+    } else if (previous !== undefined) {
+      this.#views.set(stream, { ...previous, isOutdated: true })
     }
   }
 }
@@ -157,32 +173,33 @@ const isHealthy = (view: StreamView | undefined): boolean => view?.isOutdated ==
 
 /** Whether a follower could keep up the majority if another server stopped now. */
 function canStandIn({ offline, current, active, lag }: PeerInfo): boolean {
-  const isResponsive = !offline && active <= recentNs
+  const isResponsive = !offline && active <= silenceNsMax
   // NATS omits a `lag` of 0
-  const isNearlyCurrent = active > 0 && (lag ?? 0) <= lagMax
+  const isNearlyCurrent = active > 0 && (lag ?? 0) <= lagRecordsMax
   return isResponsive && (current || isNearlyCurrent)
 }
 
 /** How many more servers a stream can lose. */
-function spareServers({ info, servers }: StreamView): number {
+function countSpareServers({ info, servers }: StreamView): number {
   const majority = Math.floor(info.config.num_replicas / 2) + 1
   return servers.filter(isCurrent).length - majority
 }
 
 /**
  * Judges a follower. One that lags is reported only if it also lagged at the previous poll.
- * @param before the stream at the previous poll.
+ * @param previous the stream at the previous poll.
  */
-function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
+function judgeFollower(peer: PeerInfo, info: StreamInfo, previous: StreamInfo | undefined): NatsServerStatus['state'] {
   if (peer.offline || peer.active > missingAfterNs) return 'missing'
-  if (peer.current || before === undefined) return 'current'
+  if (peer.current || previous === undefined) return 'current'
 
-  const wasCurrent = followersOf(before).some(({ name, current }) => name === peer.name && current)
+  const wasCurrent = followersOf(previous).some(({ name, current }) => name === peer.name && current)
   if (wasCurrent) return 'current'
   // This leader has never heard from the follower
   if (peer.active === 0) return 'missing'
 
   // Under load, a follower always lacks the newest records. It is behind if it also lacks some from before the last
   // poll
-  return peer.lag > info.state.last_seq - before.state.last_seq ? 'behind' : 'current'
+  const recordsSinceLastPoll = info.state.last_seq - previous.state.last_seq
+  return peer.lag > recordsSinceLastPoll ? 'behind' : 'current'
 }

@@ -19,13 +19,17 @@ export function serveRequests(link: NatsLink, { root }: HiveNames, handler: Serv
 
   const respond = async (message: Msg): Promise<void> => {
     const { subject, reply = '', data } = message
-    // A requester could otherwise make this node publish to the hive's streams, or to the API of JetStream.
-    if (reply !== '' && !replyPrefixes.some((start) => reply.startsWith(start)))
-      throw new Error(`its reply subject begins neither with _INBOX nor with ${root}.client`)
-    const text = await handler(subject.slice(prefix.length), data, link.payloadBytesMax)
+    // With an arbitrary reply subject, a requester could make this node publish to the hive's streams, or to the API of
+    // JetStream.
+    const isReplyAllowed = reply === '' || replyPrefixes.some((allowed) => reply.startsWith(allowed))
+    if (!isReplyAllowed) throw new Error(`its reply subject begins neither with _INBOX nor with ${root}.client`)
+
+    const requestName = subject.slice(prefix.length)
+    const text = await handler(requestName, data, link.payloadBytesMax)
     if (link.connected) message.respond(text)
   }
-  const report = (thrown: unknown): void =>
+
+  const logFailure = (thrown: unknown): void =>
     link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
-  return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(report), queueGroup)
+  return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(logFailure), queueGroup)
 }

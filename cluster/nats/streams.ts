@@ -28,13 +28,18 @@ const sizeLimitRequired = 10113
 
 /** How long `ensure` waits for a stream to exist and have a leader. */
 const ensureMsMax = 5000
+/** The pause between the polls of `ensure`, which doubles from the first value up to the second. */
+const firstPollWaitMs = 10
+const pollWaitMsMax = 250
+/** The default number of replicas in a cluster of servers. */
+const clusterReplicas = 3
 /**
  * If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16
  * shards use half.
  */
-const logShare = 1 / 32
+const storageSharePerLog = 1 / 32
 /** Applies instead of the share if the account's storage is unlimited. */
-const logBytesDefault = 1 << 30
+const logBytesDefault = 1024 ** 3
 
 export type StreamWanted = Partial<StreamConfig> & Readonly<{ subjects: string[] }>
 
@@ -45,8 +50,11 @@ export type EnsureOptions = Readonly<{
   mayCreate?: boolean
 }>
 
-/** JetStream's code for an error; 0 if the error is not from JetStream. */
-export const errorCodeOf = (thrown: unknown): number => (thrown instanceof JetStreamApiError ? thrown.code : 0)
+export const notFromJetStream = 0
+
+/** JetStream's code for an error, or `notFromJetStream`. */
+export const errorCodeOf = (thrown: unknown): number =>
+  thrown instanceof JetStreamApiError ? thrown.code : notFromJetStream
 
 export class Streams {
   readonly #link: NatsLink
@@ -81,9 +89,11 @@ export class Streams {
   }
 
   async #requestOnce<T>(subject: string): Promise<T> {
-    // The client would keep the request, and send it after the outage
+    // Without this check, NATS' client would queue the request, and send it after the outage
     if (!this.#link.connected) throw new Error('there is no connection to NATS')
-    const message = await this.#link.connection!.request(`$JS.API.${subject}`, '', { timeout: slowServerMs })
+
+    const emptyBody = ''
+    const message = await this.#link.connection!.request(`$JS.API.${subject}`, emptyBody, { timeout: slowServerMs })
     const response = message.json<T & { error?: { description: string } }>()
     if (response.error !== undefined) throw new Error(response.error.description)
     return response
@@ -95,7 +105,9 @@ export class Streams {
    */
   async leaderOf(name: string, waitsForSync: boolean): Promise<string | null> {
     if (!this.#link.connected || !this.#link.clustered) return null
-    const info = await (waitsForSync ? this.info(name) : this.#link.manager.streams.info(name).catch(() => null))
+
+    const request = waitsForSync ? this.info(name) : this.#link.manager.streams.info(name).catch(() => null)
+    const info = await request
     if (info === null || info.config.num_replicas === 1) return null
     return info.cluster?.leader || null
   }
@@ -139,46 +151,50 @@ export class Streams {
    */
   async #findOrCreate(
     name: string,
-    wanted: StreamWanted,
+    wantedConfig: StreamWanted,
     { bytesWhereRequired, mayCreate = true }: EnsureOptions,
   ): Promise<void> {
     const { options, clustered } = this.#link
     const { clock } = options
-    const replicas = options.replicas ?? (clustered ? 3 : 1)
+    const replicas = options.replicas ?? (clustered ? clusterReplicas : 1)
     const startMs = clock.monotonicMs()
     let lastFailure: unknown = new Error('it has no leader yet')
-    let config = wanted
+    let config = wantedConfig
+
     try {
-      for (let waitMs = 10; ; waitMs = nextWaitMs(waitMs, 250)) {
+      for (let waitMs = firstPollWaitMs; ; waitMs = nextWaitMs(waitMs, pollWaitMsMax)) {
         const { streams } = this.#link.manager
-        const found = await nullIfMissingOrUnanswered(streams.info(name))
-        if (found !== null && hasLeader(found)) {
-          await this.#resize(found, wanted.max_bytes)
-          await this.#addReplicas(found, replicas)
+        const existing = await nullIfMissingOrUnanswered(streams.info(name))
+        if (existing !== null && hasLeader(existing)) {
+          await this.#resize(existing, wantedConfig.max_bytes)
+          await this.#addReplicas(existing, replicas)
           this.#reconciled.add(name)
           return
         }
 
         if (clock.monotonicMs() - startMs > ensureMsMax) throw lastFailure
-        if (found === null && !mayCreate) {
-          // `found` is also null without a response, so make sure that the stream is missing.
+        if (existing === null && !mayCreate) {
+          // `existing` is also null without a response, so make sure that the stream is missing.
           // The message names no cause, because a planned move to other servers looks the same as a loss
-          if ((await this.state(name)) === null) throw new Error('these NATS servers do not have it')
-        } else if (found === null) {
-          const refused = await this.#tryCreate(name, config, replicas)
-          lastFailure = refused ?? lastFailure
-          if (errorCodeOf(refused) === sizeLimitRequired)
-            config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logSizeLimit(replicas)) }
+          const isMissing = (await this.state(name)) === null
+          if (isMissing) throw new Error('these NATS servers do not have it')
+        } else if (existing === null) {
+          const refusal = await this.#tryCreate(name, config, replicas)
+          lastFailure = refusal ?? lastFailure
+          if (errorCodeOf(refusal) === sizeLimitRequired) {
+            const bytesMax = bytesWhereRequired ?? (await this.#logSizeLimit(replicas))
+            config = { ...wantedConfig, max_bytes: bytesMax }
+          }
         }
         await clock.sleep(waitMs)
       }
     } catch (thrown) {
-      this.#failCreation(name, replicas, thrown)
+      this.#throwCreationError(name, replicas, thrown)
     }
   }
 
   /** Throws the error that tells an operator why there is no stream. */
-  #failCreation(name: string, replicas: number, thrown: unknown): never {
+  #throwCreationError(name: string, replicas: number, thrown: unknown): never {
     // NATS uses the same codes if enough servers are running, but have no room
     if (tooFewServers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
       throw new PromhiveError(
@@ -263,9 +279,12 @@ export class Streams {
   async #logSizeLimit(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     // An account may have separate limits for each number of replicas (tiers). Only positive values are limits
-    const { max_storage: accountMax, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
-    const share = accountMax > 0 ? Math.floor((accountMax * logShare) / replicas) : logBytesDefault
-    return streamMax > 0 ? Math.min(share, streamMax) : share
+    const tier = tiers?.[`R${replicas}`]
+    const { max_storage: accountBytesMax, storage_max_stream_bytes: streamBytesMax } = tier?.limits ?? limits
+
+    const shareBytes =
+      accountBytesMax > 0 ? Math.floor((accountBytesMax * storageSharePerLog) / replicas) : logBytesDefault
+    return streamBytesMax > 0 ? Math.min(shareBytes, streamBytesMax) : shareBytes
   }
 }
 

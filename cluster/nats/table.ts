@@ -10,12 +10,15 @@ import type { HiveNames } from './names.ts'
 import { Streams } from './streams.ts'
 
 /** How long after its last read a node polls the table, in case it has missed a writer's announcement. */
-const pollMs = 5000
+const pollAfterMs = 5000
 /** The number of old versions that are kept, for people who want to see the changes. */
 const versionsKept = 64
 
+/** `delivered` is the value that the handler got last; null before the first one. */
+type Watcher = { delivered: TableValue | null; handler: (value: TableValue) => void }
+
 export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): void } {
-  const { read, write } = lastMessage(link, new Streams(link), {
+  const stored = lastMessage(link, new Streams(link), {
     what: 'the table of the hive',
     stream: names.tableStream,
     subject: names.tableSubject,
@@ -23,17 +26,16 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     isShared: false,
   })
   const changeSubject = `${names.root}.news.table`
-  // `delivered` is the value that a watcher got last
-  const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()
+  const watchers = new Set<Watcher>()
   let timer: Timer | null = null
   let isPolling = false
   let mustPollAgain = false
   let unsubscribe: (() => void) | null = null
 
-  const notify = (value: TableValue): void => {
+  const notifyWatchers = (value: TableValue): void => {
     for (const watcher of watchers) {
       const { delivered, handler } = watcher
-      if (isSame(delivered, value)) continue
+      if (isSameValue(delivered, value)) continue
       watcher.delivered = value
       handler({ value: value.value.slice(), version: value.version })
     }
@@ -50,10 +52,14 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     if (isPolling || watchers.size === 0 || !link.connected) return
 
     isPolling = true
-    void read()
+    void stored
+      .read()
       .then(
-        (value) => value !== null && notify(value),
-        () => {}, // the next attempt may succeed
+        (value) => {
+          if (value !== null) notifyWatchers(value)
+        },
+        // A failed read is ignored, because the next poll may succeed
+        () => {},
       )
       .finally(() => {
         isPolling = false
@@ -65,20 +71,21 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const pollLater = (): void => {
     timer?.cancel()
     // Polls fall on whole seconds, to share a wake-up with other timers
-    timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)
+    timer = link.options.clock.after(untilSecond(link.options.clock, pollAfterMs), poll)
   }
 
   return {
     async read() {
-      const value = await read()
+      const value = await stored.read()
       // A read that shows the watchers to be up to date replaces a poll
-      const areCurrent = value !== null && watchers.values().every(({ delivered }) => isSame(delivered, value))
+      const areWatchersCurrent =
+        value !== null && watchers.values().every(({ delivered }) => isSameValue(delivered, value))
       const isPollScheduled = timer !== null
-      if (isPollScheduled && areCurrent) pollLater()
+      if (isPollScheduled && areWatchersCurrent) pollLater()
       return value
     },
-    async write(value, expected) {
-      const version = await write(value, expected)
+    async write(value, expectedVersion) {
+      const version = await stored.write(value, expectedVersion)
       if (version !== null && link.connected) link.connection!.publish(changeSubject)
       return version
     },
@@ -103,6 +110,6 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
 }
 
 /** The bytes are compared too, because NATS reuses a version number after it has lost the newest value. */
-function isSame(delivered: TableValue | null, { version, value }: TableValue): boolean {
+function isSameValue(delivered: TableValue | null, { version, value }: TableValue): boolean {
   return delivered?.version === version && Buffer.compare(delivered.value, value) === 0
 }

@@ -30,7 +30,12 @@ export class ClientCertificateError extends Error {
 }
 
 /** How long to wait for a greeting before trying whether the server expects TLS first. */
-const greetingMs = 500
+const greetingWaitMs = 500
+
+/** Node's codes for errors of the TLS protocol, and for those of sockets, such as ECONNRESET. */
+const protocolOrSocketError = /^(ERR_SSL_|E[A-Z]+$)/
+/** Node's codes for the TLS alerts by which a server rejects a client's certificate. */
+const certificateAlert = /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/
 
 export type ConnectOptions = ConnectionOptions &
   Readonly<{
@@ -56,35 +61,39 @@ export async function connectToNats(
   options: ConnectOptions,
   onReconnectFailed: (error: Error) => void,
 ): Promise<NatsConnection> {
-  const tried = new Set<string>()
+  const triedAddresses = new Set<string>()
   const failures: Error[] = []
   let isEstablished = false
-  // Whether the first connection has tried all servers
-  let isExhausted = false
+  let hasTriedAllServers = false
+
   // The client calls this to choose the server for each attempt. Null leaves the choice to the client, and an exception
   // ends the attempts.
   const reconnectToServer: ReconnectToServerHandler = (pool, info) => {
     if (isEstablished) return options.chooseServer?.(pool, info) ?? null
 
-    // The first connection tries each server only once
-    const next = pool.find(({ listen }) => !tried.has(listen))
-    isExhausted = next === undefined
+    // The first connection tries each server only once. `listen` is a server's address
+    const next = pool.find(({ listen }) => !triedAddresses.has(listen))
+    hasTriedAllServers = next === undefined
     if (next === undefined) throw new Error('no server has accepted the connection')
-    tried.add(next.listen)
+    triedAddresses.add(next.listen)
     return next
   }
-  const extended: TransportOptions = {
+  const transportOptions: TransportOptions = {
     ...options,
     reconnectToServer,
-    onAttemptFailed: (error) => (isEstablished ? onReconnectFailed(error) : void failures.push(error)),
+    onAttemptFailed(error) {
+      if (isEstablished) onReconnectFailed(error)
+      else failures.push(error)
+    },
   }
 
   // The client cannot parse IPv6 addresses with a zone, such as fe80::1%eth0
   const dnsResolveFn = async (host: string): Promise<string[]> =>
     (await addressesOf(host)).filter((address) => !address.includes('%'))
   setTransportFactory({ factory: () => new Transport(), dnsResolveFn })
+
   try {
-    const connection = await NatsConnectionImpl.connect(extended)
+    const connection = await NatsConnectionImpl.connect(transportOptions)
     isEstablished = true
     return connection
   } catch (thrown) {
@@ -93,7 +102,7 @@ export async function connectToNats(
       (error) => error instanceof AuthorizationError || error instanceof ClientCertificateError,
     )
     // After the last server, `thrown` says only that none is left
-    const lastFailure = isExhausted ? failures.at(-1) : undefined
+    const lastFailure = hasTriedAllServers ? failures.at(-1) : undefined
     throw rejection ?? lastFailure ?? thrown
   }
 }
@@ -102,19 +111,17 @@ export async function connectToNats(
 class Transport extends NodeTransport {
   declare options: TransportOptions
   /** The certificate must be valid for one of these names. */
-  #names: readonly string[] = []
+  #certificateNames: readonly string[] = []
   #certificateError: ClientCertificateError | null = null
   /** Aborts the sockets that are still being opened when the attempt ends. */
-  readonly #abandoned = new AbortController()
+  readonly #dialAbort = new AbortController()
 
   override connect(server: Server, options: TransportOptions): Promise<void> {
     // Servers announce each other by IP address, while their certificates often have only the DNS name that clients are
     // configured with.
     const configuredNames = options.servers.map((address) => splitHostPort(address).host).filter((host) => !isIP(host))
-    this.#names = [
-      server.tlsName || server.hostname,
-      ...(server.gossiped === true ? [server.hostname, ...configuredNames] : []),
-    ]
+    const alternativeNames = server.gossiped === true ? [server.hostname, ...configuredNames] : []
+    this.#certificateNames = [server.tlsName || server.hostname, ...alternativeNames]
     return super.connect(server, options)
   }
 
@@ -123,43 +130,45 @@ class Transport extends NodeTransport {
    * tries TLS, while the first keeps waiting.
    */
   override async dial({ hostname, port }: Server): Promise<Socket> {
-    const open = (): Promise<Socket> =>
-      openSocket({ host: hostname, port }, 2 * this.options.timeout, this.#abandoned.signal)
-    const plain = await open()
-    if (!this.options.tls) return plain
-    if (this.options.isTlsFirst === true) return this.#secure(plain)
+    // The client's own timeout ends the attempt first
+    const socketTimeoutMs = 2 * this.options.timeout
+    const open = (): Promise<Socket> => openSocket({ host: hostname, port }, socketTimeoutMs, this.#dialAbort.signal)
+    const plainSocket = await open()
+    if (!this.options.tls) return plainSocket
+    if (this.options.isTlsFirst === true) return this.#upgradeToTls(plainSocket)
 
     const greeted = new Promise<boolean>((resolve) => {
-      plain.once('readable', () => resolve(plain.readableLength > 0)).once('close', () => resolve(false))
+      plainSocket.once('readable', () => resolve(plainSocket.readableLength > 0)).once('close', () => resolve(false))
     })
-    const hasGreetedInTime = await Promise.race([greeted, sleep(greetingMs, false, { ref: false })])
-    if (hasGreetedInTime) return plain
+    const falseAfterWait = sleep(greetingWaitMs, false, { ref: false })
+    const hasGreetedInTime = await Promise.race([greeted, falseAfterWait])
+    if (hasGreetedInTime) return plainSocket
 
     try {
-      const secured = await this.#secure(await open())
-      plain.destroy()
-      return secured
+      const tlsSocket = await this.#upgradeToTls(await open())
+      plainSocket.destroy()
+      return tlsSocket
     } catch (thrown) {
       // A server that was only slow has sent its greeting instead of a handshake, which causes a protocol or socket
       // error. Any other error, such as an invalid certificate, shows that the server does begin with TLS.
-      const isTlsFirst = !/^(ERR_SSL_|E[A-Z]+$)/.test((thrown as NodeJS.ErrnoException).code ?? 'EOF')
-      if (!isTlsFirst && (await greeted)) return plain
+      const mayBeSlowServer = protocolOrSocketError.test((thrown as NodeJS.ErrnoException).code ?? 'EOF')
+      if (mayBeSlowServer && (await greeted)) return plainSocket
       throw thrown
     }
   }
 
   override async startTLS(): Promise<TLSSocket> {
-    return this.socket instanceof TLSSocket ? this.socket : this.#secure(this.socket)
+    return this.socket instanceof TLSSocket ? this.socket : this.#upgradeToTls(this.socket)
   }
 
-  #secure(socket: Socket): Promise<TLSSocket> {
-    return handshake(socket, this.options.tlsSettings(), this.#names)
+  #upgradeToTls(socket: Socket): Promise<TLSSocket> {
+    return handshake(socket, this.options.tlsSettings(), this.#certificateNames)
   }
 
   override setupHandlers(): void {
     super.setupHandlers()
     this.socket.on('error', (error: NodeJS.ErrnoException) => {
-      this.#certificateError ??= certificateErrorOf(error)
+      this.#certificateError ??= toCertificateError(error)
       if (this.#certificateError === null) return
       // Put a made-up error of the server into the client's input, and wake its reader. That is the only way to make
       // the client give up an attempt before its timeout.
@@ -170,14 +179,15 @@ class Transport extends NodeTransport {
 
   /** The client passes an error if the attempt has failed. */
   override close(error?: Error): Promise<void> {
-    if (error !== undefined) this.options.onAttemptFailed(this.#certificateError ?? certificateErrorOf(error) ?? error)
-    if (!this.connected) this.#abandoned.abort()
+    if (error !== undefined) {
+      const certificateError = this.#certificateError ?? toCertificateError(error)
+      this.options.onAttemptFailed(certificateError ?? error)
+    }
+    if (!this.connected) this.#dialAbort.abort()
     return super.close(error)
   }
 }
 
-function certificateErrorOf(error: NodeJS.ErrnoException): ClientCertificateError | null {
-  return /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/.test(error.code ?? '')
-    ? new ClientCertificateError(error.code, { cause: error })
-    : null
+function toCertificateError(error: NodeJS.ErrnoException): ClientCertificateError | null {
+  return certificateAlert.test(error.code ?? '') ? new ClientCertificateError(error.code, { cause: error }) : null
 }

@@ -13,7 +13,7 @@ import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 /** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
 const usableShare = 0.9
 /** With less free space, not even the snapshot of a small head can be written. */
-const freeBytesMin = 1 << 20
+const freeBytesMin = 1024 * 1024
 
 export const usedBytes = ({ replicas }: DiskReport): number => replicas.reduce((sum, [, bytes]) => sum + bytes, 0)
 
@@ -24,12 +24,18 @@ export function listsShard(report: DiskReport | undefined, shard: ShardId): bool
 /** The size that a node's replicas may have together. */
 export function capacityBytes(report: DiskReport): number {
   const { limitBytes, freeBytes, reservedBytes = 0 } = report
-  const used = usedBytes(report)
+  const replicaBytes = usedBytes(report)
+
+  // The smallest of three limits applies
   const byRetention = limitBytes || Infinity
-  const byDiskSize = usableShare * (used + freeBytes)
+  const byDiskSize = usableShare * (replicaBytes + freeBytes)
   // The reserve is kept free for new samples
-  const byReserve = used + Math.max(0, freeBytes - reservedBytes)
+  const byReserve = replicaBytes + Math.max(0, freeBytes - reservedBytes)
   return Math.floor(Math.min(byRetention, byDiskSize, byReserve))
+}
+
+function keepLargest(bytesByShard: Map<ShardId, number>, shard: ShardId, bytes: number): void {
+  bytesByShard.set(shard, Math.max(bytes, bytesByShard.get(shard) ?? 0))
 }
 
 /**
@@ -40,9 +46,9 @@ export class DiskSpace {
   /** By node: its report, and the sizes of its in-sync replicas. */
   readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
   /** By shard: the size of its largest in-sync replica. */
-  readonly #sizes = new Map<ShardId, number>()
+  readonly #bytesByShard = new Map<ShardId, number>()
   /** For shards that have yet to import foreign blocks: their sizes after these pending imports. */
-  readonly #finalSizes = new Map<ShardId, number>()
+  readonly #finalBytesByShard = new Map<ShardId, number>()
   /** The size that is assumed for a shard of which no node has reported an in-sync replica. */
   readonly #averageBytes: number = 0
 
@@ -55,11 +61,13 @@ export class DiskSpace {
       const inSync = report.replicas.filter(([shard]) => table.rows[shard]?.ready.includes(number))
       this.#reports.set(number, { report, sizes: new Map(inSync.map(([shard, bytes]) => [shard, bytes])) })
 
-      for (const [shard, bytes] of inSync) this.#sizes.set(shard, Math.max(bytes, this.#sizes.get(shard) ?? 0))
-      for (const [shard, bytes] of report.pending ?? [])
-        this.#finalSizes.set(shard, Math.max(this.sizeOf(number, shard) + bytes, this.#finalSizes.get(shard) ?? 0))
+      for (const [shard, bytes] of inSync) keepLargest(this.#bytesByShard, shard, bytes)
+      for (const [shard, pendingBytes] of report.pending ?? [])
+        keepLargest(this.#finalBytesByShard, shard, this.sizeOf(number, shard) + pendingBytes)
     }
-    this.#averageBytes = this.#sizes.values().reduce((sum, bytes) => sum + bytes, 0) / Math.max(1, this.#sizes.size)
+
+    const totalBytes = this.#bytesByShard.values().reduce((sum, bytes) => sum + bytes, 0)
+    this.#averageBytes = totalBytes / Math.max(1, this.#bytesByShard.size)
   }
 
   /** Whether a node has a replica of the shard on its disk, even one that the table does not list. */
@@ -69,12 +77,13 @@ export class DiskSpace {
 
   /** The size of a shard's replica on a node, or the size that it would have there. */
   sizeOf(node: NodeId, shard: ShardId): number {
-    return this.#reports.get(node)?.sizes.get(shard) ?? this.#sizes.get(shard) ?? this.#averageBytes
+    const bytesOnNode = this.#reports.get(node)?.sizes.get(shard)
+    return bytesOnNode ?? this.#bytesByShard.get(shard) ?? this.#averageBytes
   }
 
   /** Like `sizeOf`, after the pending imports. */
   finalSizeOf(node: NodeId, shard: ShardId): number {
-    return Math.max(this.sizeOf(node, shard), this.#finalSizes.get(shard) ?? 0)
+    return Math.max(this.sizeOf(node, shard), this.#finalBytesByShard.get(shard) ?? 0)
   }
 
   /** Whether a node can hold replicas of this total size. */
@@ -85,11 +94,13 @@ export class DiskSpace {
 
   /** The fraction of a node's retention limit that this size takes; 0 if it has no limit. */
   fractionOfLimit(node: NodeId, bytes: number): number {
-    return bytes / (this.#reports.get(node)?.report.limitBytes || Infinity)
+    const limitBytes = this.#reports.get(node)?.report.limitBytes || Infinity
+    return bytes / limitBytes
   }
 
   isFull(node: NodeId): boolean {
-    return (this.#reports.get(node)?.report.freeBytes ?? Infinity) < freeBytesMin
+    const freeBytes = this.#reports.get(node)?.report.freeBytes ?? Infinity
+    return freeBytes < freeBytesMin
   }
 
   /**
@@ -103,9 +114,10 @@ export class DiskSpace {
     // `splitBytes` is what a split adds to a replica, because both halves of a block repeat parts of its index
     const splitBytesByShard = new Map(report.replicas.map(([shard, , splitBytes]) => [shard, splitBytes]))
     let bytes = usedBytes(report)
-    // Each split adds the shard with the next number. Its ancestor had its series at the time of the report.
-    for (let added = report.shards; added <= child; added++) {
-      const ancestor = shardOfHash(added, report.shards)
+    // The hive had `report.shards` shards at the time of the report, and each split adds the shard with the next
+    // number. A shard's number is also a hash of its series, so `shardOfHash` finds the shard that had them then.
+    for (let newShard = report.shards; newShard <= child; newShard++) {
+      const ancestor = shardOfHash(newShard, report.shards)
       bytes += splitBytesByShard.get(ancestor) ?? 0
     }
     return this.fits(node, bytes)

@@ -13,28 +13,31 @@ const learningMax = 2
 const watermarks = { low: 0.8, high: 0.9 } as const
 
 type Load = {
-  /** The number of replicas, including those that the node is still building. `learning` counts only the latter. */
+  /** The number of replicas, including those that the node is still building. */
   replicas: number
+  /** The number of replicas that the node is still building. */
   learning: number
   /** The size of these replicas. */
   bytes: number
   /**
-   * The size after the pending imports: the shards have yet to take their series from blocks such as those of a
-   * Prometheus.
+   * The size after the pending imports. A shard imports its series from blocks that are not divided by shard, such as
+   * those that Prometheus wrote.
    */
   finalBytes: number
 }
 
 export class Hosts {
-  readonly all: readonly NodeId[]
+  readonly nodes: readonly NodeId[]
   readonly #loads: ReadonlyMap<NodeId, Load>
   readonly #zones: ReadonlyMap<NodeId, string>
   readonly #space: DiskSpace
 
   /** @param isNotLost false for nodes that have been down for so long that their replicas are being replaced. */
   constructor({ nodes, rows }: ClusterTable, isNotLost: (node: NodeId) => boolean, space: DiskSpace) {
-    this.all = nodes.filter(({ number, state }) => state === 'member' && isNotLost(number)).map(({ number }) => number)
-    this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
+    this.nodes = nodes
+      .filter(({ number, state }) => state === 'member' && isNotLost(number))
+      .map(({ number }) => number)
+    this.#loads = new Map(this.nodes.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
     this.#zones = new Map(nodes.map(({ number, zone }) => [number, zone]))
     this.#space = space
 
@@ -56,7 +59,7 @@ export class Hosts {
 
   readonly has = (node: NodeId): boolean => this.#loads.has(node)
   readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
-  readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
+  readonly isNearLimit = (node: NodeId): boolean => this.limitFraction(node) > watermarks.high
 
   /** Whether a node still has files of the shard, even if the table lists no replica there. */
   hasFiles(node: NodeId, shard: ShardId): boolean {
@@ -71,9 +74,10 @@ export class Hosts {
    * The fraction of its retention limit that a node uses, or would use with one more replica. Pending imports count,
    * because a node that imports later than the others only seems to have room.
    */
-  fillOf(node: NodeId, added?: ShardId): number {
-    const addedBytes = added === undefined ? 0 : this.#space.finalSizeOf(node, added)
-    return this.#space.fractionOfLimit(node, (this.#loads.get(node)?.finalBytes ?? 0) + addedBytes)
+  limitFraction(node: NodeId, addedShard?: ShardId): number {
+    const addedBytes = addedShard === undefined ? 0 : this.#space.finalSizeOf(node, addedShard)
+    const finalBytes = this.#loads.get(node)?.finalBytes ?? 0
+    return this.#space.fractionOfLimit(node, finalBytes + addedBytes)
   }
 
   /**
@@ -81,38 +85,41 @@ export class Hosts {
    * must not keep a shard from getting its replicas.
    */
   fits(shard: ShardId, node: NodeId): boolean {
-    return this.#space.fits(node, (this.#loads.get(node)?.bytes ?? 0) + this.#space.sizeOf(node, shard))
+    const usedBytes = this.#loads.get(node)?.bytes ?? 0
+    return this.#space.fits(node, usedBytes + this.#space.sizeOf(node, shard))
   }
 
   /** Whether a node would stay well below its retention limit with a replica of this shard. */
   hasAmpleRoom(shard: ShardId, node: NodeId): boolean {
-    return this.fillOf(node, shard) <= watermarks.low
+    return this.limitFraction(node, shard) <= watermarks.low
   }
 
   /**
    * The best node for one more replica, or undefined if none can take it: in another zone if possible, then one with
    * ample room, then one that still has the shard's files, then the one with the fewest shards.
    */
-  placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
+  chooseHost(shard: ShardId, row: TableRow, allowedNodes = this.nodes): NodeId | undefined {
     const holders = [...row.ready, ...row.learning]
     const usedZones = new Set(holders.filter(this.has).map(this.zoneOf))
-    const candidates = among.filter(
-      (node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node),
+    const canBuildMore = (node: NodeId): boolean => this.#loads.get(node)!.learning < learningMax
+    const candidates = allowedNodes.filter(
+      (node) => !holders.includes(node) && canBuildMore(node) && this.fits(shard, node),
     )
 
     // In each ranking, the lower value wins
-    const sharesZone = (node: NodeId): number => Number(usedZones.has(this.zoneOf(node)))
+    const zoneRank = (node: NodeId): number => (usedZones.has(this.zoneOf(node)) ? 1 : 0)
     // All nodes below the low watermark rank equally
-    const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
-    const mustDownload = (node: NodeId): number => Number(!this.hasFiles(node, shard))
-    return candidates.sort(
+    const fillRank = (node: NodeId): number => Math.max(watermarks.low, this.limitFraction(node, shard))
+    const downloadRank = (node: NodeId): number => (this.hasFiles(node, shard) ? 0 : 1)
+    const [best] = candidates.sort(
       (a, b) =>
-        sharesZone(a) - sharesZone(b) ||
-        fill(a) - fill(b) ||
-        mustDownload(a) - mustDownload(b) ||
+        zoneRank(a) - zoneRank(b) ||
+        fillRank(a) - fillRank(b) ||
+        downloadRank(a) - downloadRank(b) ||
         this.replicaCountOf(a) - this.replicaCountOf(b) ||
         a - b,
-    )[0]
+    )
+    return best
   }
 
   /**
@@ -123,14 +130,15 @@ export class Hosts {
     const replicasInZone = (node: NodeId): number =>
       ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
     // All nodes below the high watermark rank equally
-    const fill = (node: NodeId): number => Math.max(watermarks.high, this.fillOf(node))
-    return ready.toSorted(
+    const fillRank = (node: NodeId): number => Math.max(watermarks.high, this.limitFraction(node))
+    const [chosen] = ready.toSorted(
       (a, b) =>
         replicasInZone(b) - replicasInZone(a) ||
-        fill(b) - fill(a) ||
+        fillRank(b) - fillRank(a) ||
         this.replicaCountOf(b) - this.replicaCountOf(a) ||
         b - a,
-    )[0]!
+    )
+    return chosen!
   }
 
   /** Adds a replica to a node's load, and returns the row with that node as a learner. */

@@ -22,14 +22,14 @@ export function placementOf(
 ): Placement {
   const { nameHash, keyHash } = item
   // Every node has an item without a name, and a node without an inventory is assumed to have every item
-  const named = candidates.filter(
-    ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
-  )
-  if (!usesFullKeys) return placementByVersion(named, item)
+  const hasName = ({ inventory }: NodeFacts): boolean =>
+    nameHash === null || inventory === null || inventory.names.has(nameHash)
+  const nodesWithName = candidates.filter(hasName)
+  if (!usesFullKeys) return placementByVersion(nodesWithName, item)
 
   // An older node that places by full keys knows only the last key of each name, so all nodes use that key
-  const lastKeys = named.flatMap((one) => keysOf(one, nameHash).slice(-1))
-  return { holders: named, key: lastKeys[0] ?? keyHash }
+  const lastKeys = nodesWithName.flatMap((candidate) => keysForName(candidate, nameHash).slice(-1))
+  return { holders: nodesWithName, key: lastKeys[0] ?? keyHash }
 }
 
 /**
@@ -39,26 +39,35 @@ export function placementOf(
  *
  * For example, node 1 has the keys A and B for a name, and node 2 has A and C. A is placed by itself, and both B and C
  * are placed by B.
- * @param named the candidates that have the item's name.
+ * @param nodesWithName the candidates that have the item's name.
  */
-function placementByVersion(named: readonly NodeFacts[], { nameHash, keyHash }: Item): Placement {
-  const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
-  if (!isChanged(keyHash)) return { holders: named, key: keyHash }
+function placementByVersion(nodesWithName: readonly NodeFacts[], { nameHash, keyHash }: Item): Placement {
+  const isChanged = (key: number): boolean => nodesWithName.some((candidate) => lacksKey(candidate, nameHash, key))
+  if (!isChanged(keyHash)) return { holders: nodesWithName, key: keyHash }
 
-  const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))
+  // For each node, its version of the changed target; undefined if it reports none
+  const versions = nodesWithName.map((candidate) => keysForName(candidate, nameHash).find(isChanged))
   const key = versions.find((version) => version !== undefined)
-  // No inventory has this version yet, so the first key that any candidate reports for the name selects the slot
-  if (key === undefined) return { holders: named, key: named.flatMap((one) => keysOf(one, nameHash)[0] ?? [])[0]! }
+  if (key === undefined) {
+    // No inventory has this version yet, so the first key that any candidate reports for the name selects the slot
+    const [firstReportedKey] = nodesWithName.flatMap((candidate) => keysForName(candidate, nameHash))
+    return { holders: nodesWithName, key: firstReportedKey! }
+  }
+
   // A candidate that reports no keys is assumed to have the item
-  return { holders: named.filter((one, i) => versions[i] !== undefined || keysOf(one, nameHash).length === 0), key }
+  const holders = nodesWithName.filter(
+    (candidate, i) => versions[i] !== undefined || keysForName(candidate, nameHash).length === 0,
+  )
+  return { holders, key }
 }
 
 /** Whether a candidate has the name only with other keys. */
 export function lacksKey(candidate: NodeFacts, nameHash: number | null, keyHash: number): boolean {
-  return keysOf(candidate, nameHash).length > 0 && !candidate.inventory!.keys.has(keyHash)
+  return keysForName(candidate, nameHash).length > 0 && !candidate.inventory!.keys.has(keyHash)
 }
 
 /** The keys that a node has for a name; empty if it lacks the name, reports no keys, or has no inventory. */
-function keysOf({ inventory }: NodeFacts, nameHash: number | null): readonly number[] {
-  return (nameHash === null ? undefined : inventory?.names.get(nameHash)) ?? []
+function keysForName({ inventory }: NodeFacts, nameHash: number | null): readonly number[] {
+  if (nameHash === null) return []
+  return inventory?.names.get(nameHash) ?? []
 }

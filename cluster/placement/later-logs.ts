@@ -48,19 +48,30 @@ export function withRebasedLog(row: TableRow, node: NodeId, rebased: LaterLog): 
   const { first, base } = rebased
   if (logOf(row) !== first) return null
 
-  const before = row.logs!.at(-1)!
-  const gone = before.gone && rebased.gone ? combinedLoss([before.gone, rebased.gone]) : (rebased.gone ?? before.gone)
-  const owed = rebased.owed ? { ...rebased.owed, nodes: unionOf(before.owed?.nodes, rebased.owed.nodes) } : before.owed
+  const previous = row.logs!.at(-1)!
+  const gone = addLoss(previous.gone, rebased.gone)
+  const owed = addOwed(previous.owed, rebased.owed)
 
   // The replicas that were in-sync have the previous log up to the old base, which is beyond the new one
-  const divergedNodes = unionOf(before.stray?.nodes, row.ready).filter((other) => other !== node)
-  const divergedBase = Math.max(before.base, before.stray?.base ?? 0)
+  const divergedNodes = mergeNodeLists(previous.stray?.nodes, row.ready).filter((other) => other !== node)
+  const divergedBase = Math.max(previous.base, previous.stray?.base ?? 0)
   const stray = divergedNodes.length === 0 ? undefined : { nodes: divergedNodes, base: divergedBase }
 
-  return { ...row, logs: row.logs!.with(-1, { ...before, base, gone, owed, stray }) }
+  const newestEntry = { ...previous, base, gone, owed, stray }
+  return { ...row, logs: row.logs!.with(-1, newestEntry) }
 }
 
-function unionOf(earlier: readonly NodeId[] | undefined, added: readonly NodeId[]): NodeId[] {
+function addLoss(earlier: LaterLog['gone'], added: LaterLog['gone']): LaterLog['gone'] {
+  if (earlier && added) return combinedLoss([earlier, added])
+  return added ?? earlier
+}
+
+function addOwed(earlier: LaterLog['owed'], added: LaterLog['owed']): LaterLog['owed'] {
+  if (!added) return earlier
+  return { ...added, nodes: mergeNodeLists(earlier?.nodes, added.nodes) }
+}
+
+function mergeNodeLists(earlier: readonly NodeId[] | undefined, added: readonly NodeId[]): NodeId[] {
   return [...new Set([...(earlier ?? []), ...added])]
 }
 
@@ -73,11 +84,12 @@ export function divergenceOf(
   node: NodeId,
 ): Readonly<{ log: Offset; from: number; to: number }> | null {
   // The entry that lists the node follows the log that its records belong to.
-  const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
-  if (at < 0) return null
+  const entryIndex = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
+  if (entryIndex < 0) return null
 
-  const { base, stray: diverged } = logs[at]!
-  return { log: logs[at - 1]?.first ?? originalLog, from: base, to: diverged!.base }
+  const { base, stray: diverged } = logs[entryIndex]!
+  const precedingLog = logs[entryIndex - 1]?.first ?? originalLog
+  return { log: precedingLog, from: base, to: diverged!.base }
 }
 
 /** Counts the records up to an offset, across all logs. A log's records after the base of the next log do not count. */
@@ -87,10 +99,13 @@ function recordsUntil(row: TableRow, offset: Offset): number {
   let end = offset
   for (const { first, base } of logs.toReversed()) {
     // Count this log's records up to `end`, unless the log begins later. Then continue in the previous log.
-    if (first <= end + 1) {
+    const beginsLater = first > end + 1
+    if (beginsLater) {
+      end = Math.min(end, base)
+    } else {
       records += end - first + 1
       end = base
-    } else end = Math.min(end, base)
+    }
   }
   return records
 }
@@ -120,7 +135,8 @@ export function lossAfter(
 
   // The loss lasts from the replica's newest sample until now. That sample may be missing, or lie in the future
   const toMs = Math.round(nowMs)
-  return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
+  const fromMs = Math.max(0, Math.min(Math.floor(newestMs), toMs))
+  return { records, fromMs, toMs }
 }
 
 /**
@@ -134,18 +150,19 @@ export function withReducedLoss(
 ): TableRow | null {
   const { logs = [] } = row
   // The loss is recorded in the entry of the log that has replaced the lost one
-  const at = successorIndex(logs, lostLog)
-  const next = logs[at]
+  const entryIndex = successorIndex(logs, lostLog)
+  const next = logs[entryIndex]
   if (next?.gone === undefined || offset <= next.base) return null
 
   const { records, fromMs, toMs } = next.gone
   // The returned records are no longer lost, and the remaining loss begins at the replica's newest sample
-  const stillLost = Math.max(0, records - (offset - next.base))
-  const gone =
-    stillLost > 0 || isTorn
-      ? { records: stillLost, fromMs: Math.min(toMs, Math.max(fromMs, Math.floor(newestMs))), toMs }
-      : undefined
-  return { ...row, logs: logs.with(at, { ...next, gone }) }
+  const returnedRecords = offset - next.base
+  const stillLost = Math.max(0, records - returnedRecords)
+  const lostFromMs = Math.min(toMs, Math.max(fromMs, Math.floor(newestMs)))
+
+  const isLossLeft = stillLost > 0 || isTorn
+  const gone = isLossLeft ? { records: stillLost, fromMs: lostFromMs, toMs } : undefined
+  return { ...row, logs: logs.with(entryIndex, { ...next, gone }) }
 }
 
 /** The index of the entry that follows a log; -1 if the log is unknown, and past the end for the current log. */
@@ -157,12 +174,21 @@ function successorIndex(logs: readonly LaterLog[], log: Offset): number {
 export function withNothingOwedBy(row: TableRow, node: NodeId): TableRow | null {
   if (!owes(row, node)) return null
 
-  const without = <T extends Readonly<{ nodes: readonly NodeId[] }>>(list: T | undefined): T | undefined => {
-    const nodes = list?.nodes.filter((one) => one !== node) ?? []
-    return nodes.length > 0 ? { ...list!, nodes } : undefined
-  }
-  const logs = row.logs!.map((log) => ({ ...log, owed: without(log.owed), stray: without(log.stray) }))
+  const logs = row.logs!.map((log) => ({
+    ...log,
+    owed: withoutNode(log.owed, node),
+    stray: withoutNode(log.stray, node),
+  }))
   return { ...row, logs }
+}
+
+/** Removes a node from an entry's `owed` or `stray`; undefined if no node is left. */
+function withoutNode<T extends Readonly<{ nodes: readonly NodeId[] }>>(
+  field: T | undefined,
+  node: NodeId,
+): T | undefined {
+  const nodes = field?.nodes.filter((other) => other !== node) ?? []
+  return nodes.length > 0 ? { ...field!, nodes } : undefined
 }
 
 /** Whether a node, diverged or not, has yet to write samples of a lost log to the current one. */
@@ -182,25 +208,27 @@ export function owedUntilMs(
 ): number {
   const { rows, nodes } = hive.table
   const isAwaited = (node: NodeId): boolean =>
-    nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
+    nodes.some((listed) => listed.number === node && (!hasLeft(listed) || hive.isAlive(node)))
 
   const { logs = [] } = rows[shard]!
   const endsMs = logs.map(({ owed }) => (owed?.nodes.some(isAwaited) === true ? owed.toMs : -Infinity))
   return largest(endsMs)
 }
 
-function combinedLoss(all: readonly GoneRecords[]): GoneRecords {
+function combinedLoss(losses: readonly GoneRecords[]): GoneRecords {
   return {
-    records: all.reduce((sum, { records }) => sum + records, 0),
-    fromMs: smallest(all.map(({ fromMs }) => fromMs)),
-    toMs: largest(all.map(({ toMs }) => toMs)),
+    records: losses.reduce((sum, { records }) => sum + records, 0),
+    fromMs: smallest(losses.map(({ fromMs }) => fromMs)),
+    toMs: largest(losses.map(({ toMs }) => toMs)),
   }
 }
 
 /** Sums up the lost records of all shards; null if there are none. */
 export function totalLossOf({ rows }: Pick<ClusterTable, 'rows'>): (GoneRecords & Readonly<{ shards: number }>) | null {
-  const byShard = rows
-    .map(({ logs = [] }) => logs.flatMap(({ gone }) => (gone === undefined ? [] : [gone])))
-    .filter(({ length }) => length > 0)
-  return byShard.length === 0 ? null : { ...combinedLoss(byShard.flat()), shards: byShard.length }
+  const lossesOfRow = ({ logs = [] }: TableRow): GoneRecords[] =>
+    logs.map(({ gone }) => gone).filter((gone) => gone !== undefined)
+  const lossesByShard = rows.map(lossesOfRow).filter((losses) => losses.length > 0)
+  if (lossesByShard.length === 0) return null
+
+  return { ...combinedLoss(lossesByShard.flat()), shards: lossesByShard.length }
 }

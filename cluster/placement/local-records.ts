@@ -18,7 +18,7 @@ type Records = readonly LocalInstance[]
 /**
  * Records a node for those of its targets that have no record yet. Returns null if there is nothing to add, or no room.
  * Records outlast their targets, which other nodes may still have. They are dropped only to make room.
- * @param recordsLabels whether to add the records that release 0.8 needs, too.
+ * @param recordsLabels whether to add records for the hashes of all labels too, which release 0.8 needs.
  */
 export function withScraped(
   records: Records,
@@ -26,18 +26,23 @@ export function withScraped(
   scraped: readonly WorkItem[],
   { recordsLabels }: Readonly<{ recordsLabels: boolean }>,
 ): Records | null {
-  const inUse = new Set(scraped.flatMap((target) => [instanceHashOf(target), target.labelsHash!]))
-  const wanted = recordsLabels ? inUse : new Set(scraped.map(instanceHashOf))
-  const added = [...wanted.difference(new Set(records.map(({ hash }) => hash)))].map((hash) => ({ hash, node }))
+  const hashesInUse = new Set(scraped.flatMap((target) => [instanceHashOf(target), target.labelsHash!]))
+  const wantedHashes = recordsLabels ? hashesInUse : new Set(scraped.map(instanceHashOf))
+  const recordedHashes = new Set(records.map(({ hash }) => hash))
+  const added = Array.from(wantedHashes.difference(recordedHashes), (hash) => ({ hash, node }))
 
   const hasRoom = records.length + added.length <= localInstancesMax
   // To make room, the node drops its own records that none of its targets uses
-  const kept = hasRoom ? records : records.filter((one) => one.node !== node || inUse.has(one.hash))
-  const fitting = added.slice(0, Math.max(0, localInstancesMax - kept.length))
-  return fitting.length > 0 ? [...kept, ...fitting] : null
+  const remainingRecords = hasRoom
+    ? records
+    : records.filter((record) => record.node !== node || hashesInUse.has(record.hash))
+  const freePlaces = Math.max(0, localInstancesMax - remainingRecords.length)
+  const fittingRecords = added.slice(0, freePlaces)
+  return fittingRecords.length > 0 ? [...remainingRecords, ...fittingRecords] : null
 }
 
 /** Adds records. They replace those with the same hashes. */
 export function withRecords(records: Records, added: Records): Records {
-  return [...new Map([...records, ...added].map((record) => [record.hash, record])).values()]
+  const byHash = new Map([...records, ...added].map((record) => [record.hash, record]))
+  return [...byHash.values()]
 }

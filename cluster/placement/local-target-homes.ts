@@ -10,14 +10,21 @@ import { isPinned, type Assignment } from './work-owner.ts'
 /** `members` are the members that run on the target's machine. */
 export type LocalTargetHome = LocalTargetStatus & Readonly<{ members: NodeId[] }>
 
-/** `assignment` has the facts about all nodes that decide who scrapes a target. `own` is this node. */
-export function localTargetHomes(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): LocalTargetHome[] {
-  const ownNode = assignment.nodes.find(({ number }) => number === own)!
-  // The other nodes that take work. `absence` is why a node does not
-  const others = assignment.nodes.filter((node) => node !== ownNode && node.absence === undefined)
+/**
+ * @param assignment the facts about all nodes that decide who scrapes a target.
+ * @param localNumber the number of this node.
+ */
+export function localTargetHomes(
+  assignment: Assignment,
+  localNumber: NodeId,
+  targets: readonly WorkItem[],
+): LocalTargetHome[] {
+  const localNode = assignment.nodes.find(({ number }) => number === localNumber)!
+  // A node has an `absence` if it takes no work
+  const otherWorkingNodes = assignment.nodes.filter((node) => node !== localNode && node.absence === undefined)
   // Leaves out targets that name this node and that only it has, such as its own exporter. They end with the node
   const isPrivate = (target: WorkItem): boolean =>
-    namesNode(assignment, target, ownNode) && others.every((other) => lacks(other, target))
+    namesNode(assignment, target, localNode) && otherWorkingNodes.every((other) => lacks(other, target))
 
   return targets
     .filter((target) => isPinned(assignment, target) && !isPrivate(target))

@@ -33,7 +33,7 @@ export type Machines = Readonly<{
 export type LocalTarget = Pick<WorkItem, 'job' | 'instance' | 'labelsHash' | 'nodeLabel'>
 
 export type TargetMachine = Readonly<{
-  /** `label` is rule 1, `instance` rule 2, and `hive` rule 3 or 4. `promhive cluster assign` can change the last. */
+  /** `label` is rule 1, `instance` rule 2, and `hive` rule 3 or 4, which `promhive cluster assign` can override. */
   chosenBy: 'label' | 'instance' | 'hive'
   /** The name of its node. */
   name: string
@@ -46,21 +46,31 @@ type NodePlace = Pick<NodeFacts, 'number' | 'name' | 'host' | 'absence'>
 
 export function machineOfTarget(hive: Machines, target: LocalTarget): TargetMachine {
   const { nodes } = hive
-  const labelled = target.nodeLabel === undefined ? undefined : machineOfLabel(nodes, target.nodeLabel)
-  if (labelled !== undefined && hive.followsNodeLabels === true) return labelled
 
-  const namesakes = nodes.filter((node) => isNamedAfter(target, node))
-  if (namesakes.length > 0) return { chosenBy: 'instance', name: namesakes[0]!.name, nodes: namesakes }
-  // Nodes of older releases do not read the label, and follow it only once a newer node has recorded its choice in the
-  // table (rule 3). This node follows it at once, so that it does not scrape the target on the wrong machine meanwhile
-  if (labelled !== undefined && labelled.nodes.length > 0) return labelled
+  // Rule 1
+  const labelledMachine = target.nodeLabel === undefined ? undefined : machineOfLabel(nodes, target.nodeLabel)
+  if (labelledMachine !== undefined && hive.followsNodeLabels === true) return labelledMachine
 
+  // Rule 2
+  const namedNodes = nodes.filter((node) => isNamedAfter(target, node))
+  if (namedNodes.length > 0) return { chosenBy: 'instance', name: namedNodes[0]!.name, nodes: namedNodes }
+
+  // Rule 1 during an upgrade. Nodes of older releases do not read the label, and follow it only once a newer node has
+  // recorded its choice in the table (rule 3). This node follows the label at once, so that it does not scrape the
+  // target on the wrong machine meanwhile
+  if (labelledMachine !== undefined && labelledMachine.nodes.length > 0) return labelledMachine
+
+  // Rule 3
   const recorded = recordedMachine(hive, target.labelsHash) ?? recordedMachine(hive, instanceHashOf(target))
   if (recorded !== undefined) return recorded
 
-  // Rule 2 for a node of a backup that has not joined yet. Otherwise rule 4: the first member is the oldest
+  // Rule 2 for a node of a backup that has not joined yet
   const awaited = hive.awaitedOwners?.find((owner) => isNamedAfter(target, owner))
-  return awaited === undefined ? machineOfNode(nodes, preferring(nodes, isMember)[0]!) : awaitedMachine(awaited)
+  if (awaited !== undefined) return awaitedMachine(awaited)
+
+  // Rule 4. If all nodes have left, the oldest of those is taken
+  const [oldest] = preferring(nodes, isMember)
+  return machineOfNode(nodes, oldest!)
 }
 
 function machineOfLabel(nodes: readonly NodeFacts[], label: string): TargetMachine {
@@ -77,7 +87,7 @@ function recordedMachine(
 ): TargetMachine | undefined {
   if (hash === undefined) return undefined
 
-  const record = localInstances?.find((one) => one.hash === hash)
+  const record = localInstances?.find((candidate) => candidate.hash === hash)
   const home = nodes.find(({ number }) => number === record?.node)
   if (home !== undefined) return machineOfNode(nodes, home)
 
@@ -98,10 +108,11 @@ function machineOfNode(nodes: readonly NodeFacts[], home: NodeFacts): TargetMach
  * former one.
  */
 export function nodeNamed<Node extends NodeNames>(nodes: readonly Node[], label: string): Node | undefined {
-  const findAmong = (some: readonly Node[]): Node | undefined =>
-    some.find(({ name }) => name === label) ??
-    some.find(({ name }) => withoutPort(name) === label) ??
-    some.find(({ formerNames = [] }) => formerNames.some((name) => name === label || withoutPort(name) === label))
+  const matchesLabel = (name: string): boolean => name === label || withoutPort(name) === label
+  const findAmong = (candidates: readonly Node[]): Node | undefined =>
+    candidates.find(({ name }) => name === label) ??
+    candidates.find(({ name }) => withoutPort(name) === label) ??
+    candidates.find(({ formerNames = [] }) => formerNames.some(matchesLabel))
   return findAmong(nodes.filter(isMember)) ?? findAmong(nodes)
 }
 
@@ -112,7 +123,8 @@ export function isMember({ absence }: Pick<NodeFacts, 'absence'>): boolean {
 
 /** Whether `node` has the name or host of `home`, or has replaced `home` after a drain. */
 export function isOnMachineOf(home: NodePlace, node: NodePlace): boolean {
-  return node.name === home.name || node.host === home.host || (!isMember(home) && replaces(node, home))
+  if (node.name === home.name || node.host === home.host) return true
+  return !isMember(home) && replaces(node, home)
 }
 
 /**

@@ -14,19 +14,20 @@ export function markLost(
   isAlive: (node: NodeId) => boolean,
   isNotLost: (node: NodeId) => boolean,
 ): readonly TableRow[] {
-  const marked = rows.map((row) => {
+  const markedRows = rows.map((row) => {
     const { ready, learning, verified, lost = [] } = row
-    // A node that is building a replica (`learning`), or the check of the others before a removal (`verified`), means
-    // that the lost replica is being replaced
+    // The lost replica is being replaced while a node builds a new one (`learning`), and then while the remaining nodes
+    // check theirs before the lost one is removed (`verified`)
     const isBeingReplaced = learning.length > 0 || verified !== undefined
     // Without a live in-sync replica, the lost one is not behind any other
     const needsMarks = ready.some(isAlive) && !isBeingReplaced
 
-    const next = ready.filter((node) => lost.includes(node) || (needsMarks && !isNotLost(node)))
-    const isUnchanged = next.length === lost.length && next.every((node) => lost.includes(node))
-    return isUnchanged ? row : withLost(row, next)
+    const getsNewMark = (node: NodeId): boolean => needsMarks && !isNotLost(node)
+    const lostNodes = ready.filter((node) => lost.includes(node) || getsNewMark(node))
+    const isUnchanged = lostNodes.length === lost.length && lostNodes.every((node) => lost.includes(node))
+    return isUnchanged ? row : withLost(row, lostNodes)
   })
-  return marked.some((row, shard) => row !== rows[shard]) ? marked : rows
+  return markedRows.some((row, shard) => row !== rows[shard]) ? markedRows : rows
 }
 
 export function isMarkedLost({ lost }: TableRow, node: NodeId): boolean {
@@ -36,10 +37,8 @@ export function isMarkedLost({ lost }: TableRow, node: NodeId): boolean {
 /** A node removes its own mark when it returns. Null if it has none. */
 export function withoutLostMark(row: TableRow, node: NodeId): TableRow | null {
   if (!isMarkedLost(row, node)) return null
-  return withLost(
-    row,
-    row.lost!.filter((other) => other !== node),
-  )
+  const stillLost = row.lost!.filter((other) => other !== node)
+  return withLost(row, stillLost)
 }
 
 function withLost(row: TableRow, lost: readonly NodeId[]): TableRow {

@@ -66,8 +66,8 @@ export type NodeFacts = NodeCondition &
 
 /** The nodes that take work. Full nodes count only if there are no others, so that rules are still evaluated. */
 export function candidatesOf<Node extends NodeCondition>(nodes: readonly Node[]): readonly Node[] {
-  const present = nodes.filter(({ absence }) => absence === undefined)
-  return preferring(present, ({ isFull }) => isFull !== true)
+  const offering = nodes.filter(({ absence }) => absence === undefined)
+  return preferring(offering, ({ isFull }) => isFull !== true)
 }
 
 /**
@@ -84,7 +84,7 @@ export function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boo
 }
 
 /** The nodes that pass the test, or all if none does. */
-export function preferring<Node>(nodes: readonly Node[], test: (node: Node) => boolean): readonly Node[] {
-  const preferred = nodes.filter(test)
+export function preferring<Node>(nodes: readonly Node[], isPreferred: (node: Node) => boolean): readonly Node[] {
+  const preferred = nodes.filter(isPreferred)
   return preferred.length > 0 ? preferred : nodes
 }

@@ -4,9 +4,9 @@
 // that node's machine, and `stand-in` if the node replaces `insteadOf`. It is `unscraped` if no node works on the
 // target's machine. The `obstacle` is why `insteadOf` cannot do the work.
 import type { NodeId } from '../../src/core/model/ids.ts'
-import type { Assignment, Obstacle, Ownership } from './work-owner.ts'
+import { nobody, type Assignment, type Obstacle, type Ownership } from './work-owner.ts'
 
-/** Each follows the name of a node. */
+/** Each text completes a sentence that begins with the name of a node. */
 const obstacleTexts: Readonly<Record<Obstacle, string>> = {
   left: 'was drained',
   down: 'does not respond',
@@ -22,16 +22,16 @@ const obstacleTexts: Readonly<Record<Obstacle, string>> = {
 /** Undefined in the usual case. unscraped-targets.ts explains the cases in which the operator must act. */
 export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget: boolean): string | undefined {
   const nameOf = (node: NodeId): string => nodes.find(({ number }) => number === node)?.name ?? `node ${node}`
-  // Node 0 means that nobody does the work
-  if (ownership.node === 0 || ownership.reason === 'unknown-machine') return undefined
+  if (ownership.node === nobody || ownership.reason === 'unknown-machine') return undefined
 
   const owner = nameOf(ownership.node)
   if (!('obstacle' in ownership)) return ownership.reason === 'assigned' ? undefined : `On the machine of ${owner}`
 
   const { reason, insteadOf, obstacle } = ownership
-  // A node offers its rule groups to others only because of a backlog in its spool, the records on its disk that NATS
-  // has yet to accept
-  const why = obstacle === 'job-failing' && !isTarget ? 'is sending a large spool' : obstacleTexts[obstacle]
+  // For a rule group, `job-failing` has only one cause: a backlog in the node's spool, which holds the records that
+  // NATS has yet to accept
+  const isSpoolBacklog = obstacle === 'job-failing' && !isTarget
+  const why = isSpoolBacklog ? 'is sending a large spool' : obstacleTexts[obstacle]
   if (reason === 'stand-in') return `Node ${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
 
   return `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`

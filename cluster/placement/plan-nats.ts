@@ -4,14 +4,16 @@ import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 
-const serverCount = (nodes: number): number => (nodes >= 3 ? 3 : 1)
+const clusterSize = 3
+
+const serverCount = (memberCount: number): number => (memberCount >= clusterSize ? clusterSize : 1)
 const membersOf = (nodes: readonly ClusterNode[]): ClusterNode[] => nodes.filter(({ state }) => state === 'member')
 
 /** Depends only on joins and drains, so that no timeout changes the servers. */
 export function needsNewServers(nodes: readonly ClusterNode[], current: Generation): boolean {
   const members = membersOf(nodes)
-  const staying = members.filter(({ number }) => runsNats(current, number))
-  return staying.length !== current.servers.length || staying.length !== serverCount(members.length)
+  const stayingServers = members.filter(({ number }) => runsNats(current, number))
+  return stayingServers.length !== current.servers.length || stayingServers.length !== serverCount(members.length)
 }
 
 /**
@@ -25,19 +27,22 @@ export function chooseServers(
   isAble: (node: NodeId) => boolean,
 ): Generation['servers'] | null {
   const members = membersOf(nodes)
-  const able = members.filter(({ number }) => isAble(number))
-  const count = serverCount(members.length)
-  if (able.length < count) return null
+  const ableMembers = members.filter(({ number }) => isAble(number))
+  const wantedCount = serverCount(members.length)
+  if (ableMembers.length < wantedCount) return null
 
   // The nodes that already run a server come first
-  const preferred = able.toSorted((a, b) => Number(runsNats(current, b.number)) - Number(runsNats(current, a.number)))
-  const firstOfZones = preferred.filter((node) => preferred.find(({ zone }) => zone === node.zone) === node)
+  const hasServer = ({ number }: ClusterNode): boolean => runsNats(current, number)
+  const preferred = [...ableMembers.filter(hasServer), ...ableMembers.filter((node) => !hasServer(node))]
+
   // One node of each zone, and then the others
-  return [...new Set([...firstOfZones, ...preferred])].slice(0, count).map(serverOn)
+  const isFirstInZone = (node: ClusterNode): boolean => preferred.find(({ zone }) => zone === node.zone) === node
+  const ranked = [...preferred.filter(isFirstInZone), ...preferred.filter((node) => !isFirstInZone(node))]
+  return ranked.slice(0, wantedCount).map(serverOn)
 }
 
 /** NATS refuses some characters in the name of a server. The node's number keeps a changed name unique. */
 export function serverOn({ number, name }: Pick<ClusterNode, 'number' | 'name'>): Generation['servers'][number] {
-  const safe = name.replace(/[^\w.:-]/g, '_')
-  return { node: number, name: safe === name ? name : `${safe}-${number}` }
+  const safeName = name.replace(/[^\w.:-]/g, '_')
+  return { node: number, name: safeName === name ? name : `${safeName}-${number}` }
 }

@@ -8,6 +8,7 @@
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
+import { preferring } from './node-facts.ts'
 
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
@@ -33,10 +34,7 @@ export function planPartial(
   // Draining nodes keep their partial replicas, because they may have samples that no other node has
   const membersAndDraining = new Set(currentNodes(table).map(({ number }) => number))
 
-  const replicaCounts = new Map(liveMembers.map((node) => [node, 0]))
-  for (const { ready, learning, partial = [] } of rows)
-    for (const node of [...ready, ...learning, ...partial])
-      if (replicaCounts.has(node)) replicaCounts.set(node, replicaCounts.get(node)! + 1)
+  const replicaCounts = countReplicas(rows, liveMembers)
 
   const planned = rows.map((row, shard): TableRow => {
     const { ready, partial = [] } = row
@@ -44,24 +42,22 @@ export function planPartial(
 
     // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed,
     // because it may have records that NATS has lost since.
-    const listedPartial = partial.filter((node) => membersAndDraining.has(node))
-    if (ready.some(isAlive)) return listedPartial.length === partial.length ? row : withPartial(row, listedPartial)
+    if (ready.some(isAlive)) return keepPartialOn(row, (node) => membersAndDraining.has(node))
 
     // All in-sync replicas are down. None will return if their nodes are both lost and drained, or if the row lists
     // none because their disks were lost. Live partial replicas are then promoted to in-sync.
     const mayReturn = (node: NodeId): boolean => members.has(node) || isNotLost(node)
-    const isPromoted = livePartial.length > 0 && !livePartial.some(isStarting) && !ready.some(mayReturn)
-    if (isPromoted) return { ...withPartial(row, []), ready: livePartial, learning: [] }
+    const canBePromoted = livePartial.length > 0 && !livePartial.some(isStarting)
+    if (canBePromoted && !ready.some(mayReturn)) return { ...withPartial(row, []), ready: livePartial, learning: [] }
 
     // The shard already has a live partial replica, or no node could build one
-    if (livePartial.length > 0 || liveMembers.length === 0)
-      return livePartial.length === partial.length ? row : withPartial(row, livePartial)
+    if (livePartial.length > 0 || liveMembers.length === 0) return keepPartialOn(row, isLiveMember)
 
-    // The shard needs a new partial replica, which goes to the node with the fewest replicas.
-    // Without known files, learners are avoided: one may be busy with a replica of a lost log.
-    const withFiles = liveMembers.filter((node) => hasFiles(node, shard))
-    const notLearning = liveMembers.filter((node) => !row.learning.includes(node))
-    const candidates = [withFiles, notLearning].find(({ length }) => length > 0) ?? liveMembers
+    // The shard needs a new partial replica, which goes to the candidate with the fewest replicas. Nodes with files of
+    // the shard come first. If there are none, learners are avoided: one may be busy with a replica of a lost log.
+    const nodesWithFiles = liveMembers.filter((node) => hasFiles(node, shard))
+    const candidates =
+      nodesWithFiles.length > 0 ? nodesWithFiles : preferring(liveMembers, (node) => !row.learning.includes(node))
     const emptiest = candidates.reduce((least, node) =>
       replicaCounts.get(node)! < replicaCounts.get(least)! ? node : least,
     )
@@ -72,8 +68,24 @@ export function planPartial(
   return planned.some((row, shard) => row !== rows[shard]) ? planned : rows
 }
 
+/** The number of replicas of any kind on each of these nodes. */
+function countReplicas(rows: readonly TableRow[], nodes: readonly NodeId[]): Map<NodeId, number> {
+  const counts = new Map(nodes.map((node) => [node, 0]))
+  for (const { ready, learning, partial = [] } of rows)
+    for (const node of [...ready, ...learning, ...partial])
+      if (counts.has(node)) counts.set(node, counts.get(node)! + 1)
+  return counts
+}
+
+/** Drops the partial replicas on all other nodes. Returns the same row if none is dropped. */
+function keepPartialOn(row: TableRow, shouldKeep: (node: NodeId) => boolean): TableRow {
+  const { partial = [] } = row
+  const remaining = partial.filter(shouldKeep)
+  return remaining.length === partial.length ? row : withPartial(row, remaining)
+}
+
 export function withoutPartial(row: TableRow, node: NodeId): TableRow {
-  return withPartial(row, row.partial?.filter((one) => one !== node) ?? [])
+  return withPartial(row, row.partial?.filter((other) => other !== node) ?? [])
 }
 
 function withPartial(row: TableRow, partial: readonly NodeId[]): TableRow {

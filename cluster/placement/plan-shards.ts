@@ -11,7 +11,7 @@
 // returns. Meanwhile it neither leads nor counts as a replica.
 import { nodeOf, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
-import { balanceLeaders, balanceReplicas, ledBy, relieveNodeNearLimit, spreadOverZones } from './balance-shards.ts'
+import { balanceLeaders, balanceReplicas, withLeader, relieveNodeNearLimit, spreadOverZones } from './balance-shards.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
 import { repairingNodes } from '../../protocols/bus/older-members.ts'
@@ -31,23 +31,27 @@ export function planShards(
   isSlow: (node: NodeId) => boolean = () => false,
   isStarting: (node: NodeId) => boolean = () => false,
 ): readonly TableRow[] {
-  // Tracks each host's load during this step: `placeFor` chooses a host, and `addLearner` adds it to a row
+  // Tracks each host's load during this step
   const hosts = new Hosts(table, isNotLost, space)
-  if (hosts.all.length === 0) return table.rows
+  if (hosts.nodes.length === 0) return table.rows
 
   const mayLead = (node: NodeId): boolean => hosts.has(node) && !isSlow(node)
-  const step = { table, hosts, replicasWanted: Math.min(table.copies, hosts.all.length), isNotLost, isSlow, mayLead }
+  const replicasWanted = Math.min(table.copies, hosts.nodes.length)
+  const step = { table, hosts, replicasWanted, isNotLost, isSlow, mayLead }
   const plans = table.rows.map((row, shard) => planRow(step, shard, row))
 
-  if (plans.some(({ row }, shard) => row !== table.rows[shard])) return plans.map(({ row }) => row)
-  if (!plans.every(({ isSettled }) => isSettled) || hosts.all.some(isStarting)) return table.rows
+  const hasAnyRowChanged = plans.some(({ row }, shard) => row !== table.rows[shard])
+  if (hasAnyRowChanged) return plans.map(({ row }) => row)
+
+  const areAllSettled = plans.every(({ isSettled }) => isSettled)
+  if (!areAllSettled || hosts.nodes.some(isStarting)) return table.rows
 
   // All shards have their replicas. Only the first improvement that changes something is applied.
   for (const improve of [spreadOverZones, relieveNodeNearLimit, balanceReplicas]) {
     const planned = improve(table.rows, hosts)
     if (planned !== table.rows) return planned
   }
-  return balanceLeaders(table.rows, hosts.all, mayLead)
+  return balanceLeaders(table.rows, hosts.nodes, mayLead)
 }
 
 /** What the plans of all rows share. */
@@ -65,16 +69,18 @@ type Step = Readonly<{
  * Adds a missing replica or removes surplus ones, and replaces a lost or slow leader. The shard is settled if no
  * replica remains to be added, built or removed.
  */
-function planRow(step: Step, shard: ShardId, before: TableRow): Readonly<{ row: TableRow; isSettled: boolean }> {
+function planRow(step: Step, shard: ShardId, original: TableRow): Readonly<{ row: TableRow; isSettled: boolean }> {
   const { hosts, replicasWanted, isNotLost } = step
   // Learners on draining or lost nodes are dropped. A row without changes must remain the same object.
-  let row = before.learning.every(hosts.has) ? before : { ...before, learning: before.learning.filter(hosts.has) }
+  let row = original.learning.every(hosts.has)
+    ? original
+    : { ...original, learning: original.learning.filter(hosts.has) }
 
   // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building
   // others.
-  const needsLearner =
-    row.ready.filter(hosts.has).length + row.learning.length < replicasWanted && row.ready.some(isNotLost)
-  const learner = needsLearner ? hosts.placeFor(shard, row) : undefined
+  const replicasOnHosts = row.ready.filter(hosts.has).length + row.learning.length
+  const needsLearner = replicasOnHosts < replicasWanted && row.ready.some(isNotLost)
+  const learner = needsLearner ? hosts.chooseHost(shard, row) : undefined
   if (learner !== undefined) row = hosts.addLearner(shard, row, learner)
 
   const surplus = surplusReplicas(step, row)
@@ -82,7 +88,7 @@ function planRow(step: Step, shard: ShardId, before: TableRow): Readonly<{ row: 
   row = withoutSurplusOnceVerified(step, row, surplus)
 
   const leader = newLeader(step, row)
-  if (leader !== undefined) row = ledBy(row, leader)
+  if (leader !== undefined) row = withLeader(row, leader)
 
   const isComplete = !needsLearner && row.learning.length === 0 && row.ready.length >= replicasWanted
   return { row, isSettled: isComplete && surplus.length === 0 }
@@ -93,7 +99,7 @@ function surplusReplicas({ table, hosts, replicasWanted }: Step, { ready }: Tabl
   const onHosts = ready.filter(hosts.has)
   if (onHosts.length < replicasWanted || ready.length <= replicasWanted) return []
 
-  // With too few hosts to replace it, a lost member keeps its replica
+  // With too few hosts to replace it, a lost member keeps its replica. Only those of draining nodes are removed
   if (onHosts.length < table.copies) return ready.filter((node) => nodeOf(table, node)?.state !== 'member')
   if (onHosts.length < ready.length) return ready.filter((node) => !hosts.has(node))
   return [hosts.mostDispensable(onHosts)]
@@ -131,8 +137,12 @@ export function shardsWithoutRoom(
   const hosts = new Hosts(table, isNotLost, space)
   return [...table.rows.keys()].filter((shard) => {
     const { ready, learning } = table.rows[shard]!
-    const others = hosts.all.filter((node) => !ready.includes(node) && !learning.includes(node))
-    const replicas = hosts.all.length - others.length
-    return replicas < table.copies && others.length > 0 && !others.some((node) => hosts.fits(shard, node))
+    const hostsWithoutReplica = hosts.nodes.filter((node) => !ready.includes(node) && !learning.includes(node))
+    const replicaCount = hosts.nodes.length - hostsWithoutReplica.length
+    return (
+      replicaCount < table.copies &&
+      hostsWithoutReplica.length > 0 &&
+      !hostsWithoutReplica.some((node) => hosts.fits(shard, node))
+    )
   })
 }

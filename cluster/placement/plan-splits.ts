@@ -17,7 +17,9 @@ export function wantedShards({ split, rows }: Pick<ClusterTable, 'split' | 'rows
 
 /** The shard that splits next; null if the hive has all its shards. */
 export function nextToSplit(table: Pick<ClusterTable, 'split' | 'rows'>): ShardId | null {
-  return table.rows.length < wantedShards(table) ? parentOf(table.rows.length) : null
+  // Shards are numbered from 0
+  const nextChild = table.rows.length
+  return nextChild < wantedShards(table) ? parentOf(nextChild) : null
 }
 
 /**
@@ -29,14 +31,15 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
     throw new PromhiveError('BAD_REQUEST', `cannot reshard: ${why}`, { shards: to })
   }
   const { rows } = table
-  // The negation also refuses NaN
-  if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to))
-    refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
+
+  const isValidCount = to <= hiveShardsMax && to === powerOfTwoAbove(to)
+  if (!isValidCount) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
+
   // Says what must be upgraded first, if a member's release cannot split
-  const upgrade = upgradeForSplits(table)
-  if (upgrade !== null) refuse(upgrade)
+  const upgradeAdvice = upgradeForSplits(table)
+  if (upgradeAdvice !== null) refuse(upgradeAdvice)
   return { split: { from: firstShardsOf(table), to } }
 }
 
@@ -50,18 +53,20 @@ export function withChild(
   log: Required<Pick<LaterLog, 'first' | 'base' | 'splitMs'>>,
 ): Partial<ClusterTable> {
   const { rows } = table
-  const { ready, logs = [] } = rows[parentOf(rows.length)]!
+  const child = rows.length
+  const { ready, logs = [] } = rows[parentOf(child)]!
   // Only the parent's row reports the lost records (`gone`), so that they do not count twice.
-  const inherited = logs.map((one): LaterLog => ({ ...one, gone: undefined }))
-  return {
-    rows: [...rows, { ready, learning: [], logs: [...inherited, log] }],
-    split: { from: firstShardsOf(table), to: Math.max(wantedShards(table), powerOfTwoAbove(rows.length + 1)) },
-  }
+  const inherited = logs.map((parentLog): LaterLog => ({ ...parentLog, gone: undefined }))
+  const childRow = { ready, learning: [], logs: [...inherited, log] }
+
+  // Once a split has begun, the hive grows at least to the next power of two
+  const targetShards = Math.max(wantedShards(table), powerOfTwoAbove(rows.length + 1))
+  return { rows: [...rows, childRow], split: { from: firstShardsOf(table), to: targetShards } }
 }
 
 /**
  * The first log of a shard that a split has created; undefined for other shards. Its `base` is the parent's offset at
- * the split.
+ * the split. Only such logs have a `splitMs`, and earlier ones in the row are inherited from the shard's ancestors.
  */
 export function splitLogOf({ logs = [] }: TableRow): LaterLog | undefined {
   return logs.findLast(({ splitMs }) => splitMs !== undefined)

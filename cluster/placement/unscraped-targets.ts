@@ -24,10 +24,14 @@ type Explanation = Pick<UnscrapedTarget, 'reason' | 'advice'>
 
 /**
  * Undefined if the target's machine has a member that has the target.
- * `assignment` has the facts about all nodes that decide who scrapes a target.
- * @param own the node in whose configuration the target is.
+ * @param assignment the facts about all nodes that decide who scrapes a target.
+ * @param localNumber the node in whose configuration the target is.
  */
-export function asUnscraped(assignment: Assignment, own: NodeId, target: WorkItem): UnscrapedTarget | undefined {
+export function asUnscraped(
+  assignment: Assignment,
+  localNumber: NodeId,
+  target: WorkItem,
+): UnscrapedTarget | undefined {
   if (!isPinned(assignment, target)) return undefined
 
   const machine = machineOfTarget(assignment, target)
@@ -35,9 +39,9 @@ export function asUnscraped(assignment: Assignment, own: NodeId, target: WorkIte
   if (members.some((node) => !lacks(node, target))) return undefined
 
   const { job, instance = '' } = target
-  const ownName = assignment.nodes.find(({ number }) => number === own)!.name
+  const localName = assignment.nodes.find(({ number }) => number === localNumber)!.name
   const explanation =
-    members.length > 0 ? explainLacking(machine, ownName) : explainAbsent(machine, instance, assignment)
+    members.length > 0 ? explainLacking(machine, localName) : explainAbsent(machine, instance, assignment)
   return { job, instance, ...explanation, isRecordedDown: members.length === 0 }
 }
 
@@ -46,14 +50,16 @@ export function unscrapedError({ reason, advice }: UnscrapedTarget): string {
   return `not scraped: ${reason}. ${advice}`
 }
 
-function explainLacking(machine: TargetMachine, ownName: string): Explanation {
-  const label = `${nodeLabelName}: ${quote(ownName)}`
+/** For a target whose machine has members, of which none has the target. */
+function explainLacking(machine: TargetMachine, localName: string): Explanation {
+  const label = `${nodeLabelName}: ${quote(localName)}`
   return {
     reason: `${describeMachine(machine)}, which does not have this target`,
-    advice: `To scrape it on ${ownName}, give it the label ${label}. Otherwise configure it on ${machine.name}, or remove it`,
+    advice: `To scrape it on ${localName}, give it the label ${label}. Otherwise configure it on ${machine.name}, or remove it`,
   }
 }
 
+/** For a target whose machine has no member. */
 function explainAbsent(
   machine: TargetMachine,
   instance: string,
@@ -71,17 +77,18 @@ function explainAbsent(
     return { reason, advice }
   }
 
-  const names = nodes.filter(isMember).map(({ name }) => name)
+  const memberNames = nodes.filter(isMember).map(({ name }) => name)
   // `awaitedOwners` are the nodes of a restored backup that have not joined yet
   const awaited = nodeNamed(awaitedOwners, machine.name)
-  const opening = awaited === undefined ? 'Set' : `Let ${awaited.name} join, set`
+  const firstWords = awaited === undefined ? 'Set' : `Let ${awaited.name} join, set`
   return {
     reason,
-    advice: `${opening} its label ${nodeLabelName} to a member (${names.join(', ')}), or remove it, with promhive remove if it was added`,
+    advice: `${firstWords} its label ${nodeLabelName} to a member (${memberNames.join(', ')}), or remove it, with promhive remove if it was added`,
   }
 }
 
 function describeMachine({ chosenBy, name }: TargetMachine): string {
   if (chosenBy === 'hive') return `its address means the machine of ${name}`
-  return `its label ${chosenBy === 'label' ? nodeLabelName : 'instance'} names ${name}`
+  const labelName = chosenBy === 'label' ? nodeLabelName : 'instance'
+  return `its label ${labelName} names ${name}`
 }

@@ -6,10 +6,13 @@
 // its machine with the label `__promhive_node__`.
 import { labelValue, type Labels } from '../../src/core/model/labels.ts'
 import { isLoopbackUrl, isProbeUrl, probesLoopback } from '../../src/core/model/net/url.ts'
-import { hashOf, mixed } from './plan-work.ts'
+import { hashOf, mixBits } from './plan-work.ts'
 
 /** Like all labels that begin with `__`, it does not become a label of the target's series. */
 export const nodeLabelName = '__promhive_node__'
+
+/** Separates the parts of a hashed text. */
+const separator = '\xff'
 
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
@@ -56,21 +59,27 @@ function itemByAddress(
 ): WorkItem {
   // The address is usually in both the URL and `instance`. Text that occurs twice cancels out in the low bits of
   // `hashOf`, which select the slot, so the bits are mixed.
-  const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
-  const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+  const keyHash = mixBits(hashOf([url, ...labels].join(separator)))
+  const nameHash = hashOf(`${job}${separator}${url}`)
+  const item = { keyHash, fullKeyHash: hashOf(key), nameHash, job, isExclusive: false }
 
   const hasLoopbackUrl = isLoopbackUrl(url)
-  if (!hasLoopbackUrl && unixSocket === '') return item
+  const isRemote = !hasLoopbackUrl && unixSocket === ''
+  if (isRemote) return item
 
   const localItem = { ...item, ...seriesIdentity(labels) }
   const isShared = hasLoopbackUrl && isSameEverywhere
-  if (isProbeUrl(url)) return probesLoopback(url) && !isShared ? { ...localItem, local: 'probe' } : item
+  if (isProbeUrl(url)) {
+    // A probe of another host gives the same result on every machine
+    const isLocalProbe = probesLoopback(url) && !isShared
+    return isLocalProbe ? { ...localItem, local: 'probe' } : item
+  }
   if (isShared) return { ...item, instance: localItem.instance, isSharedLoopback: true }
   return { ...localItem, local: hasLoopbackUrl ? 'loopback' : 'socket' }
 }
 
 function seriesIdentity(labels: Labels): Readonly<{ instance: string; labelsHash: number }> {
-  return { instance: labelValue(labels, 'instance'), labelsHash: hashOf(labels.join('\xff')) }
+  return { instance: labelValue(labels, 'instance'), labelsHash: hashOf(labels.join(separator)) }
 }
 
 /** Whether an item is a target on a loopback address, local or not. Probes do not count. */
@@ -90,7 +99,8 @@ export function withFullKey(item: WorkItem): WorkItem {
  * Groups are identified by the base name of their file, because nodes may keep their files in different directories.
  */
 export function groupItem({ file, name }: Readonly<{ file: string; name: string }>): WorkItem {
-  const hash = hashOf(`${file.slice(file.lastIndexOf('/') + 1)};${name}`)
+  const baseName = file.slice(file.lastIndexOf('/') + 1)
+  const hash = hashOf(`${baseName};${name}`)
   return { keyHash: hash, nameHash: hash, job: '', isExclusive: true }
 }
 

@@ -17,7 +17,7 @@
 // place its loopback targets. It also ignores which nodes are slow or lack a target.
 import type { NodeId } from '../../src/core/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
-import { instanceHostOf, machineOfTarget, namesNode, type Machines } from './local-targets.ts'
+import { instanceHostOf, isMember, machineOfTarget, namesNode, type Machines } from './local-targets.ts'
 import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'
 import { standIn } from './plan-work.ts'
 import { isLoopback, withFullKey, type WorkItem } from './work-item.ts'
@@ -42,7 +42,8 @@ export type Assignment = Machines &
 /** Why a node does not do an item. */
 export type Obstacle = Absence | 'not-configured' | 'not-discovered' | 'job-failing'
 
-const nobody: NodeId = 0
+/** Node numbers begin at 1. */
+export const nobody: NodeId = 0
 
 /**
  * `node` is `nobody` if no node does the item. The reasons:
@@ -58,6 +59,8 @@ export type Ownership = Readonly<
   | { node: NodeId; reason: 'stand-in' | 'unscraped'; insteadOf: NodeId; obstacle: Obstacle }
 >
 
+const runsOlderRelease = (node: NodeFacts): boolean => node.assumesEqualTargets === true
+
 /** All nodes with the same assignment get the same owner, even if they know a target under different labels. */
 export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
   return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfUnpinned(assignment, item)
@@ -66,13 +69,15 @@ export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
 export function isPinned(assignment: Assignment, { local, nodeLabel }: WorkItem): boolean {
   const { followsNodeLabels, pinsLocalTargets, placesProbesBySlot } = assignment
   if (nodeLabel !== undefined && followsNodeLabels === true) return true
-  return pinsLocalTargets === true && local !== undefined && (local !== 'probe' || placesProbesBySlot !== true)
+
+  const isExemptProbe = local === 'probe' && placesProbesBySlot === true
+  return pinsLocalTargets === true && local !== undefined && !isExemptProbe
 }
 
 function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
   const onMachine = machineOfTarget(assignment, target).nodes
-  if (onMachine.length === 0) return { node: recorderOf(target, candidates), reason: 'unknown-machine' }
+  if (onMachine.length === 0) return { node: chooseDownRecorder(target, candidates), reason: 'unknown-machine' }
 
   // If all working nodes on the machine lack the target, one owns it anyway, and so nobody records `up` 0. An edit may
   // have reached only some nodes so far, which is not an outage
@@ -80,8 +85,9 @@ function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const [owner] = preferring(working, (node) => !lacks(node, target))
   if (owner === undefined) return ownerOfUnscraped(target, onMachine, candidates)
 
-  // If the owner pins no targets, all nodes must follow its rules, or each could leave the target to another
-  if (owner.assumesEqualTargets === true && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
+  // An owner of an older release pins no targets. All nodes must then follow its rules, or each could leave the target
+  // to another
+  if (runsOlderRelease(owner) && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
   return { node: owner.number, reason: 'own-machine' }
 }
 
@@ -91,17 +97,17 @@ function ownerOfUnscraped(
   onMachine: readonly NodeFacts[],
   candidates: readonly NodeFacts[],
 ): Ownership {
-  const home = onMachine.find(({ absence }) => absence !== 'left') ?? onMachine[0]!
+  const home = onMachine.find(isMember) ?? onMachine[0]!
   const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, target)! } as const
 
   // Nothing is recorded during a restart, so that alerts stay as they are
-  return { ...unscraped, node: home.isLongAbsent === true ? recorderOf(target, candidates) : nobody }
+  return { ...unscraped, node: home.isLongAbsent === true ? chooseDownRecorder(target, candidates) : nobody }
 }
 
 /** The first candidate that knows a pinned target, and so can record `up` 0 for it. */
-function recorderOf(target: WorkItem, candidates: readonly NodeFacts[]): NodeId {
+function chooseDownRecorder(target: WorkItem, candidates: readonly NodeFacts[]): NodeId {
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
-  const recorder = holders.find((node) => node.assumesEqualTargets !== true && !lacks(node, target))
+  const recorder = holders.find((node) => !runsOlderRelease(node) && !lacks(node, target))
   return recorder?.number ?? nobody
 }
 
@@ -121,19 +127,20 @@ function ownerPreferringFirstNode(assignment: Assignment, target: WorkItem): Own
   const isNamed = ({ name }: NodeFacts): boolean => name === instanceHostOf(target)
   if (nodes.some(isNamed)) return { node: candidates.find(isNamed)?.number ?? nobody, reason: 'own-machine' }
 
-  const first = nodes[0]!
-  const isConfigured = first.inventory === null || first.inventory.keys.has(target.keyHash)
-  const knowsTarget = isConfigured && !lacks(first, target)
-  const canScrape = candidates.includes(first) && knowsTarget && !first.failingJobs.includes(target.job)
-  return canScrape ? { node: first.number, reason: 'own-machine' } : ownerBySlot(assignment, target)
+  const firstNode = nodes[0]!
+  const isConfigured = firstNode.inventory === null || firstNode.inventory.keys.has(target.keyHash)
+  const knowsTarget = isConfigured && !lacks(firstNode, target)
+  const canScrape = candidates.includes(firstNode) && knowsTarget && !firstNode.failingJobs.includes(target.job)
+  return canScrape ? { node: firstNode.number, reason: 'own-machine' } : ownerBySlot(assignment, target)
 }
 
-function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: WorkItem): Ownership {
-  const item = usesFullKeys ? withFullKey(given) : given
+function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, originalItem: WorkItem): Ownership {
+  const item = usesFullKeys ? withFullKey(originalItem) : originalItem
 
   // A shortcut for the usual case, because every node decides this for every target of the hive
   const areConfiguredAlike = nodes.every(({ inventory }) => inventory === null)
-  const slotNode = nodes.find(({ number }) => number === slots[item.keyHash % slots.length])
+  const slotNodeNumber = slots[item.keyHash % slots.length]
+  const slotNode = nodes.find(({ number }) => number === slotNodeNumber)
   if (areConfiguredAlike && slotNode !== undefined && obstacleOf(slotNode, item) === undefined)
     return { node: slotNode.number, reason: 'assigned' }
 
@@ -152,26 +159,26 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: 
 
 /** The node of the slot if it is able to do the item, or else a stand-in. */
 function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
-  const allAvoidSlowNodes = holders.every((node) => node.assumesEqualTargets !== true)
-  const bestOf = (nodes: readonly NodeFacts[]): NodeId => {
+  const allAvoidSlowNodes = !holders.some(runsOlderRelease)
+  const chooseAmong = (nodes: readonly NodeFacts[]): NodeId => {
     // If the job fails everywhere, `preferring` keeps all nodes, and each continues with the targets that it knows
-    const able = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
+    const ableNodes = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
     // The node of the slot keeps the item even if it is slow, until the planner moves the slot
-    if (numbersOf(able).includes(assigned)) return assigned
+    if (numbersOf(ableNodes).includes(assigned)) return assigned
 
-    const quick = allAvoidSlowNodes ? preferring(able, ({ isSlow }) => isSlow !== true) : able
-    return standIn(slot, numbersOf(quick))
+    const fastNodes = allAvoidSlowNodes ? preferring(ableNodes, ({ isSlow }) => isSlow !== true) : ableNodes
+    return standIn(slot, numbersOf(fastNodes))
   }
 
-  // To agree with nodes that assume equal targets, choose among all holders first. Choose again only if that holder
+  // To agree with nodes of an older release, choose among all holders first. Choose again only if the chosen holder
   // lacks the target.
-  const firstChoice = bestOf(holders)
+  const firstChoice = chooseAmong(holders)
   // A holder with an inventory is known to have the target, though perhaps with other labels
-  const knowing = holders.filter((node) => node.inventory !== null || !lacks(node, item))
-  if (numbersOf(knowing).includes(firstChoice)) return firstChoice
+  const holdersThatKnowTarget = holders.filter((node) => node.inventory !== null || !lacks(node, item))
+  if (numbersOf(holdersThatKnowTarget).includes(firstChoice)) return firstChoice
 
-  // A node that assumes equal targets would not notice that it has to stand in
-  return bestOf(knowing.filter((node) => node.assumesEqualTargets !== true))
+  // A node of an older release would not notice that it has to stand in
+  return chooseAmong(holdersThatKnowTarget.filter((node) => !runsOlderRelease(node)))
 }
 
 function numbersOf(nodes: readonly NodeFacts[]): NodeId[] {
@@ -189,21 +196,23 @@ function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
 export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
   // Full keys may differ in scrape options alone, and the target's series are then the same
-  return usesFullKeys !== true && candidatesOf(nodes).some((one) => lacksKey(one, nameHash, keyHash))
+  return usesFullKeys !== true && candidatesOf(nodes).some((candidate) => lacksKey(candidate, nameHash, keyHash))
 }
 
 /**
  * The targets of a node that no other member knows, and that would therefore vanish with the node, without `up` 0.
  * Targets that name the node are left out, because they are meant to end with it.
  */
-export function soleTargets(assignment: Assignment, own: NodeId, targets: readonly WorkItem[]): WorkItem[] {
+export function soleTargets(assignment: Assignment, localNumber: NodeId, targets: readonly WorkItem[]): WorkItem[] {
   const { nodes } = assignment
-  const node = nodes.find(({ number }) => number === own)!
-  const others = nodes.filter((other) => other !== node && other.absence !== 'left')
+  const node = nodes.find(({ number }) => number === localNumber)!
+  const others = nodes.filter((other) => other !== node && isMember(other))
   if (others.length === 0) return []
 
-  const isUnknownTo = (other: NodeFacts, target: WorkItem): boolean =>
-    lacks(other, target) || (other.inventory !== null && !other.inventory.names.has(target.nameHash!))
+  const isUnknownTo = (other: NodeFacts, target: WorkItem): boolean => {
+    const isNotConfigured = other.inventory !== null && !other.inventory.names.has(target.nameHash!)
+    return isNotConfigured || lacks(other, target)
+  }
   return targets.filter(
     (target) => others.every((other) => isUnknownTo(other, target)) && !namesNode(assignment, target, node),
   )

@@ -17,8 +17,8 @@ const longWaitMs = 2_000
 const slowConnectMs = 1_000
 
 export class Deliveries {
-  /** The running requests that have sent nothing yet. */
-  readonly unsent = new Set<object>()
+  /** A token for each running request that has sent nothing yet. */
+  readonly unsentRequests = new Set<object>()
   /** The latest result for each destination. */
   readonly #results = new Map<string, Delivery>()
 
@@ -28,17 +28,20 @@ export class Deliveries {
 
   /** Whether the last notification to each destination was delivered, and none is waiting. False before the first. */
   get haveAllSucceeded(): boolean {
-    const results = [...this.#results.values()]
-    return this.unsent.size === 0 && results.length > 0 && results.every((result) => result === 'delivered')
+    if (this.unsentRequests.size > 0 || this.#results.size === 0) return false
+    return this.#results.values().every((result) => result === 'delivered')
   }
 
   /**
-   * How long a request waits for a response from the other nodes, once it has its connection, which took `connectMs`.
+   * How long a request waits for a response from the other nodes, once it is connected to its destination.
+   * @param connectMs how long it took to connect.
    */
   peerWaitMs(destination: string, connectMs: number): number {
-    const last = this.#results.get(destination)
+    const lastResult = this.#results.get(destination)
     const isSlow = connectMs > slowConnectMs
-    if (last === 'delivered') return isSlow ? briefWaitMs : 0
-    return last === 'unreached' || isSlow ? longWaitMs : briefWaitMs
+    if (lastResult === 'delivered') return isSlow ? briefWaitMs : 0
+
+    const mayNetworkHaveJustReturned = lastResult === 'unreached' || isSlow
+    return mayNetworkHaveJustReturned ? longWaitMs : briefWaitMs
   }
 }

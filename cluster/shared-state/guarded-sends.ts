@@ -23,14 +23,14 @@ type GuardedSend<T> = Readonly<{
 }>
 
 /** `asUnsent` marks that the receiver has certainly not got the notification. */
-const heldError = (): PromhiveError =>
+const heldForSilencesError = (): PromhiveError =>
   asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first fetches the silences'))
 
 /**
  * Adds the wait for the other nodes to a request, and extends its timeout by as much. Otherwise, while those nodes are
  * dead, every attempt with a short timeout would expire during the wait.
  */
-function guarded(request: HttpRequest, { beforeSend, waitMsMax }: Guard): HttpRequest {
+function withGuard(request: HttpRequest, { beforeSend, waitMsMax }: Guard): HttpRequest {
   return { ...request, beforeSend, timeoutMs: request.timeoutMs + waitMsMax }
 }
 
@@ -43,16 +43,17 @@ export class SendGuard {
     this.#clock = clock
   }
 
+  /** Wraps the port, so that all requests of its clients are guarded. */
   http(http: Http): Http {
-    return { client: (options, name) => this.#client(http.client(options, name)) }
+    return { client: (options, name) => this.#guardClient(http.client(options, name)) }
   }
 
-  #client(client: HttpClient): HttpClient {
+  #guardClient(client: HttpClient): HttpClient {
     return {
       request: (request) =>
         this.#send({
           destination: URL.parse(request.url)?.origin ?? '',
-          send: (guard) => client.request(guard === undefined ? request : guarded(request, guard)),
+          send: (guard) => client.request(guard === undefined ? request : withGuard(request, guard)),
           isDelivered: ({ status }) => status < 500,
         }),
       close: () => client.close(),
@@ -76,7 +77,8 @@ export class SendGuard {
 
   async #send<T>({ destination, send, isDelivered }: GuardedSend<T>): Promise<T> {
     const rejoin = this.#rejoin
-    const { deliveries, lastHold } = rejoin
+    // A hold is a time in which notifications wait for the silences. It begins when another node responds again
+    const { deliveries, lastHold: holdAtStart } = rejoin
     // `deliveries` has the results of the notifications since the node was cut off, and is null while it is connected
     if (deliveries === null) return send()
 
@@ -85,27 +87,32 @@ export class SendGuard {
     const beforeSend = async (): Promise<void> => {
       // The request is being repeated or redirected
       if (isSent) return
-      await rejoin.tryPeers(deliveries.peerWaitMs(destination, this.#clock.monotonicMs() - startMs))
-      // A new hold means that another node has responded, and that notifications must wait for its silences
-      if (rejoin.lastHold !== lastHold) throw heldError()
+
+      const connectMs = this.#clock.monotonicMs() - startMs
+      await rejoin.tryPeers(deliveries.peerWaitMs(destination, connectMs))
+      const hasNewHoldBegun = rejoin.lastHold !== holdAtStart
+      if (hasNewHoldBegun) throw heldForSilencesError()
+
       isSent = true
-      deliveries.unsent.delete(beforeSend)
+      deliveries.unsentRequests.delete(beforeSend)
     }
 
     // The function only serves as a token for this request
-    deliveries.unsent.add(beforeSend)
+    deliveries.unsentRequests.add(beforeSend)
     try {
       // An infinite time to connect gives the longest possible wait
-      const result = await send({ beforeSend, waitMsMax: deliveries.peerWaitMs(destination, Infinity) })
+      const waitMsMax = deliveries.peerWaitMs(destination, Infinity)
+      const result = await send({ beforeSend, waitMsMax })
       deliveries.note(destination, isDelivered(result) ? 'delivered' : 'refused')
       return result
     } catch (thrown) {
       deliveries.note(destination, 'unreached')
-      // Mark the error as unsent. After a plain timeout, the receiver may have the alerts, and so would later be sent
-      // their resolution
-      throw !isSent && thrown instanceof PromhiveError ? asUnsent(thrown) : thrown
+      // Without the mark, the sender would assume after a timeout that the receiver may have the alerts, and would
+      // later send their resolution
+      if (!isSent && thrown instanceof PromhiveError) throw asUnsent(thrown)
+      throw thrown
     } finally {
-      deliveries.unsent.delete(beforeSend)
+      deliveries.unsentRequests.delete(beforeSend)
     }
   }
 }

@@ -19,9 +19,9 @@ export type LinkDependencies = Readonly<{
   merge: (parts: readonly StatePart[]) => void
 }>
 
-const requestBytesMax = 4 << 20
+const requestBytesMax = 4 * 1024 * 1024
 /** A node that falls further behind gets the whole state again. */
-const queuedBytesMax = 64 << 20
+const queuedBytesMax = 64 * 1024 * 1024
 
 export class HiveLink {
   /**
@@ -32,25 +32,25 @@ export class HiveLink {
   /** The other peer's name, while the link is up. */
   name = ''
   /** When the last request ended, on the monotonic clock; -Infinity before the first. */
-  triedMs = -Infinity
+  lastRequestMs = -Infinity
   /** When the link last went down, on the monotonic clock. */
-  downMs: number
+  downSinceMs: number
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
   #queuedBytes = 0
   /** The pull that is due when the queue is empty. */
-  #pull: GossipPull = 'none'
+  #duePull: GossipPull = 'none'
   /** The loop that sends requests; null while there is nothing to send. */
-  #running: Promise<void> | null = null
+  #sendLoop: Promise<void> | null = null
 
   constructor(deps: LinkDependencies) {
     this.#deps = deps
-    this.downMs = deps.clock.monotonicMs()
+    this.downSinceMs = deps.clock.monotonicMs()
   }
 
   /** Whether any request has succeeded or failed yet. */
   get hasTried(): boolean {
-    return this.triedMs > -Infinity
+    return this.lastRequestMs > -Infinity
   }
 
   get queued(): number {
@@ -60,35 +60,37 @@ export class HiveLink {
   /** Sends a change. If the link is not up or its queue is full, a later exchange of the whole states covers it. */
   push(part: StatePart): void {
     if (this.state !== 'up') return
-    if (this.#queuedBytes > queuedBytesMax) this.#pull = 'all'
+    if (this.#queuedBytes > queuedBytesMax) this.#duePull = 'all'
     else this.#enqueue(part)
     void this.flush()
   }
 
   /** Exchanges recent entries. Either node may lack some, if a third node crashed while it pushed them. */
   pushPull(): Promise<void> {
-    if (this.#pull === 'none') this.#pull = 'recent'
+    if (this.#duePull === 'none') this.#duePull = 'recent'
     return this.flush()
   }
 
   /** Sends all queued changes, or an empty request as a probe. Never rejects. */
   flush(): Promise<void> {
-    return (this.#running ??= this.#run())
+    this.#sendLoop ??= this.#sendUntilIdle()
+    return this.#sendLoop
   }
 
-  async #run(): Promise<void> {
+  async #sendUntilIdle(): Promise<void> {
     // Changes of the same turn of the event loop share a request
     await Promise.resolve()
-    do await this.#exchange()
-    while (this.#pull !== 'none' || this.#queue.length > 0)
-    this.#running = null
+    do {
+      await this.#exchange()
+    } while (this.#duePull !== 'none' || this.#queue.length > 0)
+    this.#sendLoop = null
   }
 
   async #exchange(): Promise<void> {
     const { clock, request, merge, ownState } = this.#deps
     const pull = this.#takePull()
     const response = await request(this.#takeBatch(), pull).catch(() => undefined)
-    this.triedMs = clock.monotonicMs()
+    this.lastRequestMs = clock.monotonicMs()
 
     if (response === undefined) return this.#disconnect('down')
     // A node that does not keep these states responds without a name
@@ -101,7 +103,7 @@ export class HiveLink {
   }
 
   #disconnect(state: 'down' | 'absent'): void {
-    if (this.state === 'up') this.downMs = this.triedMs
+    if (this.state === 'up') this.downSinceMs = this.lastRequestMs
     this.state = state
     this.#queue = []
     this.#queuedBytes = 0
@@ -111,8 +113,8 @@ export class HiveLink {
   #takePull(): GossipPull {
     if (this.state === 'up' && this.#queue.length > 0) return 'none'
 
-    const pull = this.state === 'up' ? this.#pull : 'all'
-    this.#pull = 'none'
+    const pull = this.state === 'up' ? this.#duePull : 'all'
+    this.#duePull = 'none'
     return pull
   }
 
@@ -131,10 +133,14 @@ export class HiveLink {
     })
   }
 
+  /** Takes parts from the queue until they fill a request. */
   #takeBatch(): StatePart[] {
     let count = 0
     let bytes = 0
-    while (count < this.#queue.length && bytes < requestBytesMax) bytes += this.#queue[count++]!.data.length
+    while (count < this.#queue.length && bytes < requestBytesMax) {
+      bytes += this.#queue[count]!.data.length
+      count++
+    }
     this.#queuedBytes -= bytes
     return this.#queue.splice(0, count)
   }

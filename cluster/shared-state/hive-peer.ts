@@ -47,6 +47,8 @@ export type GossipHive = Readonly<{
   serve: (handler: (request: GossipRequest) => GossipResponse) => void
 }>
 
+type NodeLink = Readonly<{ node: NodeId; link: HiveLink }>
+
 const requestTimeoutMs = 10_000
 /** Short, because an Alertmanager waits for the turn of each earlier peer that it believes to be up. */
 const probeEveryMs = 5_000
@@ -66,9 +68,9 @@ export class HivePeer {
   readonly #states: readonly SharedState[]
   readonly #links = new Map<NodeId, HiveLink>()
   /** Selects the partner of the next periodic exchange. It starts at the node's number, to spread the choices. */
-  #pushPulls: number
+  #pushPullCount: number
   /** When the last periodic exchange began, on the monotonic clock. */
-  #pushPulledMs: number
+  #lastPushPullMs: number
   /** The value of `#hasLeft` when `#discardOnMembershipChange` last ran. */
   #hadLeftAtLastCheck: boolean
   /**
@@ -84,8 +86,8 @@ export class HivePeer {
     this.#states = states
     this.#clock = clock
     this.#hadLeftAtLastCheck = hive.membership.wasDrained
-    this.#pushPulls = hive.membership.number
-    this.#pushPulledMs = clock.monotonicMs()
+    this.#pushPullCount = hive.membership.number
+    this.#lastPushPullMs = clock.monotonicMs()
 
     for (const state of states) {
       // A state may already broadcast to a gossip cluster, and keeps doing so
@@ -135,8 +137,10 @@ export class HivePeer {
   get mayMissAlerts(): boolean {
     const { membership } = this.#hive
     const nowMs = this.#clock.monotonicMs()
-    const mayBeWorking = ([node, { downMs }]: [NodeId, HiveLink]): boolean =>
-      membership.isIsolated || !membership.isTakenOver(node) || nowMs - downMs < takeoverMs
+    const mayBeWorking = ({ node, link }: NodeLink): boolean => {
+      const hasJustGoneDown = nowMs - link.downSinceMs < takeoverMs
+      return membership.isIsolated || !membership.isTakenOver(node) || hasJustGoneDown
+    }
     return !this.isMember || this.#linksThatAre('down').some(mayBeWorking)
   }
 
@@ -151,22 +155,27 @@ export class HivePeer {
 
   /** The peers that respond, and this one, sorted by name. */
   members(): { name: string; address: string }[] {
-    const others = this.#linksThatAre('up').map(([node, { name }]) => ({ name, address: this.#addressOf(node) }))
-    return [...others, { name: this.name, address: this.#addressOf(this.#hive.membership.number) }].sort((a, b) =>
-      compareText(a.name, b.name),
-    )
+    const otherPeers = this.#linksThatAre('up').map(({ node, link }) => ({
+      name: link.name,
+      address: this.#addressOf(node),
+    }))
+    const thisPeer = { name: this.name, address: this.#addressOf(this.#hive.membership.number) }
+    return [...otherPeers, thisPeer].sort((a, b) => compareText(a.name, b.name))
   }
 
+  /** The addresses of the nodes whose links are in this state. */
   addresses(state: HiveLink['state']): string[] {
-    return this.#linksThatAre(state).map(([node]) => this.#addressOf(node))
+    return this.#linksThatAre(state).map(({ node }) => this.#addressOf(node))
   }
 
-  #linksThatAre(state: HiveLink['state']): [NodeId, HiveLink][] {
-    return [...this.#links].filter(([, link]) => link.state === state)
+  #linksThatAre(state: HiveLink['state']): NodeLink[] {
+    return Array.from(this.#links, ([node, link]) => ({ node, link })).filter(({ link }) => link.state === state)
   }
 
+  /** A node's host and port; '' if the table has no URL for it. */
   #addressOf(node: NodeId): string {
-    return URL.parse(nodeOf(this.#hive.membership.table, node)?.address ?? '')?.host ?? ''
+    const url = nodeOf(this.#hive.membership.table, node)?.address ?? ''
+    return URL.parse(url)?.host ?? ''
   }
 
   /** Follows the table, and probes the links that have been idle for `idleMs`. To be called every second. */
@@ -176,14 +185,14 @@ export class HivePeer {
     this.#followTable()
     for (const [node, link] of this.#links) {
       const isSuspect = link.state === 'down' || membership.sinceHeartbeatMs(node) > lateHeartbeatMs
-      if (isSuspect || nowMs - link.triedMs >= idleMs) void link.flush()
+      if (isSuspect || nowMs - link.lastRequestMs >= idleMs) void link.flush()
     }
 
-    if (nowMs - this.#pushPulledMs < pushPullEveryMs) return
-    this.#pushPulledMs = nowMs
-    const upLinks = this.#linksThatAre('up').map(([, link]) => link)
-    const partner = upLinks[this.#pushPulls % upLinks.length]
-    this.#pushPulls++
+    if (nowMs - this.#lastPushPullMs < pushPullEveryMs) return
+    this.#lastPushPullMs = nowMs
+    const upLinks = this.#linksThatAre('up').map(({ link }) => link)
+    const partner = upLinks[this.#pushPullCount % upLinks.length]
+    this.#pushPullCount++
     void partner?.pushPull()
   }
 
@@ -198,9 +207,10 @@ export class HivePeer {
     this.#discardOnMembershipChange()
     const { membership } = this.#hive
     const from = membership.number
-    const others = otherNodes(membership.table, from).map(({ number }) => number)
-    for (const node of this.#links.keys()) if (!others.includes(node)) this.#links.delete(node)
-    for (const node of others) {
+    const otherMembers = otherNodes(membership.table, from).map(({ number }) => number)
+    for (const node of this.#links.keys()) if (!otherMembers.includes(node)) this.#links.delete(node)
+
+    for (const node of otherMembers) {
       if (this.#links.has(node)) continue
       const link = new HiveLink({
         clock: this.#clock,
@@ -254,16 +264,17 @@ export class HivePeer {
 
     // The sender pushes its changes to every node itself
     const passOn = false
-    for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, passOn)
+    for (const { key, data } of parts) {
+      const state = this.#states.find((candidate) => candidate.key === key)
+      state?.merge(data, passOn)
+    }
   }
 
   /** Sends the last changes. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.race([
-      Promise.all(this.#linksThatAre('up').map(([, link]) => link.flush())),
-      this.#clock.sleep(closeMsMax),
-    ])
+    const flushed = Promise.all(this.#linksThatAre('up').map(({ link }) => link.flush()))
+    await Promise.race([flushed, this.#clock.sleep(closeMsMax)])
     this.#links.clear()
   }
 }

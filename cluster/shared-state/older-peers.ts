@@ -15,6 +15,6 @@ export function requestIfSupported(
   membership: Readonly<{ table: ClusterTable }>,
   capability: Capability,
 ): GossipHive['request'] {
-  return async (node, ...rest) =>
-    nodeSupports(membership.table, node, capability) ? gossip.request(node, ...rest) : absent
+  return async (node, request, timeoutMs) =>
+    nodeSupports(membership.table, node, capability) ? gossip.request(node, request, timeoutMs) : absent
 }

@@ -3,10 +3,10 @@
 //
 //   connected ── no node responds ──▶ cut-off ── a node responds ──▶ connected; notifications are held
 //
-// The node's alerts are not checked against the hive, although a failure of its own network makes all targets look
-// down. The hive's samples cannot tell such a false alert from a real one that only this node has seen: recorded sums
-// lack this node's samples, and the first scrapes of a partition have only this node's `up` 0. So the node pages, like
-// a server of an HA pair.
+// A failure of this node's own network makes all targets look down, and so raises false alerts. The node still pages
+// for them, like a server of an HA pair, and does not check them against the hive's samples. Those cannot tell a false
+// alert from a real one that only this node has seen: recorded sums lack this node's samples, and the first scrapes of
+// a partition have only this node's `up` 0.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../src/core/base/logger.ts'
@@ -38,7 +38,7 @@ const pingsSharedMs = 50
 /** A node is cut off if it gets no heartbeats, and has had no contact by HTTP for this long. */
 const cutOffAfterMs = 2_000
 /** A node with less uptime was down, and not on the other side of a partition. */
-const startingMs = 15_000
+const justStartedMs = 15_000
 /**
  * The longest hold. With the wait of deliveries.ts before a hold, and a poll after it, a notification is delayed by at
  * most 15 s.
@@ -52,14 +52,13 @@ export class Rejoin {
   /** Null while this node is connected. */
   #partition: Partition | null = null
   /** When another node was last heard of, on the monotonic clock. */
-  #contactMs: number
-  /** The latest round of pings. */
-  #pinging: Readonly<{ startMs: number; done: Promise<unknown> }> | null = null
+  #lastContactMs: number
+  #lastPingRound: Readonly<{ startMs: number; done: Promise<unknown> }> | null = null
   readonly #stopPolling: () => void
 
   constructor(deps: RejoinDependencies) {
     this.#deps = deps
-    this.#contactMs = deps.clock.monotonicMs()
+    this.#lastContactMs = deps.clock.monotonicMs()
     this.#stopPolling = every(deps.clock, pollEveryMs, () => void this.#poll())
   }
 
@@ -75,9 +74,12 @@ export class Rejoin {
   /** To be called when another node asks for an exchange of state. */
   async onExchangeRequest(node: NodeId): Promise<void> {
     const { clock, requestUptime } = this.#deps
-    this.#contactMs = clock.monotonicMs()
+    this.#lastContactMs = clock.monotonicMs()
+    if (!this.isCutOff) return
+
     // If the node's uptime is unknown, assume that it was running during the whole partition
-    if (this.isCutOff) this.#onResponse(await requestUptime(node).catch(() => Infinity))
+    const uptimeMs = await requestUptime(node).catch(() => Infinity)
+    this.#onResponse(uptimeMs)
   }
 
   /** Pings the other nodes, and waits until one responds, but at most for `waitMs`. */
@@ -92,7 +94,7 @@ export class Rejoin {
     this.#stopPolling()
   }
 
-  get #others(): NodeId[] {
+  get #otherNodes(): NodeId[] {
     const { table, number } = this.#deps.membership
     return otherNodes(table, number).map((node) => node.number)
   }
@@ -100,16 +102,17 @@ export class Rejoin {
   /** Whether heartbeats show no other node, although the hive has some. */
   get #seemsAlone(): boolean {
     const { membership } = this.#deps
-    const others = this.#others
-    return others.length > 0 && (membership.isPartitioned || !others.some((node) => membership.isAlive(node)))
+    const otherNumbers = this.#otherNodes
+    if (otherNumbers.length === 0) return false
+    return membership.isPartitioned || !otherNumbers.some((node) => membership.isAlive(node))
   }
 
   async #poll(): Promise<void> {
-    if (this.#others.length === 0) this.#partition = null
+    if (this.#otherNodes.length === 0) this.#partition = null
     if (!this.isCutOff && !this.#seemsAlone) return
 
     await this.#pingAll()
-    const hasContact = this.#deps.clock.monotonicMs() - this.#contactMs < cutOffAfterMs
+    const hasContact = this.#deps.clock.monotonicMs() - this.#lastContactMs < cutOffAfterMs
     if (hasContact || !this.#seemsAlone) return
     this.#partition ??= { deliveries: new Deliveries(), ended: Promise.withResolvers() }
   }
@@ -117,23 +120,25 @@ export class Rejoin {
   #pingAll(): Promise<unknown> {
     const { clock, requestUptime } = this.#deps
     const startMs = clock.monotonicMs()
-    if (this.#pinging !== null && startMs - this.#pinging.startMs < pingsSharedMs) return this.#pinging.done
+    const lastRound = this.#lastPingRound
+    if (lastRound !== null && startMs - lastRound.startMs < pingsSharedMs) return lastRound.done
 
     const ping = async (node: NodeId): Promise<void> => this.#onResponse(await requestUptime(node))
-    this.#pinging = { startMs, done: Promise.allSettled(this.#others.map(ping)) }
-    return this.#pinging.done
+    this.#lastPingRound = { startMs, done: Promise.allSettled(this.#otherNodes.map(ping)) }
+    return this.#lastPingRound.done
   }
 
   /** Ends a partition because another node has responded, and begins a hold if one is needed. */
   #onResponse(uptimeMs: number): void {
     const { clock, logger } = this.#deps
-    this.#contactMs = clock.monotonicMs()
+    this.#lastContactMs = clock.monotonicMs()
     if (this.#partition === null) return
 
     const { deliveries, ended } = this.#partition
     this.#partition = null
     // A node that has just started has no new silences. If notifications were getting through, none are waiting.
-    if (uptimeMs >= startingMs && !deliveries.haveAllSucceeded) {
+    const needsHold = uptimeMs >= justStartedMs && !deliveries.haveAllSucceeded
+    if (needsHold) {
       this.lastHold = { startMs: clock.monotonicMs() }
       logger.info({}, 'This node reaches the hive again: notifications wait until it has fetched the silences')
     }

@@ -14,7 +14,7 @@ export interface SimulatedBusNetwork {
   readonly faults: BusFaults
   member(name: string): Bus
   /** Blocks or unblocks messages from `from` to `to`. The other direction is not affected. */
-  setPartitioned(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, isPartitioned: boolean): void
 }
 
 type Envelope = Readonly<{ from: string; body: unknown }>
@@ -23,16 +23,21 @@ type Envelope = Readonly<{ from: string; body: unknown }>
 export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNetwork {
   const faults: BusFaults = { lost: 0, duplicated: 0, lostReply: 0, delayMs: [0, 0] }
   // The blocked directions, each as "from to"
-  const cuts = new Set<string>()
-  const cut = (from: string, to: string): boolean => cuts.has(`${from} ${to}`)
-  const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
-  const later = (task: () => void): void => {
-    const ms = delayMs()
-    if (ms === 0) task()
-    else clock.after(ms, task)
+  const blockedDirections = new Set<string>()
+  const isBlocked = (from: string, to: string): boolean => blockedDirections.has(`${from} ${to}`)
+
+  const drawDelayMs = (): number => {
+    const [minMs, maxMs] = faults.delayMs
+    return minMs + rng.next() * (maxMs - minMs)
   }
+  const runAfterDelay = (task: () => void): void => {
+    const transitMs = drawDelayMs()
+    if (transitMs === 0) task()
+    else clock.after(transitMs, task)
+  }
+
   // Adds the sender's name, so that the receiver can apply partitions
-  const wrap = (from: string, message: BusMessage): BusMessage => ({
+  const withSender = (from: string, message: BusMessage): BusMessage => ({
     body: { from, body: message.body } satisfies Envelope,
     ...(message.transfer === undefined ? {} : { transfer: message.transfer }),
   })
@@ -43,69 +48,78 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
    */
   const withReplyFaults = (from: string, to: string, reply: BusReply): BusReply => {
     if (from === to) return reply
-    let broken = false
+
+    let hasLostReply = false
     let queue = Promise.resolve()
-    const carry = (deliver: () => void): void => {
-      broken ||= rng.chance(faults.lostReply)
-      if (broken) return
-      const ms = delayMs()
+    const sendBack = (deliver: () => void): void => {
+      hasLostReply ||= rng.chance(faults.lostReply)
+      if (hasLostReply) return
+
+      const transitMs = drawDelayMs()
       queue = queue.then(async () => {
-        if (ms > 0) await clock.sleep(ms)
-        broken ||= cut(to, from)
-        if (!broken) deliver()
+        if (transitMs > 0) await clock.sleep(transitMs)
+        hasLostReply ||= isBlocked(to, from)
+        if (!hasLostReply) deliver()
       })
     }
+
     return {
       get wanted() {
         return reply.wanted
       },
-      send: (message) => carry(() => reply.send(message)),
-      end: () => carry(() => reply.end()),
-      fail: (thrown) => carry(() => reply.fail(thrown)),
+      send: (message) => sendBack(() => reply.send(message)),
+      end: () => sendBack(() => reply.end()),
+      fail: (thrown) => sendBack(() => reply.fail(thrown)),
       room: () => queue.then(() => reply.room()),
     }
   }
 
   const member = (name: string): Bus => {
     /** Resolves when a request reaches the inner bus. A lost one fails at its deadline. */
-    const travel = async (deadlineMs: number): Promise<void> => {
-      const lost = rng.chance(faults.lost)
-      const ms = delayMs()
-      if (lost || ms >= deadlineMs) {
+    const simulateTransit = async (deadlineMs: number): Promise<void> => {
+      const isLost = rng.chance(faults.lost)
+      const transitMs = drawDelayMs()
+      if (isLost || transitMs >= deadlineMs) {
         await clock.sleep(deadlineMs)
         throw new PromhiveError('QUERY_TIMEOUT', `simulated: no response within ${deadlineMs} ms`, { deadlineMs })
       }
-      if (ms > 0) await clock.sleep(ms)
+      if (transitMs > 0) await clock.sleep(transitMs)
     }
+
     return {
       publish(subject, message) {
         if (rng.chance(faults.lost)) return
         const copies = rng.chance(faults.duplicated) ? 2 : 1
         // A buffer can only be transferred once, so a duplicated message transfers none.
-        const sent = wrap(name, copies === 1 ? message : { body: message.body })
-        for (let i = 0; i < copies; i++) later(() => inner.publish(subject, sent))
+        const sent = withSender(name, copies === 1 ? message : { body: message.body })
+        for (let i = 0; i < copies; i++) runAfterDelay(() => inner.publish(subject, sent))
       },
       subscribe(subject, handler, queue) {
         return inner.subscribe(
           subject,
           (message, reply) => {
             const { from, body } = message.body as Envelope
-            if (from !== name && cut(from, name)) return // a partition drops the message without an error
-            const plain: BusMessage = message.transfer === undefined ? { body } : { body, transfer: message.transfer }
-            handler(plain, withReplyFaults(from, name, reply))
+            // A partition drops the message without an error
+            if (from !== name && isBlocked(from, name)) return
+
+            const original: BusMessage =
+              message.transfer === undefined ? { body } : { body, transfer: message.transfer }
+            handler(original, withReplyFaults(from, name, reply))
           },
           queue,
         )
       },
       async request(subject, message, deadlineMs) {
         const startMs = clock.monotonicMs()
-        await travel(deadlineMs)
-        return inner.request(subject, wrap(name, message), deadlineMs - (clock.monotonicMs() - startMs))
+        await simulateTransit(deadlineMs)
+        const elapsedMs = clock.monotonicMs() - startMs
+        return inner.request(subject, withSender(name, message), deadlineMs - elapsedMs)
       },
       async *stream(subject, message, deadlineMs) {
         const startMs = clock.monotonicMs()
-        await travel(deadlineMs)
-        yield* inner.stream(subject, wrap(name, message), deadlineMs - (clock.monotonicMs() - startMs))
+        await simulateTransit(deadlineMs)
+        const elapsedMs = clock.monotonicMs() - startMs
+        yield* inner.stream(subject, withSender(name, message), deadlineMs - elapsedMs)
       },
     }
   }
@@ -113,6 +127,9 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
   return {
     faults,
     member,
-    setPartitioned: (from, to, broken) => void (broken ? cuts.add(`${from} ${to}`) : cuts.delete(`${from} ${to}`)),
+    setPartitioned(from, to, isPartitioned) {
+      if (isPartitioned) blockedDirections.add(`${from} ${to}`)
+      else blockedDirections.delete(`${from} ${to}`)
+    },
   }
 }

@@ -33,11 +33,12 @@ export class SimulatedManagedServers {
   readonly #nats: SimulatedNats
   readonly #clock: Clock
   readonly #rng: Rng
-  /** By host, as are the clients. */
+  /** By host. */
   readonly #servers = new Map<string, Server>()
+  /** By host: its client, and the server to which that is connected. */
   readonly #clients = new Map<string, { client: Client; server: Server | null }>()
   /** The ids of the generations that have created their streams. */
-  readonly #formed = new Set<string>()
+  readonly #generationsWithStreams = new Set<string>()
 
   constructor(nats: SimulatedNats, clock: Clock, rng: Rng) {
     this.#nats = nats
@@ -48,16 +49,15 @@ export class SimulatedManagedServers {
 
   /** The hosts on which a server of any generation runs. */
   get hosts(): string[] {
-    return this.#running.map(({ host }) => host)
+    return this.#runningServers.map(({ host }) => host)
   }
 
   /** The server of a node that is starting on this machine. */
   serverOn(host: string, machine: ServerMachine & Readonly<{ clock: Clock }>): LocalServer {
-    // The current plan as JSON
-    let followed: string | undefined
+    let currentPlanJson: string | undefined
     const follow = async (plan: ServerPlan | null): Promise<void> => {
-      if (JSON.stringify(plan) === followed) return
-      followed = JSON.stringify(plan)
+      if (JSON.stringify(plan) === currentPlanJson) return
+      currentPlanJson = JSON.stringify(plan)
       this.#servers.delete(host)
       if (plan === null) return
 
@@ -70,7 +70,7 @@ export class SimulatedManagedServers {
       problem: null,
       follow,
       checkRequirements: async () => {},
-      removeOthers: () => {},
+      removeOtherStorage: () => {},
       close: () => follow(null),
     }
   }
@@ -83,48 +83,60 @@ export class SimulatedManagedServers {
     this.#update()
   }
 
-  get #running(): Server[] {
+  get #runningServers(): Server[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#servers.values()].filter(({ machine, readyAtMs }) => machine.isRunning && readyAtMs <= nowMs)
   }
 
-  #reaches(from: string, to: string): boolean {
+  #canReach(from: string, to: string): boolean {
     return from === to || (!this.isolated.has(from) && !this.isolated.has(to))
   }
 
   #update(): void {
-    const byGeneration = Map.groupBy(this.#running, ({ plan }) => plan.generationId)
+    const byGeneration = Map.groupBy(this.#runningServers, ({ plan }) => plan.generationId)
     for (const [id, servers] of byGeneration) this.#updateQuorum(id, servers)
 
     for (const [host, connection] of this.#clients) {
       const { client, server } = connection
-      const usable = (byGeneration.get(client.current.id) ?? []).filter((one) => this.#reaches(host, one.host))
+      const serversOfGeneration = byGeneration.get(client.current.id) ?? []
+      const reachableServers = serversOfGeneration.filter((candidate) => this.#canReach(host, candidate.host))
 
       // A client that loses its server connects again at the next update, so that its requests in transit are lost
-      if (server === null) connection.server = this.#connect(host, client, usable)
-      else if (!usable.includes(server)) connection.server = null
+      if (server === null) connection.server = this.#connect(host, client, reachableServers)
+      else if (!reachableServers.includes(server)) connection.server = null
 
       if (connection.server !== server) this.#nats.setCutOff(host, connection.server === null)
-      this.#nats.setServerCutOff(host, this.isolated.has(host) && client.current.servers.length > 1)
+      const isCutOffFromCluster = this.isolated.has(host) && client.current.servers.length > 1
+      this.#nats.setServerCutOff(host, isCutOffFromCluster)
     }
   }
 
   #updateQuorum(id: string, servers: readonly Server[]): void {
-    const areLinked = (a: Server, b: Server): boolean =>
-      a === b || (this.#reaches(a.host, b.host) && (hasRoute(a, b) || hasRoute(b, a)))
+    const areLinked = (a: Server, b: Server): boolean => {
+      if (a === b) return true
+      return this.#canReach(a.host, b.host) && (hasRoute(a, b) || hasRoute(b, a))
+    }
     // The server of a cloned machine has the name of its original, and no vote of its own
-    const votesFor = (server: Server): number =>
-      new Set(servers.filter((other) => areLinked(server, other)).map(({ plan }) => plan.name)).size
+    const votesFor = (server: Server): number => {
+      const linked = servers.filter((other) => areLinked(server, other))
+      return new Set(linked.map(({ plan }) => plan.name)).size
+    }
 
     // The size of the largest group: one server and those that it is linked with
     const votes = largest(servers.map(votesFor))
-    const size = 1 + (servers[0]!.plan.cluster?.others.length ?? 0)
-    if (votes >= size) this.#formed.add(id)
-    this.#nats.setQuorum(id, this.#formed.has(id) && 2 * votes > size)
+    const otherPlannedServers = servers[0]!.plan.cluster?.others.length ?? 0
+    const plannedServers = 1 + otherPlannedServers
+    if (votes >= plannedServers) this.#generationsWithStreams.add(id)
+
+    const hasMajority = votes > plannedServers / 2
+    this.#nats.setQuorum(id, this.#generationsWithStreams.has(id) && hasMajority)
   }
 
-  #connect(host: string, client: Client, usable: readonly Server[]): Server | null {
-    const [server] = client.serverAddresses.flatMap((address) => usable.filter((one) => one.host === address.host))
+  #connect(host: string, client: Client, reachableServers: readonly Server[]): Server | null {
+    // The client's addresses are in the order of its preference
+    const [server] = client.serverAddresses.flatMap((address) =>
+      reachableServers.filter((candidate) => candidate.host === address.host),
+    )
     if (server === undefined) return null
 
     this.#nats.useGeneration(host, server.plan.generationId)

@@ -83,12 +83,12 @@ export interface SimulatedConnection {
 /** The streams of one NATS cluster. */
 class Store {
   /** By shard: the log. */
-  readonly streams = new Map<number, Stream>()
+  readonly logs = new Map<number, Stream>()
   readonly table: Stream
   /** By shard: the progress of remote write. */
   readonly sent = new Map<number, Stream>()
-  /** The streams of further hives of the same name. */
-  readonly others = new Map<string, Store>()
+  /** By hive id: the streams of further hives of the same name. */
+  readonly otherHives = new Map<string, Store>()
   /** Without a quorum, the servers relay messages, but their streams do not respond. */
   hasQuorum = true
   readonly #origin: Store | undefined
@@ -100,17 +100,13 @@ class Store {
   }
 
   readonly stream = (shard: number): Stream =>
-    getOrCreate(this.streams, shard, () => new Stream(this.#origin?.stream(shard).watchers))
+    getOrCreate(this.logs, shard, () => new Stream(this.#origin?.stream(shard).watchers))
   readonly sentOf = (shard: number): Stream => getOrCreate(this.sent, shard, () => new Stream())
 
   /** All streams, including those of further hives. */
-  get all(): Stream[] {
-    return [
-      ...this.streams.values(),
-      this.table,
-      ...this.sent.values(),
-      ...[...this.others.values()].flatMap(({ all }) => all),
-    ]
+  get allStreams(): Stream[] {
+    const ofOtherHives = [...this.otherHives.values()].flatMap(({ allStreams }) => allStreams)
+    return [...this.logs.values(), this.table, ...this.sent.values(), ...ofOtherHives]
   }
 }
 
@@ -121,37 +117,53 @@ function getOrCreate<Key, Value>(map: Map<Key, Value>, key: Key, create: () => V
 
 /** How long a client waits for a response. */
 const responseWaitMs = 2000
+/** The probability that a client that has lost its server has already noticed that. */
+const noticedLossChance = 0.5
+/** The probability that a stream's leader has replicated a request before it died. */
+const replicatedBeforeDeathChance = 0.2
 
-/**
- * The state of a connection: whether it is open, reaches its server, and reaches the rest of the cluster through that.
- */
-type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean>>
+type ConnectionState = Readonly<{
+  isOpen: () => boolean
+  /** Whether the client reaches its server. */
+  hasServer: () => boolean
+  /** Whether it also reaches the rest of the cluster through that server. */
+  isConnected: () => boolean
+}>
+
+/** What `simulatedNats` keeps of each connection. */
+type TrackedConnection = SimulatedConnection & { store(): Store; setConnected(connected: boolean): void }
 
 /** Builds one node's link to NATS, which delays and loses requests and responses according to `faults`. */
-function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
-  const responds = (target: Stream): boolean => clock.monotonicMs() >= target.leaderlessUntilMs
-  const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
+function createWire(clock: Clock, rng: Rng, faults: NatsFaults, state: ConnectionState): Wire {
+  const { isOpen, hasServer, isConnected } = state
+  const hasLeader = (target: Stream): boolean => clock.monotonicMs() >= target.leaderlessUntilMs
+  const delayMs = (): number => {
+    const [minMs, maxMs] = faults.delayMs
+    return minMs + rng.next() * (maxMs - minMs)
+  }
   // When the latest request arrives at the server
   let arrivalMs = 0
+
   return {
     clock,
     delayMs,
-    // A client that has lost its server has noticed that in half of the cases
-    refuses: () => !open() || (!hasServer() && rng.chance(0.5)),
-    hears: (target) => isConnected() && responds(target),
+    knowsItIsDisconnected: () => !isOpen() || (!hasServer() && rng.chance(noticedLossChance)),
+    receivesFrom: (target) => isConnected() && hasLeader(target),
     async request(target, serve, syncMs = 0) {
       const startMs = clock.monotonicMs()
       const noResponse = async (): Promise<null> => {
         await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
         return null
       }
+
       // All messages share one connection, so they arrive in the order in which they were sent.
       arrivalMs = Math.max(arrivalMs, startMs + delayMs())
       await clock.sleep(arrivalMs - startMs)
       if (!isConnected() || rng.chance(faults.lostRequest)) return noResponse()
-      if (!responds(target)) {
+
+      if (!hasLeader(target)) {
         // The old leader may have replicated the request before it died, so it can take effect without a response.
-        if (rng.chance(0.2)) serve()
+        if (rng.chance(replicatedBeforeDeathChance)) serve()
         return noResponse()
       }
       // The server's disk is so slow that the request takes effect only after the client has given up
@@ -159,10 +171,12 @@ function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isC
         clock.after(syncMs, serve)
         return noResponse()
       }
+
       if (syncMs > 0) await clock.sleep(syncMs)
       const response = serve()
       await clock.sleep(delayMs())
-      return !isConnected() || rng.chance(faults.lostReply) ? noResponse() : response
+      const isResponseLost = !isConnected() || rng.chance(faults.lostReply)
+      return isResponseLost ? noResponse() : response
     },
   }
 }
@@ -171,61 +185,68 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const faults: NatsFaults = { lostRequest: 0, lostReply: 0, delayMs: [0, 0] }
   const servers: SimulatedServers = { syncMs: [0, 0, 0], allowsStepDown: true }
   const network = simulatedBus(embeddedBus(clock), clock, rng.fork())
-  /** The first NATS cluster, and the one that nodes may move to. */
-  const stores = [new Store(), new Store()] as const
-  const moved = new Set<string>()
-  const generations = new Map<string, Store>()
-  const generation = (id: string): Store => getOrCreate(generations, id, () => new Store(stores[0]))
-  const generationsByNode = new Map<string, Store>()
+
+  // The two external NATS clusters: the one on which all nodes begin, and the one to which they may move
+  const firstStore = new Store()
+  const secondStore = new Store()
+  const stores = [firstStore, secondStore]
+  const movedNodes = new Set<string>()
+
+  // The clusters that a hive runs itself
+  const storesByGeneration = new Map<string, Store>()
+  const storeOfGeneration = (id: string): Store => getOrCreate(storesByGeneration, id, () => new Store(firstStore))
+  const generationStoresByNode = new Map<string, Store>()
+
   let firstScope: string | undefined
-  const connections = new Map<
-    string,
-    SimulatedConnection & { store(): Store; setConnected(connected: boolean): void }
-  >()
+  const connections = new Map<string, TrackedConnection>()
   const disconnectedNodes = new Set<string>()
-  let allDown = false
+  let isAllDown = false
   const nodesWithCutServer = new Set<string>()
-  const hasServer = (node: string): boolean => !allDown && !disconnectedNodes.has(node)
-  const connected = (node: string): boolean => hasServer(node) && !nodesWithCutServer.has(node)
+  const hasServer = (node: string): boolean => !isAllDown && !disconnectedNodes.has(node)
+  const isConnected = (node: string): boolean => hasServer(node) && !nodesWithCutServer.has(node)
+
   /** Makes the readers of all streams check for records that they can now receive. */
-  const wake = (): void => {
-    for (const { all } of stores) for (const target of all) target.changed()
+  const wakeReaders = (): void => {
+    for (const { allStreams } of stores) for (const target of allStreams) target.notifyWatchers()
   }
 
   const connect = (node: string): SimulatedConnection => {
     connections.get(node)?.close()
-    let open = true
-    const external = stores[moved.has(node) ? 1 : 0]
-    const store = (): Store => generationsByNode.get(node) ?? external
-    const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
-    const route = wire(clock, rng.fork(), faults, {
-      open: () => open,
+    let isOpen = true
+    const externalStore = movedNodes.has(node) ? secondStore : firstStore
+    const store = (): Store => generationStoresByNode.get(node) ?? externalStore
+
+    const bus = reconnectingBus(network.member(node), () => isOpen && hasServer(node), clock, rng.fork())
+    const wire = createWire(clock, rng.fork(), faults, {
+      isOpen: () => isOpen,
       hasServer: () => hasServer(node),
-      isConnected: () => open && connected(node) && store().hasQuorum,
+      isConnected: () => isOpen && isConnected(node) && store().hasQuorum,
     })
     const streamsIn = (current: () => Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
       // Only a connected node learns the offsets of the existing streams at its start
       log: simulatedSharedLog(
-        route,
+        wire,
         (shard) => current().stream(shard),
-        connected(node) ? current().streams : new Map(),
+        isConnected(node) ? current().logs : new Map(),
         servers,
       ),
-      sent: (shard) => simulatedTable(route, () => current().sentOf(shard)),
+      sent: (shard) => simulatedTable(wire, () => current().sentOf(shard)),
     })
+
     const connection = {
       store,
       bus,
       ...streamsIn(store),
-      table: simulatedTable(route, () => store().table),
+      table: simulatedTable(wire, () => store().table),
       streamsOf(scope: string) {
         // The first scope that any node asks for gets the default streams
-        if (scope === (firstScope ??= scope)) return streamsIn(store)
-        return streamsIn(() => getOrCreate(store().others, scope, () => new Store()))
+        firstScope ??= scope
+        if (scope === firstScope) return streamsIn(store)
+        return streamsIn(() => getOrCreate(store().otherHives, scope, () => new Store()))
       },
       setConnected: bus.setConnected,
       close() {
-        open = false
+        isOpen = false
         bus.setConnected(false)
         if (connections.get(node) === connection) connections.delete(node)
       },
@@ -234,17 +255,19 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     updateConnections()
     return connection
   }
+
   /** Applies changes of connections: messages between disconnected nodes are lost, and subscriptions are renewed. */
   const updateConnections = (): void => {
     for (const [name, connection] of connections) {
-      for (const other of connections.keys()) {
-        const broken = !connected(name) || !connected(other) || connection.store() !== connections.get(other)!.store()
-        network.setPartitioned(name, other, broken)
-        network.setPartitioned(other, name, broken)
+      for (const [other, otherConnection] of connections) {
+        const areBothConnected = isConnected(name) && isConnected(other)
+        const isBlocked = !areBothConnected || connection.store() !== otherConnection.store()
+        network.setPartitioned(name, other, isBlocked)
+        network.setPartitioned(other, name, isBlocked)
       }
       connection.setConnected(hasServer(name))
     }
-    wake()
+    wakeReaders()
   }
 
   return {
@@ -264,34 +287,40 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       updateConnections()
     },
     setDown(isDown) {
-      allDown = isDown
+      isAllDown = isDown
       updateConnections()
     },
     loseLeader(shard, forMs) {
       for (const { table, stream } of stores) {
         const target = shard === null ? table : stream(shard)
         target.leaderlessUntilMs = Math.max(target.leaderlessUntilMs, clock.monotonicMs() + forMs)
-        clock.after(forMs, () => target.changed())
+        clock.after(forMs, () => target.notifyWatchers())
       }
     },
-    loseEnd: (shard, records) => (shard === null ? stores[0].table : stores[0].stream(shard)).loseEnd(records),
-    loseAll() {
-      for (const { all } of stores) for (const target of all) target.erase()
+    loseEnd(shard, records) {
+      const target = shard === null ? firstStore.table : firstStore.stream(shard)
+      target.loseEnd(records)
     },
-    move: (node, isBack = false) => void (isBack ? moved.delete(node) : moved.add(node)),
-    hasMoved: (node) => moved.has(node),
+    loseAll() {
+      for (const { allStreams } of stores) for (const target of allStreams) target.erase()
+    },
+    move(node, isBack = false) {
+      if (isBack) movedNodes.delete(node)
+      else movedNodes.add(node)
+    },
+    hasMoved: (node) => movedNodes.has(node),
     useGeneration(node, id) {
-      generationsByNode.set(node, generation(id))
+      generationStoresByNode.set(node, storeOfGeneration(id))
       updateConnections()
     },
     setQuorum(id, hasQuorum) {
-      if (generation(id).hasQuorum === hasQuorum) return
-      generation(id).hasQuorum = hasQuorum
-      wake()
+      if (storeOfGeneration(id).hasQuorum === hasQuorum) return
+      storeOfGeneration(id).hasQuorum = hasQuorum
+      wakeReaders()
     },
     limit(shard, bytesMax) {
       for (const { stream } of stores) stream(shard).bytesMax = bytesMax
     },
-    stream: stores[0].stream,
+    stream: firstStore.stream,
   }
 }

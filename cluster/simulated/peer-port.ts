@@ -10,12 +10,18 @@ import type { PeerClient, PeerListener, PeerHandler } from '../generations/ports
 import { decodeFailure, encodeFailure, peerPath } from '../../protocols/bus/peer-message.ts'
 
 const defaultTimeoutMs = 10_000
+const noSizeLimit = 0
 
 export function simulatedPeerClient(http: Http): PeerClient {
   const client = http.client({ followRedirects: false, enableHttp2: false })
-  // A `bodyBytesMax` of 0 means no limit
   const post = (url: string, request: unknown, timeoutMs = defaultTimeoutMs): Promise<HttpResponse> =>
-    client.request({ method: 'POST', url, body: utf8Bytes(JSON.stringify(request)), timeoutMs, bodyBytesMax: 0 })
+    client.request({
+      method: 'POST',
+      url,
+      body: utf8Bytes(JSON.stringify(request)),
+      timeoutMs,
+      bodyBytesMax: noSizeLimit,
+    })
 
   return {
     async send(to, name, request, timeoutMs) {
@@ -25,6 +31,7 @@ export function simulatedPeerClient(http: Http): PeerClient {
     },
     hasOtherSecret: () => false,
     async identify(address) {
+      // Any response shows a member, because the simulation has no other programs or secrets
       await post(peerUrl(address), null)
       return { kind: 'member', ip: address.host }
     },

@@ -10,29 +10,37 @@ export interface ReconnectingBus extends Bus {
   setConnected(connected: boolean): void
 }
 
+type Subscription = {
+  /** Subscribes on the inner bus, and returns the function that unsubscribes. */
+  begin: () => () => void
+  /** Unsubscribes from the inner bus; null while the connection is down. */
+  cancel: (() => void) | null
+}
+
+/** The probability that a disconnected client has already noticed that. */
+const noticedLossChance = 0.5
+
 export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clock, rng: Rng): ReconnectingBus {
-  // `begin` subscribes on the inner bus, and `cancel` ends that. It is null while the connection is down
-  const subscriptions = new Set<{ begin: () => () => void; cancel: (() => void) | null }>()
+  const subscriptions = new Set<Subscription>()
+
   /**
    * A client that knows it is disconnected fails a request immediately. One that has not noticed yet waits until the
    * deadline.
    */
-  const refuse = async (subject: string, deadlineMs: number): Promise<never> => {
-    const known = rng.chance(0.5)
-    await clock.sleep(known ? 0 : deadlineMs)
-    if (known)
+  const failRequest = async (subject: string, deadlineMs: number): Promise<never> => {
+    const hasNoticed = rng.chance(noticedLossChance)
+    await clock.sleep(hasNoticed ? 0 : deadlineMs)
+    if (hasNoticed)
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: simulated: no connection`, {
         subject,
       })
     throw new PromhiveError(
       'QUERY_TIMEOUT',
       `cannot send a request to ${subject}: no response within ${deadlineMs} ms`,
-      {
-        subject,
-        deadlineMs,
-      },
+      { subject, deadlineMs },
     )
   }
+
   return {
     publish(subject, message) {
       if (connected()) inner.publish(subject, message)
@@ -47,14 +55,14 @@ export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clo
       }
     },
     request: (subject, message, deadlineMs) =>
-      connected() ? inner.request(subject, message, deadlineMs) : refuse(subject, deadlineMs),
+      connected() ? inner.request(subject, message, deadlineMs) : failRequest(subject, deadlineMs),
     async *stream(subject, message, deadlineMs) {
-      if (!connected()) await refuse(subject, deadlineMs)
+      if (!connected()) await failRequest(subject, deadlineMs)
       yield* inner.stream(subject, message, deadlineMs)
     },
-    setConnected(on) {
+    setConnected(isUp) {
       for (const subscription of subscriptions) {
-        if (on) subscription.cancel ??= subscription.begin()
+        if (isUp) subscription.cancel ??= subscription.begin()
         else {
           subscription.cancel?.()
           subscription.cancel = null

@@ -5,13 +5,13 @@
 // null means that no response arrived, although the callback may have run.
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
-import type { AppendOutcome, LogRecord, SharedLog } from '../ports.ts'
+import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
 import { readFailed } from '../read-failure.ts'
 import { SharedEnds } from '../shared-ends.ts'
 import type { Stream } from './stream.ts'
 
 /** About what a NATS server accepts by default. */
-const recordBytesMax = (1 << 20) - 1024
+const recordBytesMax = 1023 * 1024
 /** The maximum number of records that one read request returns. */
 const readRecordsMax = 64
 
@@ -21,27 +21,29 @@ const readRecordsMax = 64
  */
 export type SimulatedServers = { readonly syncMs: number[]; allowsStepDown: boolean }
 
-/** @param known streams that a node learns of when it connects. */
+/** @param existingStreams streams that a node learns of when it connects. */
 export function simulatedSharedLog(
   wire: Wire,
   stream: (shard: number) => Stream,
-  known: ReadonlyMap<number, Stream>,
+  existingStreams: ReadonlyMap<number, Stream>,
   servers: SimulatedServers,
 ): SharedLog {
   /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   const ends = new SharedEnds()
-  for (const [shard, { first, last }] of known) ends.update(shard, { first, end: last })
+  for (const [shard, { first, last }] of existingStreams) ends.update(shard, { first, end: last })
+
   /**
    * Shards whose log is known to have existed, from a call of `expect`. If such a stream is missing, only `restart`
    * creates it again.
    */
-  const expected = new Set<number>()
-  const isStreamMissing = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
+  const shardsWithLog = new Set<number>()
+  const isStreamMissing = (shard: number): boolean => shardsWithLog.has(shard) && stream(shard).isMissing
   /** The index of the server that leads a shard's stream. */
-  const serverOf = (shard: number): number => (shard + stream(shard).stepDowns) % servers.syncMs.length
+  const leaderIndex = (shard: number): number => (shard + stream(shard).stepDowns) % servers.syncMs.length
+
   const appendsInFlight = new Set<Promise<unknown>>()
   const cancels = new Set<() => void>()
-  let closed = false
+  let isClosed = false
 
   const append = async (
     shard: number,
@@ -61,16 +63,17 @@ export function simulatedSharedLog(
 
     // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
     const highestKnown = ends.highestDurable(shard)
-    const outcome = await wire.request(
-      stream(shard),
-      () => (isStreamMissing(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full')),
-      servers.syncMs[serverOf(shard)],
-    )
-    if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
+    const appendOnServer = (): AppendOutcome => {
+      if (isStreamMissing(shard)) return { kind: 'unavailable', why: 'simulated: there is no such stream' }
+      const offset = stream(shard).append(publisher, sequence, bytes)
+      return offset === null ? { kind: 'full', why: 'simulated: maximum bytes exceeded' } : { kind: 'ok', offset }
+    }
+
+    const outcome = await wire.request(stream(shard), appendOnServer, servers.syncMs[leaderIndex(shard)])
     if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
-    if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
-    // `outcome` is now the record's offset. The append is `ambiguous` if that offset was used before
-    return ends.noteAppend(shard, outcome, highestKnown)
+    if (outcome.kind !== 'ok') return outcome
+    // The append is `ambiguous` after all if its offset was used before
+    return ends.noteAppend(shard, outcome.offset, highestKnown)
   }
 
   const request = async <T>(shard: number, what: string, serve: (shardStream: Stream) => T): Promise<T> => {
@@ -81,26 +84,24 @@ export function simulatedSharedLog(
     return response.value
   }
 
-  const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
-    ends.update(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
+  const refresh = async (shard: number): Promise<{ first: number; end: number }> => {
+    const reported = await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last }))
+    return ends.update(shard, reported)
+  }
 
   async function* read(shard: number, from: number, end: number): AsyncGenerator<LogRecord, void, undefined> {
     const { first, end: last } = await refresh(shard)
     if (from > last + 1 || end > last) throw readFailed(shard, from, { kind: 'regressed', last })
     if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
-    for (let next = from; next <= end;) {
-      // If the wanted records were trimmed, the response is the stream's first offset instead
-      const records = await request(shard, 'read the log', (shardStream) =>
-        next < shardStream.first
-          ? shardStream.first
-          : shardStream.records.slice(
-              next - shardStream.first,
-              Math.min(end + 1, next + readRecordsMax) - shardStream.first,
-            ),
-      )
-      if (typeof records === 'number') throw readFailed(shard, from, { kind: 'truncated', first: records })
+
+    let next = from
+    while (next <= end) {
+      const batch = await request(shard, 'read the log', (shardStream) => readBatch(shardStream, next, end))
+      if (batch.kind === 'truncated') throw readFailed(shard, from, batch)
+
+      const { records } = batch
       if (records.length === 0) throw readFailed(shard, from, { kind: 'regressed', last: next - 1 })
-      yield* records.map(copyOf)
+      yield* records.map(copyRecord)
       next += records.length
     }
   }
@@ -109,57 +110,65 @@ export function simulatedSharedLog(
     recordBytesMax,
     append(shard, record, { publisher, sequence }) {
       if (record.length > recordBytesMax) return Promise.resolve({ kind: 'tooBig', bytesMax: recordBytesMax })
-      if (closed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
-      if (wire.refuses()) return Promise.resolve({ kind: 'unavailable', why: 'simulated: no connection' })
-      const work = append(shard, record.slice(), publisher, sequence)
-      appendsInFlight.add(work)
-      return work.finally(() => appendsInFlight.delete(work))
+      if (isClosed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
+      if (wire.knowsItIsDisconnected()) return Promise.resolve({ kind: 'unavailable', why: 'simulated: no connection' })
+      const appending = append(shard, record.slice(), publisher, sequence)
+      appendsInFlight.add(appending)
+      return appending.finally(() => appendsInFlight.delete(appending))
     },
     read: (shard, from) => read(shard, from, ends.end(shard)),
-    follow: follower({ wire, stream, ends, isStreamMissing, cancels }),
+    follow: createFollow({ wire, stream, ends, isStreamMissing, cancels }),
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
     isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     async leaderOf(shard, waitsForSync = false) {
-      const syncMs = servers.syncMs[serverOf(shard)]!
+      const syncMs = servers.syncMs[leaderIndex(shard)]!
       // Waiting outside of the request keeps a slow disk from causing a timeout
       if (waitsForSync) await wire.clock.sleep(syncMs)
-      return wire.request(stream(shard), () => `s${serverOf(shard)}`, waitsForSync ? 0 : syncMs)
+      const leaderName = (): string => `s${leaderIndex(shard)}`
+      return wire.request(stream(shard), leaderName, waitsForSync ? 0 : syncMs)
     },
     async stepDown(shard) {
       if (!servers.allowsStepDown) throw new PromhiveError('UNAVAILABLE', 'simulated: permissions violation', { shard })
       await request(shard, 'change the leader', (shardStream) => shardStream.stepDowns++)
     },
     expect(shard, first) {
-      expected.add(shard)
+      shardsWithLog.add(shard)
       ends.setLogStart(shard, first)
     },
-    // `Stream.begin` drops all records before an offset, and creates a missing stream. If the offset is beyond the end,
-    // the next record gets it
     async restart(shard, first) {
-      await request(
-        shard,
-        'restart the log',
-        (shardStream) => (shardStream.isMissing || shardStream.last + 1 < first) && shardStream.begin(first),
-      )
+      await request(shard, 'restart the log', (shardStream) => {
+        // `dropBefore` also creates a missing stream. If `first` is beyond the end, the next record gets that offset
+        if (shardStream.isMissing || shardStream.last + 1 < first) shardStream.dropBefore(first)
+      })
       await refresh(shard)
     },
     async trim(shard, before) {
       const first = await wire.request(stream(shard), () => {
         const shardStream = stream(shard)
-        if (!shardStream.isMissing) shardStream.begin(Math.min(before, shardStream.last + 1))
+        if (!shardStream.isMissing) shardStream.dropBefore(Math.min(before, shardStream.last + 1))
         return shardStream.first
       })
       // If there was no response, the next trim replaces this one.
       if (first !== null) ends.noteTrim(shard, first)
     },
     async close() {
-      closed = true
+      isClosed = true
       await Promise.all(appendsInFlight)
       for (const cancel of cancels) cancel()
     },
   }
+}
+
+type Batch = Readonly<{ kind: 'records'; records: readonly LogRecord[] } | { kind: 'truncated'; first: number }>
+
+/** The server's part of a read: some records from the offset `from` on, and none beyond `end`. */
+function readBatch({ first, records }: Stream, from: number, end: number): Batch {
+  if (from < first) return { kind: 'truncated', first }
+
+  const afterBatch = Math.min(end + 1, from + readRecordsMax)
+  return { kind: 'records', records: records.slice(from - first, afterBatch - first) }
 }
 
 type FollowerDependencies = Readonly<{
@@ -172,64 +181,74 @@ type FollowerDependencies = Readonly<{
 }>
 
 /** Implements `follow`: each change of the stream schedules a delivery of all new records, after a network delay. */
-function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDependencies): SharedLog['follow'] {
+function createFollow({ wire, stream, ends, isStreamMissing, cancels }: FollowerDependencies): SharedLog['follow'] {
   return (shard, from, handler, failed, room) => {
     const { watchers } = stream(shard)
     let next = from
     /** The last record delivered. If its offset now holds another record, NATS has lost data. */
-    let before: LogRecord | null = null
+    let lastDelivered: LogRecord | null = null
     let isDeliveryScheduled = false
 
     const cancel = (): void => {
-      watchers.delete(wake)
+      watchers.delete(scheduleDelivery)
       cancels.delete(cancel)
     }
-    const wake = (): void => {
+    const scheduleDelivery = (): void => {
       if (isDeliveryScheduled) return
       isDeliveryScheduled = true
       wire.clock.after(wire.delayMs(), () => (room === undefined ? deliver() : void room().then(deliver)))
     }
 
+    /** Why the reader cannot continue at `next`; null if it can. */
+    const findFailure = (shardStream: Stream): LogReadFailure | null => {
+      const { first, last } = shardStream
+      const isMissing = isStreamMissing(shard)
+      if (next < first && !isMissing) return { kind: 'truncated', first }
+
+      const lastOffset = next - 1
+      const isLastComparable = lastDelivered !== null && lastOffset >= first
+      const wasReplaced = isLastComparable && shardStream.at(lastOffset) !== lastDelivered
+      const hasLostRecords = isMissing || wasReplaced || lastOffset > last
+      if (!hasLostRecords) return null
+
+      // If the last delivered record was replaced, the log is intact at most up to the one before it
+      const lastIntact = wasReplaced ? lastOffset - 1 : lastOffset
+      return { kind: 'regressed', last: Math.min(last, lastIntact) }
+    }
+
     const deliver = (): void => {
       isDeliveryScheduled = false
       const shardStream = stream(shard)
-      if (!watchers.has(wake) || !wire.hears(shardStream)) return
+      if (!watchers.has(scheduleDelivery) || !wire.receivesFrom(shardStream)) return
 
-      const { first, last } = shardStream
-      const wasReplaced = before !== null && next > first && shardStream.at(next - 1) !== before
-      if (next > last + 1 || wasReplaced || next < first || isStreamMissing(shard)) {
+      const failure = findFailure(shardStream)
+      if (failure !== null) {
         cancel()
-        // The last delivered record is at `next - 1`. If it was replaced, the log is intact at most up to the one
-        // before.
-        return failed(
-          next < first && !isStreamMissing(shard)
-            ? { kind: 'truncated', first }
-            : { kind: 'regressed', last: Math.min(last, next - (wasReplaced ? 2 : 1)) },
-        )
+        return failed(failure)
       }
 
-      for (
-        let record = shardStream.at(next);
-        record !== undefined && watchers.has(wake);
-        record = shardStream.at(next)
-      ) {
-        before = record
+      // The handler may cancel the subscription
+      while (watchers.has(scheduleDelivery)) {
+        const record = shardStream.at(next)
+        if (record === undefined) break
+
+        lastDelivered = record
         next++
         ends.noteRecord(shard, record.offset)
-        handler(copyOf(record))
+        handler(copyRecord(record))
       }
     }
 
     // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
     ends.noteDurable(shard, from - 1)
-    watchers.add(wake)
+    watchers.add(scheduleDelivery)
     cancels.add(cancel)
-    wake()
+    scheduleDelivery()
     return cancel
   }
 }
 
 /** Copies the bytes, because readers may transfer them to another thread. */
-function copyOf(record: LogRecord): LogRecord {
+function copyRecord(record: LogRecord): LogRecord {
   return { ...record, bytes: record.bytes.slice() }
 }

@@ -8,51 +8,59 @@ import type { LogRecord, Table, TableValue } from '../ports.ts'
 import type { Stream } from './stream.ts'
 
 const versionsKept = 64
+// The records of a log name their writer and its count of records. Those of the table need neither
+const noPublisher = 0
+const noSequence = 0
 
 /** @param stream returns the stream of the cluster to which the node is connected. */
 export function simulatedTable(wire: Wire, stream: () => Stream): Table {
-  const newest = (): TableValue | null => {
+  const newestValue = (): TableValue | null => {
     const record = stream().at(stream().last)
     return record === undefined ? null : { value: record.bytes.slice(), version: record.offset }
   }
+
   const request = async <T>(what: string, serve: () => T): Promise<T> => {
-    // `refuses` says that the client knows that it is disconnected. Null means that no response arrived
-    const response = wire.refuses() ? null : await wire.request(stream(), () => ({ value: serve() }))
+    // Null means that no response arrived
+    const response = wire.knowsItIsDisconnected() ? null : await wire.request(stream(), () => ({ value: serve() }))
     if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no response`)
     return response.value
   }
+
   return {
-    read: () => request('read', newest),
-    write(value, expected) {
+    read: () => request('read', newestValue),
+    write(value, expectedVersion) {
       const copy = value.slice()
       return request('write', () => {
-        if (stream().last !== expected) return null
-        // The table needs no publisher and no sequence number, so both are 0
-        const version = stream().append(0, 0, copy)
-        // Drops the oldest versions
-        stream().begin(stream().last - versionsKept)
+        if (stream().last !== expectedVersion) return null
+        const version = stream().append(noPublisher, noSequence, copy)
+        stream().dropBefore(stream().last - versionsKept)
         return version
       })
     },
     watch(handler) {
       let delivered: LogRecord | undefined
-      // Whether a delivery is already scheduled
       let isDeliveryScheduled = false
-      const wake = (): void => {
+
+      const deliver = (): void => {
+        isDeliveryScheduled = false
+        const isCancelled = !stream().watchers.has(scheduleDelivery)
+        if (isCancelled || !wire.receivesFrom(stream())) return
+
+        const record = stream().at(stream().last)
+        if (record === undefined || record === delivered) return
+        delivered = record
+        handler(newestValue()!)
+      }
+
+      const scheduleDelivery = (): void => {
         if (isDeliveryScheduled) return
         isDeliveryScheduled = true
-        wire.clock.after(wire.delayMs(), () => {
-          isDeliveryScheduled = false
-          const record = stream().at(stream().last)
-          if (!stream().watchers.has(wake) || !wire.hears(stream()) || record === undefined || record === delivered)
-            return
-          delivered = record
-          handler(newest()!)
-        })
+        wire.clock.after(wire.delayMs(), deliver)
       }
-      stream().watchers.add(wake)
-      wake()
-      return () => void stream().watchers.delete(wake)
+
+      stream().watchers.add(scheduleDelivery)
+      scheduleDelivery()
+      return () => void stream().watchers.delete(scheduleDelivery)
     },
   }
 }

@@ -40,24 +40,31 @@ export class Stream {
     const offset = this.last + 1
     this.records.push({ offset, publisher, sequence, bytes })
     this.bytes += bytes.length
-    this.changed()
+    this.notifyWatchers()
     return offset
   }
 
-  /** Drops all records before `first`, which may be after the end: the next record then has this offset. */
-  begin(first: number): void {
+  /**
+   * Drops all records before `first`, which may be after the end: the next record then has this offset. Also creates
+   * the stream if it is missing.
+   */
+  dropBefore(first: number): void {
     this.isMissing = false
     if (first <= this.first) return
-    for (const { bytes } of this.records.splice(0, first - this.first)) this.bytes -= bytes.length
+
+    const dropped = this.records.splice(0, first - this.first)
+    for (const { bytes } of dropped) this.bytes -= bytes.length
     this.first = first
-    this.changed()
+    this.notifyWatchers()
   }
 
   /** Drops this many of the newest records, as a power failure may. Their offsets are then used again. */
-  loseEnd(records: number): void {
-    if (records <= 0) return
-    for (const { bytes } of this.records.splice(-records)) this.bytes -= bytes.length
-    this.changed()
+  loseEnd(count: number): void {
+    if (count <= 0) return
+
+    const dropped = this.records.splice(-count)
+    for (const { bytes } of dropped) this.bytes -= bytes.length
+    this.notifyWatchers()
   }
 
   /** Simulates the loss of NATS' storage: the stream no longer exists. */
@@ -66,10 +73,10 @@ export class Stream {
     this.bytes = 0
     this.first = 1
     this.isMissing = true
-    this.changed()
+    this.notifyWatchers()
   }
 
-  changed(): void {
+  notifyWatchers(): void {
     for (const notify of this.watchers) notify()
   }
 }

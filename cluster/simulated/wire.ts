@@ -13,10 +13,10 @@ export interface Wire {
    * @param syncMs the time that the server needs for its disk.
    */
   request<T>(stream: Stream, serve: () => T, syncMs?: number): Promise<T | null>
-  /** Whether the client knows that it is disconnected, so that it does not even try. */
-  refuses(): boolean
+  /** If this is true, the client does not even try a request. The result may be drawn at random. */
+  knowsItIsDisconnected(): boolean
   /** Whether the node receives messages of this stream now. */
-  hears(stream: Stream): boolean
+  receivesFrom(stream: Stream): boolean
   /** Time that a message takes in one direction. */
   delayMs(): number
 }

@@ -10,20 +10,21 @@ export type Delimited = Readonly<{
 }>
 
 /**
- * Finds the messages without decoding them. Unlike protodelim, it accepts messages above 4 MiB, or all later ones would
- * be lost too.
- * @returns the end of the last complete one; the bytes after it are an incomplete message or damaged.
+ * Finds the messages without decoding them. Unlike protodelim, it accepts messages above 4 MiB, because refusing one
+ * would lose all later ones too.
+ * @returns the end of the last complete message; the bytes after it are an incomplete message or damaged.
  */
-export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => void): number {
+export function splitDelimited(bytes: Uint8Array, onMessage: (message: Delimited) => void): number {
   const reader = new protobuf.Reader(bytes)
   let start = 0
   try {
-    for (; start < bytes.length; start = reader.pos) {
+    while (start < bytes.length) {
       const message = reader.bytes()
-      each({ whole: bytes.subarray(start, reader.pos), message })
+      onMessage({ whole: bytes.subarray(start, reader.pos), message })
+      start = reader.pos
     }
   } catch {
-    // the message at `start` is incomplete or damaged
+    // The message at `start` is incomplete or damaged
   }
   return start
 }
@@ -31,12 +32,14 @@ export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => 
 /** Copies the parts of one message, preceded by its length, into new memory. */
 export function encodeDelimited(...parts: readonly Uint8Array[]): Uint8Array {
   const length = parts.reduce((sum, part) => sum + part.length, 0)
-  const prefix = new protobuf.Writer().uint32(length).finish(true)
+  const sharesWriterMemory = true
+  const prefix = new protobuf.Writer().uint32(length).finish(sharesWriterMemory)
+
   const whole = new Uint8Array(prefix.length + length)
-  let at = 0
+  let writeOffset = 0
   for (const part of [prefix, ...parts]) {
-    whole.set(part, at)
-    at += part.length
+    whole.set(part, writeOffset)
+    writeOffset += part.length
   }
   return whole
 }

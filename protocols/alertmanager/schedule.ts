@@ -32,17 +32,17 @@ export type Schedule = Timing &
 /** `unknown`: the record cannot be read, for example because a later release has written it. */
 export type ScheduleRecord = Readonly<{ kind: 'running'; schedule: Schedule } | { kind: 'ended' } | { kind: 'unknown' }>
 
-const prefix = 'Promhive schedule: '
+const commentPrefix = 'Promhive schedule: '
 const endedComment = 'Promhive schedule, ended'
 const longAgoMs = Date.UTC(2000, 0, 1)
 
-const day = withDefault<string | null>(text, null)
+const dayShape = withDefault<string | null>(text, null)
 const commentShape = object({
   cron: text,
   durationMs: count,
   timezone: text,
-  firstDay: day,
-  lastDay: day,
+  firstDay: dayShape,
+  lastDay: dayShape,
   comment: text,
   createdAtMs: count,
 })
@@ -52,6 +52,7 @@ export const markerOf = (scheduleId: string): Matcher => equals('promhive_schedu
 
 export function recordOf(schedule: Schedule): Silence {
   const { id, matchers, createdBy, annotations, cron, durationMs, timezone, comment, createdAtMs } = schedule
+  // JSON leaves out fields that are undefined
   const days = { firstDay: schedule.firstDay ?? undefined, lastDay: schedule.lastDay ?? undefined }
   return {
     id,
@@ -60,7 +61,7 @@ export function recordOf(schedule: Schedule): Silence {
     endsAtMs: longAgoMs,
     updatedAtMs: createdAtMs,
     createdBy,
-    comment: prefix + JSON.stringify({ cron, durationMs, timezone, ...days, comment, createdAtMs }),
+    comment: commentPrefix + JSON.stringify({ cron, durationMs, timezone, ...days, comment, createdAtMs }),
     annotations,
   }
 }
@@ -71,10 +72,10 @@ export function recordOf(schedule: Schedule): Silence {
  * @param tenantLabel '' if there are no tenants.
  */
 export function endedRecordOf(record: Silence, nowMs: number, tenantLabel: string): Silence {
-  const ofTenant = record.matcherSets[0]!.filter(({ name }) => name === tenantLabel)
+  const tenantMatchers = record.matcherSets[0]!.filter(({ name }) => name === tenantLabel)
   return {
     ...record,
-    matcherSets: [[...ofTenant, markerOf(record.id)]],
+    matcherSets: [[...tenantMatchers, markerOf(record.id)]],
     // Peers keep the version with the later time, so this must be later even if the clock is behind
     updatedAtMs: Math.max(nowMs, record.updatedAtMs + 1),
     comment: endedComment,
@@ -84,9 +85,13 @@ export function endedRecordOf(record: Silence, nowMs: number, tenantLabel: strin
 
 export function readRecord({ id, matcherSets, createdBy, comment, annotations }: Silence): ScheduleRecord {
   if (comment === endedComment) return { kind: 'ended' }
-  if (!comment.startsWith(prefix)) return { kind: 'unknown' }
+  if (!comment.startsWith(commentPrefix)) return { kind: 'unknown' }
+
   try {
-    const fields = commentShape(JSON.parse(comment.slice(prefix.length)), '')
+    const json: unknown = JSON.parse(comment.slice(commentPrefix.length))
+    // `commentShape` throws unless the value has that shape. The path would only name the value in the error
+    const rootPath = ''
+    const fields = commentShape(json, rootPath)
     // The last matcher is the marker that `recordOf` has added
     const matchers = matcherSets[0]!.slice(0, -1)
     return { kind: 'running', schedule: { ...fields, id, matchers, createdBy, annotations } }

@@ -39,8 +39,8 @@ export type MeshSilence = Readonly<{
 }>
 
 /** The index of each kind is the `type` of a Matcher message. */
-const kinds: readonly MatchKind[] = ['=', '=~', '!=', '!~']
-const nothing = new Uint8Array(0)
+const matchKinds: readonly MatchKind[] = ['=', '=~', '!=', '!~']
+const noBytes = new Uint8Array(0)
 
 const file = protoFile(`
   message MeshSilence {
@@ -59,9 +59,11 @@ const file = protoFile(`
   message Annotation { string name = 1; string value = 2; }
   ${timestampMessage}
 `)
-type MatcherMessage = Readonly<{ type: number; name: string; value: string }>
 const meshType = file<{ silence: Uint8Array; expiresAt: Timestamp; remember: Timestamp }>('MeshSilence')
-const silenceType = file<{
+const silenceType = file<SilenceMessage>('Silence')
+
+type MatcherMessage = Readonly<{ type: number; name: string; value: string }>
+type SilenceMessage = {
   id: string
   matchers: MatcherMessage[]
   startsAt: Timestamp
@@ -72,61 +74,73 @@ const silenceType = file<{
   comment: string
   annotations: { name: string; value: string }[]
   matcherSets: { matchers: MatcherMessage[] }[]
+  /** The encoded fields that the definition above lacks. */
   $unknowns?: Uint8Array[]
-}>('Silence')
+}
 
 /** @throws PromhiveError DECODE */
 export function decodeSilence(message: Uint8Array): MeshSilence {
   const mesh = meshType.decode(message)
-  const read = mesh.silence.length === 0 ? null : silenceType.decode(mesh.silence)
-  if (read === null || read.id === '') throw new PromhiveError('DECODE', 'invalid state')
-  const startsAtNs = timestampToNs(read.startsAt)
-  const endsAtNs = timestampToNs(read.endsAt)
-  const updatedAtNs = timestampToNs(read.updatedAt)
-  // Peers before 0.32 send no sets. The message itself then serves as the only set, because it has `matchers` too.
-  const sets = read.matcherSets.length > 0 ? read.matcherSets : read.matchers.length > 0 ? [read] : []
+  const decoded = mesh.silence.length === 0 ? null : silenceType.decode(mesh.silence)
+  if (decoded === null || decoded.id === '') throw new PromhiveError('DECODE', 'invalid state')
+
+  const startsAtNs = timestampToNs(decoded.startsAt)
+  const endsAtNs = timestampToNs(decoded.endsAt)
+  const updatedAtNs = timestampToNs(decoded.updatedAt)
+  // Before 0.15, author and comment were in a list
+  const [legacyComment] = decoded.comments
   const silence: Silence = {
-    id: read.id,
-    createdBy: read.comments[0]?.author ?? read.createdBy,
-    comment: read.comments[0]?.comment ?? read.comment,
-    matcherSets: sets.map(({ matchers }) => matchers.map(matcherOf)),
+    id: decoded.id,
+    createdBy: legacyComment?.author ?? decoded.createdBy,
+    comment: legacyComment?.comment ?? decoded.comment,
+    matcherSets: decodeMatcherSets(decoded),
     startsAtMs: nsToMs(startsAtNs),
     endsAtMs: nsToMs(endsAtNs),
     updatedAtMs: nsToMs(updatedAtNs),
-    annotations: Object.fromEntries(read.annotations.map(({ name, value }) => [name, value])),
+    annotations: Object.fromEntries(decoded.annotations.map(({ name, value }) => [name, value])),
   }
+
   return {
     silence,
     startsAtNs,
     endsAtNs,
     updatedAtNs,
-    unknown: read.$unknowns === undefined ? nothing : Uint8Array.from(Buffer.concat(read.$unknowns)),
+    unknown: decoded.$unknowns === undefined ? noBytes : Uint8Array.from(Buffer.concat(decoded.$unknowns)),
     expiresAtNs: timestampToNs(mesh.expiresAt),
     rememberNs: timestampToNs(mesh.remember),
   }
 }
 
-function matcherOf({ type, name, value }: MatcherMessage): Matcher {
-  const kind = kinds[type]
+function decodeMatcherSets({ matcherSets, matchers }: SilenceMessage): Matcher[][] {
+  if (matcherSets.length > 0) return matcherSets.map((set) => set.matchers.map(decodeMatcher))
+
+  // Peers before 0.32 send no sets, but only the matchers of a single one
+  return matchers.length > 0 ? [matchers.map(decodeMatcher)] : []
+}
+
+function decodeMatcher({ type, name, value }: MatcherMessage): Matcher {
+  const kind = matchKinds[type]
   if (kind === undefined) throw new PromhiveError('DECODE', `proto: unknown matcher type "${type}"`)
   return { name, kind, value }
 }
 
 /** Writes the silence preceded by its length, the format of files and messages. */
-export const encodeSilence = (mesh: MeshSilence): Uint8Array => encodeDelimited(encodeMesh(mesh, { whole: true }))
+export const encodeSilence = (mesh: MeshSilence): Uint8Array =>
+  encodeDelimited(encodeMesh(mesh, { hasAllFields: true }))
 
 /** The size that Alertmanager compares with its limit: without the length, and with the matchers counted once. */
-export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, { whole: false }).length
+export const silenceBytes = (mesh: MeshSilence): number => encodeMesh(mesh, { hasAllFields: false }).length
 
-/** @param whole false leaves out the old field for matchers and `remember`, which do not count towards the limit. */
-function encodeMesh(mesh: MeshSilence, { whole }: Readonly<{ whole: boolean }>): Uint8Array {
+/** @param hasAllFields false leaves out `remember` and the old field for matchers, which the limit ignores. */
+function encodeMesh(mesh: MeshSilence, { hasAllFields }: Readonly<{ hasAllFields: boolean }>): Uint8Array {
   const { silence } = mesh
   const matcherSets = silence.matcherSets.map((set) => ({
-    matchers: set.map(({ name, kind, value }) => ({ type: kinds.indexOf(kind), name, value })),
+    matchers: set.map(({ name, kind, value }) => ({ type: matchKinds.indexOf(kind), name, value })),
   }))
-  const known = silenceType.encode({
+
+  const knownFields = silenceType.encode({
     ...silence,
-    matchers: whole ? matcherSets[0]?.matchers : [],
+    matchers: hasAllFields ? matcherSets[0]?.matchers : [],
     startsAt: nsToTimestamp(mesh.startsAtNs),
     endsAt: nsToTimestamp(mesh.endsAtNs),
     updatedAt: nsToTimestamp(mesh.updatedAtNs),
@@ -134,8 +148,8 @@ function encodeMesh(mesh: MeshSilence, { whole }: Readonly<{ whole: boolean }>):
     matcherSets,
   })
   return meshType.encode({
-    silence: Buffer.concat([known, mesh.unknown]),
+    silence: Buffer.concat([knownFields, mesh.unknown]),
     expiresAt: nsToTimestamp(mesh.expiresAtNs),
-    remember: whole && mesh.rememberNs > 0n ? nsToTimestamp(mesh.rememberNs) : null,
+    remember: hasAllFields && mesh.rememberNs > 0n ? nsToTimestamp(mesh.rememberNs) : null,
   })
 }

@@ -67,7 +67,7 @@ it.each(boundaries)(
     expect(log % offsetsPerLog).toBe(countersNear - 10)
     world.crash('b')
     await write(30)
-    world.nats.stream(0).begin(log + 20)
+    world.nats.stream(0).dropBefore(log + 20)
     world.startNode('b')
     await world.clock.advance(120_000)
     expect(logOf(membership.table.rows[0])).toBe(log)

@@ -17,9 +17,9 @@ import { peerUrl } from '../../generations/addresses.ts'
 import type { PeerClient } from '../../generations/ports.ts'
 import { clientTls, memberName, peerCredentials, type Credentials } from './certificates.ts'
 
-const responseBytesMax = 64 << 20
+const responseBytesMax = 64 * 1024 * 1024
 const defaultTimeoutMs = 10_000
-const identifyMs = 5_000
+const identifyTimeoutMs = 5_000
 
 export class MemberClient implements PeerClient {
   readonly credentials: Credentials
@@ -52,19 +52,19 @@ export class MemberClient implements PeerClient {
 
   /** The certificate authorities of all secrets have the same name but different keys, so the signature fails. */
   hasOtherSecret(thrown: unknown): boolean {
-    return (
-      thrown instanceof Error && (thrown.cause as NodeJS.ErrnoException | undefined)?.code === 'CERT_SIGNATURE_FAILURE'
-    )
+    if (!(thrown instanceof Error)) return false
+    const cause = thrown.cause as NodeJS.ErrnoException | undefined
+    return cause?.code === 'CERT_SIGNATURE_FAILURE'
   }
 
   /** Finds out what listens at an address, from a TLS handshake alone. Any certificate is accepted, to inspect it. */
   async identify({ host, port }: Address): ReturnType<PeerClient['identify']> {
-    const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on(
-      'error',
-      () => {},
-    )
+    const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false })
+    // `once` below reports errors of the handshake. Later ones must not end the process
+    socket.on('error', () => {})
+
     try {
-      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(identifyMs) })
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(identifyTimeoutMs) })
       const ip = socket.remoteAddress ?? host
       if (socket.authorized) return { kind: 'member', ip }
 
@@ -72,19 +72,18 @@ export class MemberClient implements PeerClient {
       const isOfSomeHive = socket.getPeerX509Certificate()?.checkHost(memberName) !== undefined
       return { kind: isOfSomeHive ? 'otherSecret' : 'otherProgram', ip }
     } catch (thrown) {
-      if ((thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true)
-        return { kind: 'otherProgram', ip: host }
+      const isTlsError = (thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true
+      if (isTlsError) return { kind: 'otherProgram', ip: host }
       throw thrown
     } finally {
       socket.destroy()
     }
   }
 
-  /** For the requests of replication. They share this client's connections, which only `close` below ends. */
+  /** For the requests of replication. Its clients share these connections, so closing one of them does nothing. */
   get http(): Http {
-    // Closing this client does nothing
-    const client: HttpClient = { request: (request) => this.#client.request(request), close: async () => {} }
-    return { client: () => client }
+    const sharedClient: HttpClient = { request: (request) => this.#client.request(request), close: async () => {} }
+    return { client: () => sharedClient }
   }
 
   close(): Promise<void> {

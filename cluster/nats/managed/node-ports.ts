@@ -10,7 +10,7 @@ import { listenTcp } from '../../../src/core/ports/node/net/listen.ts'
 import { allAddresses } from '../../generations/addresses.ts'
 import type { LocalNetwork } from '../../generations/ports.ts'
 
-const connectMs = 3_000
+const connectTimeoutMs = 3_000
 
 /** The ports of another node that accept no connection. */
 async function closedPorts(peer: Address): Promise<number[]> {
@@ -20,7 +20,7 @@ async function closedPorts(peer: Address): Promise<number[]> {
 }
 
 async function acceptsConnection(address: Address): Promise<boolean> {
-  const socket = await openSocket(address, connectMs, AbortSignal.timeout(connectMs)).catch(() => null)
+  const socket = await openSocket(address, connectTimeoutMs, AbortSignal.timeout(connectTimeoutMs)).catch(() => null)
   socket?.destroy()
   return socket !== null
 }
@@ -43,6 +43,7 @@ export async function listenOn(server: Server, address: Address): Promise<void> 
  * reachable.
  */
 export class ReservedPorts {
+  /** By port: a listener that closes every connection at once. */
   readonly #servers = new Map<number, Server>()
 
   /** Listens on these addresses, and releases all other ports. Throws like `listenOn`. */
@@ -60,6 +61,10 @@ export class ReservedPorts {
       this.#servers.set(address.port, server)
     }
   }
+
+  releaseAll(): Promise<void> {
+    return this.holdOnly([])
+  }
 }
 
 /** Accepts connections on all ports of this node while the task runs. */
@@ -69,7 +74,7 @@ async function whileListening(peer: Address, task: () => Promise<unknown>): Prom
     await ports.holdOnly(allAddresses(peer))
     await task()
   } finally {
-    await ports.holdOnly([])
+    await ports.releaseAll()
   }
 }
 

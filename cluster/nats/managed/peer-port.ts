@@ -19,16 +19,17 @@ import type { PeerHandler, PeerListener } from '../../generations/ports.ts'
 import type { Credentials } from './certificates.ts'
 import { listenOn } from './node-ports.ts'
 
-const requestBytesMax = 1 << 20
-const handshakeTimeout = 10_000
+const requestBytesMax = 1024 * 1024
+const handshakeTimeoutMs = 10_000
 /** Clients without the secret must not use up the file descriptors that scrapes and notifications need. */
 const connectionsMax = 4096
 
 export class PeerPort implements PeerListener {
-  /** Handles the requests of replication. It is replaced once the node has become a member. */
+  /** Handles the requests of replication. This default refuses them, and is replaced once the node is a member. */
   servePeer: RequestListener = (_, response) => void response.writeHead(503).end()
   readonly #server: Server
   readonly #address: Address
+  /** By the path of the request. */
   readonly #handlers = new Map<string, PeerHandler<never, unknown>>()
 
   constructor(address: Address, credentials: Credentials) {
@@ -38,12 +39,13 @@ export class PeerPort implements PeerListener {
       requestCert: true,
       rejectUnauthorized: true,
       minVersion: 'TLSv1.3',
-      handshakeTimeout,
+      handshakeTimeout: handshakeTimeoutMs,
     } as const
-    // Clients close idle connections. If the server did, it could cut off a request that is just being sent
-    const connections = { keepAliveTimeout: 0, keepAlive: true, keepAliveInitialDelay: 60_000 }
+    // A timeout of 0 leaves it to clients to close idle connections. The server could cut off a request that is just
+    // being sent
+    const keepAliveOptions = { keepAliveTimeout: 0, keepAlive: true, keepAliveInitialDelay: 60_000 }
 
-    this.#server = createServer({ ...tls, ...connections }, (request, response) => {
+    this.#server = createServer({ ...tls, ...keepAliveOptions }, (request, response) => {
       if (request.url === peerPath) this.servePeer(request, response)
       else void this.#respond(request, response)
     })
@@ -81,8 +83,8 @@ export class PeerPort implements PeerListener {
       body.release()
 
       // Turns an IPv4 address that is mapped to IPv6 back into IPv4
-      const from = unmapped(request.socket.remoteAddress ?? '')
-      const result = await handler(JSON.parse(text) as never, from)
+      const clientIp = unmapped(request.socket.remoteAddress ?? '')
+      const result = await handler(JSON.parse(text) as never, clientIp)
       response.end(JSON.stringify(result))
     } catch (thrown) {
       response.writeHead(500).end(encodeFailure(thrown))

@@ -15,10 +15,12 @@ export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 const versionMin = '2.10.4'
 const versionTimeoutMs = 10_000
 
-const included = fileURLToPath(new URL('../../../nats-server', import.meta.url))
+const includedProgram = fileURLToPath(new URL('../../../nats-server', import.meta.url))
+
+const defaultProgram = (): string => (pathExists(includedProgram) ? includedProgram : 'nats-server')
 
 /** Returns the command of a suitable server. @throws PromhiveError CONFIG_INVALID, which says how to get one. */
-export async function findNatsServer(program = pathExists(included) ? included : 'nats-server'): Promise<string> {
+export async function findNatsServer(program = defaultProgram()): Promise<string> {
   if (process.platform === 'win32')
     throw new PromhiveError('CONFIG_INVALID', 'cannot run NATS on Windows: start it yourself, and use --cluster.nats')
 
@@ -27,13 +29,14 @@ export async function findNatsServer(program = pathExists(included) ? included :
       'CONFIG_INVALID',
       `cannot run NATS, because ${why}: put one from https://nats.io/download on the PATH, or run \`go install ${natsModule}\``,
     )
-  const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: versionTimeoutMs }).catch(
-    (thrown: unknown) => {
-      throw refusal(isAbsent(thrown) ? `there is no ${program}` : `${program} fails (${messageOf(thrown).trim()})`)
-    },
-  )
 
-  const version = /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? '0'
+  const versionRun = promisify(execFile)(program, ['--version'], { timeout: versionTimeoutMs })
+  const { stdout } = await versionRun.catch((thrown: unknown) => {
+    throw refusal(isAbsent(thrown) ? `there is no ${program}` : `${program} fails (${messageOf(thrown).trim()})`)
+  })
+
+  // A program that prints no version counts as too old
+  const [version = '0'] = /\d+\.\d+\.\d+/.exec(stdout) ?? []
   if (isOlderVersion(version, versionMin))
     throw refusal(`${program} has version ${version}, and ${versionMin} or newer is needed`)
   return program

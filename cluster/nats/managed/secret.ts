@@ -8,9 +8,10 @@ import { decodeText } from '../../../src/core/base/text-file.ts'
 import { makeDirectory } from '../../../src/core/ports/node/make-directory.ts'
 import { linkOrCopy } from '../../../src/core/ports/node/link.ts'
 
+const secretBytes = 32
 const fileBytesMax = 1024
 
-export const newSecret = (): string => randomBytes(32).toString('hex')
+export const newSecret = (): string => randomBytes(secretBytes).toString('hex')
 
 /** @param origin where the text is from. The error never shows the text itself. */
 export function parseSecret(text: string, origin: string): string {
@@ -36,11 +37,11 @@ export function readSecret(path: string): string {
 
 /** Never overwrites a file, and never leaves an incomplete one. */
 export function writeNewSecret(path: string): void {
-  const draft = `${path}.${randomBytes(4).toString('hex')}`
+  const temporaryPath = `${path}.${randomBytes(4).toString('hex')}`
   try {
     makeDirectory(dirname(path))
-    writeFileSync(draft, `${newSecret()}\n`, { flag: 'wx', mode: 0o600, flush: true })
-    linkOrCopy(draft, path)
+    writeFileSync(temporaryPath, `${newSecret()}\n`, { flag: 'wx', mode: 0o600, flush: true })
+    linkOrCopy(temporaryPath, path)
   } catch (thrown) {
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -49,6 +50,6 @@ export function writeNewSecret(path: string): void {
       thrown,
     )
   } finally {
-    rmSync(draft, { force: true })
+    rmSync(temporaryPath, { force: true })
   }
 }

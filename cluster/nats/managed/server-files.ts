@@ -10,10 +10,14 @@ import { clientAddress, routeAddress } from '../../generations/addresses.ts'
 import type { ServerPlan } from '../../generations/ports.ts'
 import { natsCredentials } from './certificates.ts'
 
-/**
- * `directory` has the directories of all generations. `listen` is this node's peer port, which NATS' two ports follow.
- */
-export type ServerHost = Readonly<{ directory: string; listen: Address; secret: string; disk: Disk }>
+export type ServerHost = Readonly<{
+  /** Has the directories of all generations. */
+  directory: string
+  /** Where this node listens for other nodes. The next two ports are those of NATS, for clients and for routes. */
+  listen: Address
+  secret: string
+  disk: Disk
+}>
 
 export const configFile = 'nats.conf'
 
@@ -23,31 +27,36 @@ export const configFile = 'nats.conf'
  */
 const diskShare = 0.5
 /** For a file system that reports no sizes, on which NATS would allow itself nothing. */
-const assumedDiskBytes = 2 ** 41
+const assumedDiskBytes = 2 * 1024 ** 4
 const handshakeSeconds = 5
 
 /** Returns the directory in which the server must run. */
 export function writeServerFiles(plan: ServerPlan, { directory, listen, secret, disk }: ServerHost): string {
-  const home = resolve(directory, plan.generationId)
-  if (!disk.exists(`${home}/${configFile}`)) {
-    makeDurableDirectory(disk, home)
-    disk.makePrivate?.(home)
+  const serverDirectory = resolve(directory, plan.generationId)
+  if (!disk.exists(`${serverDirectory}/${configFile}`)) {
+    makeDurableDirectory(disk, serverDirectory)
+    disk.makePrivate?.(serverDirectory)
   }
 
   // `plan.cluster` is null for a single server. Other servers check that the certificate names the host that they dial
-  const credentials = natsCredentials(secret, plan.generationId, plan.cluster === null ? [] : [plan.cluster.own.host])
+  const certifiedHosts = plan.cluster === null ? [] : [plan.cluster.own.host]
+  const credentials = natsCredentials(secret, plan.generationId, certifiedHosts)
   for (const [name, text] of Object.entries(credentials)) {
-    disk.write(`${home}/${name}.pem`, utf8Bytes(text))
-    disk.makePrivate?.(`${home}/${name}.pem`)
+    disk.write(`${serverDirectory}/${name}.pem`, utf8Bytes(text))
+    disk.makePrivate?.(`${serverDirectory}/${name}.pem`)
   }
 
-  const diskBytes = disk.space(home)?.totalBytes ?? assumedDiskBytes
-  const config = configOf(plan, listen, Math.floor(diskBytes * diskShare))
-  disk.write(`${home}/${configFile}`, utf8Bytes(`${JSON.stringify(config, null, 2)}\n`))
-  return home
+  const diskBytes = disk.space(serverDirectory)?.totalBytes ?? assumedDiskBytes
+  const config = natsConfig(plan, listen, Math.floor(diskBytes * diskShare))
+  disk.write(`${serverDirectory}/${configFile}`, utf8Bytes(`${JSON.stringify(config, null, 2)}\n`))
+  return serverDirectory
 }
 
-function configOf({ generationId, name, cluster }: ServerPlan, { host, port }: Address, storeBytesMax: number): object {
+function natsConfig(
+  { generationId, name, cluster }: ServerPlan,
+  { host, port }: Address,
+  storeBytesMax: number,
+): object {
   const listen = { host: isWildcard(host) ? '0.0.0.0' : host, port }
   const tls = { ca_file: 'ca.pem', cert_file: 'cert.pem', key_file: 'key.pem', verify: true, timeout: handshakeSeconds }
 
@@ -55,7 +64,7 @@ function configOf({ generationId, name, cluster }: ServerPlan, { host, port }: A
     server_name: name,
     listen: printAddress(clientAddress(listen)),
     logtime: false,
-    // Otherwise the server would describe itself to clients that lack the secret
+    // Without `handshake_first`, the server would describe itself to clients that lack the secret
     tls: { ...tls, handshake_first: true },
     jetstream: { store_dir: '.', sync_interval: 'always', max_file_store: storeBytesMax },
     ...(cluster !== null && {

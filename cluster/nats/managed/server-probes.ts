@@ -13,31 +13,33 @@ const probeDespiteMessagesMs = 60_000
 const failedProbesMax = 5
 
 export class ServerProbes {
-  #probedMs: number
+  #lastProbeMs: number
   /** When the count of messages last grew. */
-  #heardMs = -Infinity
-  #messages = 0
+  #lastMessageMs = -Infinity
+  #messageCount = 0
   /** The number of failed probes in a row. */
-  #failures = 0
+  #failedProbes = 0
 
   constructor(startMs: number) {
-    this.#probedMs = startMs
+    this.#lastProbeMs = startMs
   }
 
   /**
    * To be called every second. Returns whether the server is hung.
-   * @param messages grows while messages arrive from the server.
+   * @param messageCount grows while messages arrive from the server.
    * @param probe returns whether the server responds.
    */
-  async check(nowMs: number, messages: number, probe: () => Promise<boolean>): Promise<boolean> {
-    if (messages > this.#messages) this.#heardMs = nowMs
-    this.#messages = messages
+  async check(nowMs: number, messageCount: number, probe: () => Promise<boolean>): Promise<boolean> {
+    if (messageCount > this.#messageCount) this.#lastMessageMs = nowMs
+    this.#messageCount = messageCount
 
-    const seemsWell = this.#failures === 0 && nowMs - this.#heardMs <= silenceMsMax
-    if (nowMs - this.#probedMs >= (seemsWell ? probeDespiteMessagesMs : probeEveryMs)) {
-      this.#probedMs = nowMs
-      this.#failures = (await probe()) ? 0 : this.#failures + 1
+    const seemsWell = this.#failedProbes === 0 && nowMs - this.#lastMessageMs <= silenceMsMax
+    const intervalMs = seemsWell ? probeDespiteMessagesMs : probeEveryMs
+    if (nowMs - this.#lastProbeMs >= intervalMs) {
+      this.#lastProbeMs = nowMs
+      const hasResponded = await probe()
+      this.#failedProbes = hasResponded ? 0 : this.#failedProbes + 1
     }
-    return this.#failures >= failedProbesMax
+    return this.#failedProbes >= failedProbesMax
   }
 }

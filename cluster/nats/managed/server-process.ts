@@ -11,15 +11,15 @@ import { configFile } from './server-files.ts'
  * The script copies its input to descriptor 3, because background jobs get none. It starts the server and the reader of
  * signals as such jobs, and exits with the status of the server.
  */
-const guard = `exec 3<&0
+const wrapperScript = `exec 3<&0
 "$@" 3<&- & server=$!
 { while read -r signal; do kill -s "$signal" $server; done; kill -s KILL $server; } <&3 2>/dev/null & reader=$!
 wait $server; status=$?
 kill $reader 2>/dev/null; wait; exit $status`
 
 /** How long `stop` waits after each signal. */
-const stopMs = 5_000
-const repeatAfterMs = 60_000
+const stopWaitMs = 5_000
+const repeatWarningAfterMs = 60_000
 
 /** Log lines after which JetStream or one of its streams stays off until a restart. */
 const storageFailure = /will be DISABLED|critical write error|no space left on device|disk quota exceeded/i
@@ -35,7 +35,7 @@ export class ServerProcess {
   state: 'starting' | 'ready' | 'ended' = 'starting'
   /** Whether the log has shown a failure after which JetStream stays off until a restart. */
   hasStorageFailed = false
-  /** Why the process has ended. */
+  /** Why the process has ended: its first fatal log line, or else how it exited. '' until either is known. */
   endedBecause = ''
   /** Resolves when `state` is no longer `starting`. */
   readonly started: Promise<unknown>
@@ -44,12 +44,15 @@ export class ServerProcess {
   readonly #child: ChildProcess
   readonly #logger: Logger
   /** The recent warnings, without their numbers. */
-  readonly #logged = new Set<string>()
+  readonly #recentWarnings = new Set<string>()
 
   constructor({ program, directory, memoryBytes, logger }: ProcessOptions) {
     this.#logger = logger
     this.started = Promise.race([this.#ready.promise, this.#ended.promise])
-    this.#child = spawn('/bin/sh', ['-c', guard, 'promhive-nats', program, '--config', configFile], {
+
+    // The shell takes the word after the script as its own name, and the remaining ones as "$@"
+    const shellName = 'promhive-nats'
+    this.#child = spawn('/bin/sh', ['-c', wrapperScript, shellName, program, '--config', configFile], {
       cwd: directory,
       env: { PATH: process.env['PATH'], GOMEMLIMIT: memoryBytes === Infinity ? 'off' : String(memoryBytes) },
       stdio: ['pipe', 'ignore', 'pipe'],
@@ -72,7 +75,8 @@ export class ServerProcess {
     for (const signal of ['TERM', 'KILL']) {
       if (this.state === 'ended') return
       this.#child.stdin?.write(`${signal}\n`)
-      await Promise.race([this.#ended.promise, new Promise((resolve) => setTimeout(resolve, stopMs).unref())])
+      const timeout = new Promise((resolve) => setTimeout(resolve, stopWaitMs).unref())
+      await Promise.race([this.#ended.promise, timeout])
     }
   }
 
@@ -92,12 +96,13 @@ export class ServerProcess {
       this.#ready.resolve()
     }
 
-    // Lines that differ only in numbers cause one warning per `repeatAfterMs`
-    const pattern = text.replace(/\d+/g, '')
-    if (level === 'INF' || connectionFailure.test(text) || this.#logged.has(pattern))
-      return this.#logger.debug({}, text)
-    this.#logged.add(pattern)
-    setTimeout(() => this.#logged.delete(pattern), repeatAfterMs).unref()
+    // Lines that differ only in numbers cause one warning per `repeatWarningAfterMs`
+    const textWithoutNumbers = text.replace(/\d+/g, '')
+    const isHarmless = level === 'INF' || connectionFailure.test(text)
+    if (isHarmless || this.#recentWarnings.has(textWithoutNumbers)) return this.#logger.debug({}, text)
+
+    this.#recentWarnings.add(textWithoutNumbers)
+    setTimeout(() => this.#recentWarnings.delete(textWithoutNumbers), repeatWarningAfterMs).unref()
     this.#logger.warn({}, text)
   }
 }

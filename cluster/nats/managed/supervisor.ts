@@ -41,23 +41,24 @@ type Run = {
   readonly probes: ServerProbes
 }
 
-const restarts: RestartPolicy = { firstMs: 500, maxMs: 15_000, quietMs: 60_000 }
+const restartPolicy: RestartPolicy = { firstMs: 500, maxMs: 15_000, quietMs: 60_000 }
 const checkEveryMs = 1_000
 /** A server reads all its streams before it listens. */
 const startMsMax = 600_000
 /** With less free space, the disk counts as full. */
-const freeBytesMin = 32 << 20
+const freeBytesMin = 32 * 1024 * 1024
 
 export class NatsSupervisor implements LocalServer {
   /** Why this node's server does not work, or why the node could not run one; null if all is well. */
   problem: string | null = null
   readonly #deps: SupervisorDependencies
-  /** Holds ports open, so that no other program takes them. `holdOnly([])` releases all of them. */
+  /** Holds ports open, so that no other program takes them. */
   readonly #ports = new ReservedPorts()
-  readonly #checks = new Serial()
+  /** Runs the checks and `close` one after another. */
+  readonly #serial = new Serial()
   /** Null if this node runs no server, and undefined before the first call of `follow`. */
   #plan: ServerPlan | null | undefined
-  #run: Run | null = null
+  #currentRun: Run | null = null
   /** The path of nats-server, once it has been found. */
   #program: string | null = null
   /** The number of recent failures, which lengthens the wait before the next attempt. */
@@ -65,7 +66,7 @@ export class NatsSupervisor implements LocalServer {
   #timer: Timer | null = null
   #isClosed = false
   /** The number of messages that this node has received; 0 unless it is connected to the server of this name. */
-  #messagesFrom: (server: string) => number = () => 0
+  #countMessagesFrom: (server: string) => number = () => 0
 
   constructor(deps: SupervisorDependencies) {
     this.#deps = deps
@@ -73,7 +74,7 @@ export class NatsSupervisor implements LocalServer {
 
   /** Called by the NATS client once it has connected. A server from which messages arrive needs fewer probes. */
   countMessagesBy(count: (server: string) => number): void {
-    this.#messagesFrom = count
+    this.#countMessagesFrom = count
   }
 
   async checkRequirements(): Promise<void> {
@@ -92,30 +93,30 @@ export class NatsSupervisor implements LocalServer {
 
     // The first check starts the server, and the second sets `problem` from the outcome of that start
     await this.#check()
-    await this.#run?.server.started
-    if (this.#run !== null) await this.#check()
+    await this.#currentRun?.server.started
+    if (this.#currentRun !== null) await this.#check()
   }
 
   /** Removes the storage of all generations but this one. */
-  removeOthers(generationId: string): void {
+  removeOtherStorage(generationId: string): void {
     const { disk, directory } = this.#deps
-    const inUse = [generationId, this.#run?.plan.generationId]
+    const inUse = [generationId, this.#currentRun?.plan.generationId]
     for (const name of disk.list(directory)) if (!inUse.includes(name)) disk.remove(`${directory}/${name}`)
   }
 
   close(): Promise<void> {
     this.#isClosed = true
-    return this.#checks.run(async () => {
+    return this.#serial.run(async () => {
       this.#timer?.cancel()
-      await this.#run?.server.stop()
-      await this.#ports.holdOnly([])
+      await this.#currentRun?.server.stop()
+      await this.#ports.releaseAll()
     })
   }
 
   /** Runs `#reconcile`, turns its failure into `problem`, and schedules the next check. */
   #check(): Promise<void> {
     const { clock, random, logger } = this.#deps
-    return this.#checks.run(async () => {
+    return this.#serial.run(async () => {
       this.#timer?.cancel()
       if (this.#isClosed) return
 
@@ -127,7 +128,8 @@ export class NatsSupervisor implements LocalServer {
         if (why !== this.problem)
           logger.error({ why }, 'NATS cannot run on this node: the node keeps working, and tries again')
         this.problem = why
-        waitMs = backOffMs(restarts, this.#failures++, random)
+        waitMs = backOffMs(restartPolicy, this.#failures, random)
+        this.#failures++
       }
       this.#timer = clock.after(waitMs, () => void this.#check())
     })
@@ -137,7 +139,7 @@ export class NatsSupervisor implements LocalServer {
   async #reconcile(): Promise<void> {
     const { listen } = this.#deps
     const plan = this.#plan ?? null
-    if (this.#run?.plan === plan) return this.#watch(this.#run)
+    if (this.#currentRun?.plan === plan) return this.#checkRunningServer(this.#currentRun)
 
     await this.#stop()
     // A node without a plan looks for the program too, so that `problem` says whether it could run a server
@@ -151,11 +153,11 @@ export class NatsSupervisor implements LocalServer {
   async #start(plan: ServerPlan, program: string): Promise<void> {
     const { listen, secret, memoryBytes, clock, logger } = this.#deps
     const directory = writeServerFiles(plan, this.#deps)
-    await this.#ports.holdOnly([])
+    await this.#ports.releaseAll()
 
     const server = new ServerProcess({ program, directory, memoryBytes, logger })
     const startMs = clock.monotonicMs()
-    this.#run = {
+    this.#currentRun = {
       plan,
       server,
       credentials: natsCredentials(secret, plan.generationId),
@@ -166,21 +168,23 @@ export class NatsSupervisor implements LocalServer {
   }
 
   async #stop(): Promise<void> {
-    if (this.#run === null) return
-    await this.#run.server.stop()
+    if (this.#currentRun === null) return
+    await this.#currentRun.server.stop()
     // Two servers on one storage would damage it
-    if (this.#run.server.state !== 'ended') throw new Error('nats-server does not end, probably because its disk hangs')
-    this.#run = null
+    if (this.#currentRun.server.state !== 'ended')
+      throw new Error('nats-server does not end, probably because its disk hangs')
+    this.#currentRun = null
   }
 
   /** Throws if the server does not work. A failed server is stopped first, so that the next check starts a new one. */
-  async #watch(run: Run): Promise<void> {
+  async #checkRunningServer(run: Run): Promise<void> {
     const { listen, disk, directory, clock } = this.#deps
     const { server, plan } = run
     // While the disk is full, the server is left running: without JetStream, it still relays heartbeats
-    if (server.hasStorageFailed && freeBytesOf(disk, directory) < freeBytesMin) throw new Error('the disk is full')
+    const isDiskFull = server.hasStorageFailed && freeBytesOf(disk, directory) < freeBytesMin
+    if (isDiskFull) throw new Error('the disk is full')
 
-    const failure = await this.#failureOf(run)
+    const failure = await this.#findFailure(run)
     if (failure !== null) {
       await this.#stop()
       throw new Error(failure)
@@ -189,12 +193,12 @@ export class NatsSupervisor implements LocalServer {
     if (server.state !== 'ready') return
     // A single server does not listen for routes, so that port is reserved for a later generation
     if (plan.cluster === null) await this.#ports.holdOnly([routeAddress(listen)])
-    if (clock.monotonicMs() - run.startMs > restarts.quietMs) this.#failures = 0
+    if (clock.monotonicMs() - run.startMs > restartPolicy.quietMs) this.#failures = 0
     this.problem = null
   }
 
   /** Why the server has to be started again; null if it need not. */
-  async #failureOf(run: Run): Promise<string | null> {
+  async #findFailure(run: Run): Promise<string | null> {
     const { server } = run
     const nowMs = this.#deps.clock.monotonicMs()
     if (server.state === 'ended') return `nats-server has ended: ${server.endedBecause}`
@@ -202,14 +206,15 @@ export class NatsSupervisor implements LocalServer {
     if (server.state === 'starting')
       return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
 
-    const probe = (): Promise<boolean> => greets(clientAddress(locally(this.#deps.listen)), run.credentials)
-    const isHung = await run.probes.check(nowMs, this.#messagesFrom(run.plan.name), probe)
+    const serverAddress = clientAddress(locally(this.#deps.listen))
+    const probe = (): Promise<boolean> => sendsGreeting(serverAddress, run.credentials)
+    const isHung = await run.probes.check(nowMs, this.#countMessagesFrom(run.plan.name), probe)
     return isHung ? 'nats-server has stopped responding' : null
   }
 }
 
 /** Whether the server greets a client. NATS' monitoring port is not used, because it cannot demand a certificate. */
-async function greets(address: Address, credentials: Credentials): Promise<boolean> {
+async function sendsGreeting(address: Address, credentials: Credentials): Promise<boolean> {
   const socket = connect({ ...address, ...credentials, servername: memberName }).on('error', () => {})
   try {
     await once(socket, 'data', { signal: AbortSignal.timeout(probeEveryMs) })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { fittingState } from '../../../cluster/gossip/full-state.ts'
+import { encodeStatesWithin } from '../../../cluster/gossip/full-state.ts'
 import { decodeFullState } from '../../../protocols/alertmanager/cluster.ts'
 import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { seededRng } from '../../../src/core/base/rng.ts'
@@ -11,11 +11,11 @@ it('a state that is too large arrives in several exchanges', () => {
     { key: 'nfl', data },
     { key: 'sil', data: data.subarray(0, 0) },
   ]
-  expect(decodeFullState(fittingState(parts, data.length + 200, rng))[0]!.data).toHaveLength(data.length)
+  expect(decodeFullState(encodeStatesWithin(parts, data.length + 200, rng))[0]!.data).toHaveLength(data.length)
   const arrived = new Set<string>()
   let exchanges = 0
   for (; arrived.size < 1000 && exchanges < 50; exchanges++) {
-    const state = fittingState(parts, 5000, rng)
+    const state = encodeStatesWithin(parts, 5000, rng)
     expect(state.length).toBeLessThanOrEqual(5000)
     const part = decodeFullState(state)[0]!.data
     expect(splitDelimited(part, ({ message }) => arrived.add(Buffer.from(message).toString()))).toBe(part.length)

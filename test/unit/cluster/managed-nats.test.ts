@@ -160,7 +160,7 @@ it('a roster learns its own address once, and keeps the newest of the others', (
   roster.merge([contact(2, 'new', 2)])
   roster.merge([contact(2, 'old', 1), contact(1, 'before-a-restore', 7)])
 
-  expect(roster.all).toEqual([contact(1, '203.0.113.1', 8), contact(2, 'new', 2)])
+  expect(roster.allContacts).toEqual([contact(1, '203.0.113.1', 8), contact(2, 'new', 2)])
 })
 
 it.each([

@@ -115,7 +115,7 @@ describe('the choice of a node', () => {
       [
         [2, 3],
         [3, 2],
-      ].map((among) => hosts.placeFor(0, parseRow('1'), among)),
+      ].map((among) => hosts.chooseHost(0, parseRow('1'), among)),
     ).toEqual([node, node])
   })
 

@@ -31,7 +31,7 @@ it.each([
     diskOf: () => undefined,
     changeServers: vi.fn(),
   }
-  const greetings = { of: (node) => (down.includes(node) ? undefined : { problem: '' }) }
+  const greetings = { latestFrom: (node) => (down.includes(node) ? undefined : { problem: '' }) }
   const member = hiveMember({ membership, storage: { isOpen: true } } as never)
   const deps = { member, greetings, roster: { generation }, random: simulatedRandom(1) }
 
@@ -53,7 +53,7 @@ it('reports a move of NATS until the node has contact through the new servers', 
     slowPartOf: () => undefined,
   }
   const storage = { isOpen: true, saveRecords: async () => {} }
-  const greetings = { of: () => ({ problem: '', preparation: { id: next.id, isSaved: true } }) }
+  const greetings = { latestFrom: () => ({ problem: '', preparation: { id: next.id, isSaved: true } }) }
   const member = hiveMember({ membership, storage } as never)
   const changes = new ServerChanges({ member, roster, clock, greetings } as never)
   const progressAfter = async (ms) => {
