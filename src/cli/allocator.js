@@ -17,7 +17,7 @@ const youngSpaceFlag = '--max-semi-space-size=4'
 
 const servers = ['serve', 'start', 'try', 'alertmanager', 'pushgateway']
 /** The variable that marks a process which has already restarted itself. */
-const restarted = 'PROMHIVE_RESTARTED'
+const restartMarker = 'PROMHIVE_RESTARTED'
 
 /**
  * The variables to add to the environment of a command. The user's own settings win.
@@ -29,7 +29,9 @@ export function missingSettings(env, command = 'serve') {
   if (!servers.includes(command) && !command.startsWith('-')) return {}
   const missing = Object.fromEntries(Object.entries(allocatorSettings).filter(([name]) => !env[name]))
   const options = env['NODE_OPTIONS'] ?? ''
-  return /semi.space/.test(options) ? missing : { ...missing, NODE_OPTIONS: `${youngSpaceFlag} ${options}`.trim() }
+  // V8 accepts both `-` and `_` in the names of its flags
+  const setsYoungSpace = /semi.space/.test(options)
+  return setsYoungSpace ? missing : { ...missing, NODE_OPTIONS: `${youngSpaceFlag} ${options}`.trim() }
 }
 
 /**
@@ -53,7 +55,8 @@ export function applyMemorySettings() {
   // The flag has sized the main thread's heap by now, so reset it. Otherwise it would override the limits of other
   // threads, and make V8 refuse the cached compiled code
   const words = [...(process.env['NODE_OPTIONS'] ?? '').split(' '), ...process.execArgv]
-  if (words.findLast((word) => /max.semi.space/.test(word)) === youngSpaceFlag)
+  const effectiveFlag = words.findLast((word) => /max.semi.space/.test(word))
+  if (effectiveFlag === youngSpaceFlag)
     process.getBuiltinModule('node:v8').setFlagsFromString('--max-semi-space-size=0')
 }
 
@@ -61,15 +64,23 @@ function restartWithSettings() {
   const { env, argv, execArgv, execPath } = process
   // Restart only once, even if settings are still missing. From version 2.39, glibc removes its variables if the binary
   // of Node has capabilities, such as the one for binding port 443
-  if (restarted in env) return void delete env[restarted]
-  const missing = missingSettings(env, argv[2])
+  if (restartMarker in env) {
+    delete env[restartMarker]
+    return
+  }
+
+  const [, , command] = argv
+  const missing = missingSettings(env, command)
   if (process.platform !== 'linux' || Object.keys(missing).length === 0) return
-  // Do not restart if the process has inherited further file descriptors, which execve would close. Flags for Node
-  // prevent it too, because a debugger would lose the process
-  const hasDescriptors =
-    process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
-  if (hasDescriptors || execArgv.length > 0) return
+
+  // execve would close the further file descriptors that the process has inherited: an IPC channel, sockets of
+  // systemd, or a file such as /dev/fd/63 among the arguments
+  const namesDescriptor = argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
+  if (process.channel !== undefined || 'LISTEN_FDS' in env || namesDescriptor) return
+  // Flags for Node may have started a debugger, which would lose the process
+  if (execArgv.length > 0) return
   // Node's permission model may forbid execve
   if (Object.hasOwn(process, 'permission')) return
-  process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, ...missing, [restarted]: '1' })
+
+  process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, ...missing, [restartMarker]: '1' })
 }

@@ -1,17 +1,17 @@
-// The content of dist/, and whether it matches the sources. This file is plain JavaScript, like the launcher that
-// imports it.
+// Tells whether the built programs in dist/ match the sources. This file is plain JavaScript, like the launcher that
+// imports it. dist/ has these parts:
 //
 //   dist/inputs.json      [path from the root, size in bytes, time of change in ms] of every source file that the
 //                         programs were built from
 //   dist/cli/serve/       the server: main.cjs and what it loads later; thread.cjs
 //   dist/cli/tool/        the tools; thread.cjs
-//   dist/cli/amtool/      those for an Alertmanager
-//   dist/cli/alertmanager/, pushgateway/   those servers, and what they load later
+//   dist/cli/amtool/      `promhive amtool`
+//   dist/cli/alertmanager/, pushgateway/   these two servers, and what they load later
 //   dist/cli/sim/         the simulation
 //   dist/cli/try/         `promhive try`
 //   dist/cli/chaos/       `promhive chaos`
 //   dist/lib/             what other programs import, with its types (see libraries.ts)
-//   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs that of the thread that reads a bucket
+//   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs, the thread that reads a bucket
 // Beside each file: the code that V8 compiled (.code, see src/core/ports/node/load-built.js), and a table of source
 // places (.places). Directories have the same depth as in src/, so that relative paths to package.json or examples/ are
 // valid in both.
@@ -34,11 +34,13 @@ export function isBuilt(root) {
     if (thrown instanceof SyntaxError || /** @type {NodeJS.ErrnoException} */ (thrown).code === 'ENOENT') return false
     throw thrown
   }
-  if (statSync(`${root}/src/cli/serve`, { throwIfNoEntry: false }) === undefined) return true
-  const orNothing = { throwIfNoEntry: false }
+
+  const hasSources = statSync(`${root}/src/cli/serve`, { throwIfNoEntry: false }) !== undefined
+  if (!hasSources) return true
+
   return inputs.every(([path, size, mtimeMs]) => {
-    const now = statSync(`${root}/${path}`, orNothing)
-    return now !== undefined && now.size === size && now.mtimeMs === mtimeMs
+    const stats = statSync(`${root}/${path}`, { throwIfNoEntry: false })
+    return stats !== undefined && stats.size === size && stats.mtimeMs === mtimeMs
   })
 }
 

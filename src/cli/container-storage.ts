@@ -12,11 +12,19 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
   while (!existsSync(existing)) existing = dirname(existing)
   // `ifUsable` gives null if a file cannot be read, so there is no warning then
   const storage = ifUsable(() => temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')))
-  if (typeof storage === 'string')
+  if (storage !== null)
     logger.warn(
       { path: resolve(path), storage },
       'The data will be lost with this container: mount a named or persistent volume for it',
     )
+}
+
+/** Captures three fields of a line in mountinfo: the mounted directory, the mount point, and the file system's type. */
+const mountLine = /^\S+ \S+ \S+ (\S+) (\S+) .*? - (\S+)/gm
+
+/** mountinfo writes spaces and some other characters in octal, such as \040. */
+function unescapeOctal(text: string): string {
+  return text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
 }
 
 /**
@@ -25,18 +33,20 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
  * @param mountinfo the text of /proc/self/mountinfo; see proc_pid_mountinfo(5).
  */
 export function temporaryStorage(path: string, mountinfo: string): string | null {
-  // Finds the mount with the longest mount point that contains the path. mountinfo escapes spaces in octal: \040
-  let holder = { source: '', mountPoint: '/', type: '' }
-  for (const [, source, escaped, type] of mountinfo.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .*? - (\S+)/gm)) {
-    const mountPoint = escaped!.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
-    const holds = `${path}/`.startsWith(`${mountPoint}/`)
-    if (holds && mountPoint.length >= holder.mountPoint.length) holder = { source: source!, mountPoint, type: type! }
+  // Finds the mount with the longest mount point that contains the path
+  let mount = { source: '', mountPoint: '/', type: '' }
+  for (const [, source, escaped, type] of mountinfo.matchAll(mountLine)) {
+    const mountPoint = unescapeOctal(escaped!)
+    const containsPath = `${path}/`.startsWith(`${mountPoint}/`)
+    if (containsPath && mountPoint.length >= mount.mountPoint.length)
+      mount = { source: source!, mountPoint, type: type! }
   }
-  if (holder.mountPoint === '/') return "the container's own files"
-  if (holder.type === 'tmpfs') return 'memory'
-  if (/\/kubernetes\.io~empty-dir\//.test(holder.source)) return 'an emptyDir volume'
+
+  if (mount.mountPoint === '/') return "the container's own files"
+  if (mount.type === 'tmpfs') return 'memory'
+  if (/\/kubernetes\.io~empty-dir\//.test(mount.source)) return 'an emptyDir volume'
   // A container engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container
   // gets a new one
-  if (/\/volumes\/[0-9a-f]{64}(\/_data)?$/.test(holder.source)) return 'an anonymous volume'
+  if (/\/volumes\/[0-9a-f]{64}(\/_data)?$/.test(mount.source)) return 'an anonymous volume'
   return null
 }

@@ -11,8 +11,15 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 /** npm's package with the Node of this machine. Unlike the package `node`, it needs no install script. */
 const nodePackage = `node-linux-${process.arch}`
 
-/** @param {string} path */
-const quoted = (path) => (/^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`)
+/**
+ * Quotes a path for a POSIX shell, unless it has only harmless characters.
+ * @param {string} path
+ */
+function quoted(path) {
+  if (/^[\w@%+=:,./-]+$/.test(path)) return path
+  const escaped = path.replaceAll("'", "'\\''")
+  return `'${escaped}'`
+}
 
 /**
  * The command that installs a Node where this program finds it, which depends on how Promhive was installed; null if
@@ -21,12 +28,15 @@ const quoted = (path) => (/^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replac
 function installCommand() {
   if (!hasNodePackage()) return null
   const isLinux = process.platform === 'linux'
-  if (existsSync(join(root, 'package-lock.json'))) return isLinux ? `cd ${quoted(root)} && npm ci` : null
+  const isClone = existsSync(join(root, 'package-lock.json'))
+  if (isClone) return isLinux ? `cd ${quoted(root)} && npm ci` : null
+
   // The directory whose node_modules has this package: a project, or `lib` for a global installation
   const owner = join(root, '../..')
   if (existsSync(join(owner, 'package.json')))
     return `cd ${isLinux ? quoted(owner) : `"${owner}"`} && npm install node@24`
-  // Without links, the command `node` of the machine stays as it is
+
+  // --no-bin-links leaves the machine's command `node` as it is
   const isGlobal = isLinux && basename(owner) === 'lib'
   return isGlobal ? `npm install --global --prefix ${quoted(dirname(owner))} --no-bin-links ${nodePackage}@24` : null
 }
@@ -37,29 +47,31 @@ function installCommand() {
  */
 export async function runOnNewerNode(isLaunched) {
   // In the packages of a clone, or next to this package
-  const found = ['node_modules/.bin/node', `../${nodePackage}/bin/node`, '../node/bin/node']
+  const newerNode = ['node_modules/.bin/node', `../${nodePackage}/bin/node`, '../node/bin/node']
     .map((path) => join(root, path))
     .find((path) => existsSync(path))
-  if (found === undefined || isLaunched) {
+  if (newerNode === undefined || isLaunched) {
     const command = installCommand()
-    const other = command === null ? '' : `, or for Promhive alone with: ${command}`
-    console.error(
-      `promhive needs Node ${oldestNode} or newer, and this is ${process.version}. Install it from https://nodejs.org${other}`,
-    )
+    const alternative = command === null ? '' : `, or for Promhive alone with: ${command}`
+    const problem = `promhive needs Node ${oldestNode} or newer, and this is ${process.version}`
+    console.error(`${problem}. Install it from https://nodejs.org${alternative}`)
     process.exit(2)
   }
+
+  const [, , promhiveCommand] = process.argv
   // The IPC channel closes when this process is killed. The child then ends itself too: see promhive.js
-  const child = spawn(found, process.argv.slice(1), {
+  const child = spawn(newerNode, process.argv.slice(1), {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-    env: { ...process.env, ...missingSettings(process.env, process.argv[2]), PROMHIVE_LAUNCHED: '1' },
+    env: { ...process.env, ...missingSettings(process.env, promhiveCommand), PROMHIVE_LAUNCHED: '1' },
   })
   // The caller knows only this process, so its signals are passed on
   for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']))
     process.on(signal, () => child.kill(signal))
+
   /** @type {[code: number | null, signal: NodeJS.Signals | null]} */
   const [code, signal] = await new Promise((resolve, reject) => {
     child.once('error', reject)
-    child.once('exit', (...how) => resolve(how))
+    child.once('exit', (exitCode, exitSignal) => resolve([exitCode, exitSignal]))
   })
   // 137 is what shells report for a killed process
   process.exit(code ?? (signal === 'SIGKILL' ? 137 : 1))

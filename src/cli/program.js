@@ -12,19 +12,22 @@ import { loadProgram } from '../core/ports/node/load-built.js'
 const { existsSync } = process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 
-// V8 discards optimized code when the first ArrayBuffer is detached, so this does it before there is any
+// V8 discards optimized code when the first ArrayBuffer is detached, so this does it before there is such code
 detachFirstBuffer()
 
-const [command = 'serve', ...rest] = process.argv.slice(2)
+const [command = 'serve', ...args] = process.argv.slice(2)
 // V8 settings that favour little memory over speed
 if (command === 'alertmanager') setLightFlags()
 
 // Without a handler, an early SIGHUP would end the program. No reload is needed yet, because the configuration has not
 // been read
 if (isServe) process.on('SIGHUP', () => {})
-// The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
-if (isServe || command === 'try' || command === 'alertmanager' || command === 'pushgateway')
-  setInterval(() => {}, 2 ** 30)
+
+// Keep a server's process alive. The timers of Promhive's clock do not, and a starting server may wait for such a timer
+// before it has a worker or a socket.
+const isServer = isServe || ['try', 'alertmanager', 'pushgateway'].includes(command)
+const keepAliveMs = 2 ** 30
+if (isServer) setInterval(() => {}, keepAliveMs)
 
 /**
  * Reports an error of the system that no command expects, such as one while code is loaded. Other errors are bugs, and
@@ -36,6 +39,7 @@ function exitForSystemError(thrown) {
   const { syscall, code, detail, message } = /** @type {NodeJS.ErrnoException & { detail?: { errno?: string } }} */ (
     thrown
   )
+  // Node's errors have the name of the errno in `code`, and Promhive's errors in `detail`
   const errno = syscall === undefined ? detail?.errno : code
   if (!errno) throw thrown
   const remedy = errno === 'EMFILE' ? '. Raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)' : ''
@@ -43,6 +47,7 @@ function exitForSystemError(thrown) {
   process.exit(1)
 }
 
+// The package's directory, without the final slash
 const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
 let built = false
 try {
@@ -95,21 +100,21 @@ promhive <command> --help describes a command. Others are completion, for shells
 const load = (name) => loadProgram(`${programs}${name}/${main}`)
 
 async function run() {
-  if (command === 'start') return (await load('serve')).start(rest, threads)
-  if (isServe) return (await load('serve')).serve(command === 'serve' ? rest : [command, ...rest], threads)
-  if (command === 'pushgateway') return (await load('pushgateway')).pushgateway(rest)
-  if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(rest)
-  if (command === 'try') return (await load('try')).trial(rest)
-  if (command === 'tool') return (await load('tool')).tool(rest)
-  if (command === 'cluster') return (await load('tool')).cluster(rest)
+  if (command === 'start') return (await load('serve')).start(args, threads)
+  if (isServe) return (await load('serve')).serve(command === 'serve' ? args : [command, ...args], threads)
+  if (command === 'pushgateway') return (await load('pushgateway')).pushgateway(args)
+  if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(args)
+  if (command === 'try') return (await load('try')).trial(args)
+  if (command === 'tool') return (await load('tool')).tool(args)
+  if (command === 'cluster') return (await load('tool')).cluster(args)
   if (['init', 'add', 'remove', 'list', 'status', 'dismiss', 'check'].includes(command))
-    return (await load('tool')).setup(command, rest)
-  if (command === 'join') return (await load('tool')).join(rest)
-  if (command === 'migrate') return (await load('tool')).migrate(rest)
-  if (command === 'completion') return (await load('tool')).completion(rest, load)
-  if (command === 'amtool') return (await load('amtool')).amtool(rest)
-  if (command === 'sim') return (await load('sim')).sim(rest)
-  if (command === 'chaos') return (await load('chaos')).chaos(rest)
+    return (await load('tool')).setup(command, args)
+  if (command === 'join') return (await load('tool')).join(args)
+  if (command === 'migrate') return (await load('tool')).migrate(args)
+  if (command === 'completion') return (await load('tool')).completion(args, load)
+  if (command === 'amtool') return (await load('amtool')).amtool(args)
+  if (command === 'sim') return (await load('sim')).sim(args)
+  if (command === 'chaos') return (await load('chaos')).chaos(args)
   if (isHelp) {
     console.log(usage)
     return 0

@@ -14,16 +14,23 @@ for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () =>
 // own handler, exit with the code that the signal's default action would give
 if (process.pid === 1) {
   for (const [signal, exitCode] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
-    process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(exitCode))
+    process.on(signal, () => {
+      const isOnlyHandler = process.listenerCount(signal) === 1
+      if (isOnlyHandler) process.exit(exitCode)
+    })
 }
 
 const isLaunched = process.env['PROMHIVE_LAUNCHED'] !== undefined
 if (isLaunched) {
-  // Set by newer-node.js, whose process the user knows. If that process is killed, this one must end as well
+  // newer-node.js has started this process as its child. If the parent is killed, this process must end as well.
   delete process.env['PROMHIVE_LAUNCHED']
   process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'))
   process.channel?.unref()
 }
 
-if (isNewEnough(process.versions.node)) await import('./program.js')
-else await (await import('./newer-node.js')).runOnNewerNode(isLaunched)
+if (isNewEnough(process.versions.node)) {
+  await import('./program.js')
+} else {
+  const { runOnNewerNode } = await import('./newer-node.js')
+  await runOnNewerNode(isLaunched)
+}

@@ -22,7 +22,7 @@ import { defaultRuleFlags } from '../../src/alerting/rules/options.ts'
 import { Alertmanager } from '../../actors/alertmanager/alertmanager.ts'
 import { Allowance } from '../../src/analysis/backtest/allowance.ts'
 import { backtest } from '../../src/analysis/backtest/backtest.ts'
-import { vectorsOf } from '../../src/analysis/backtest/slot-results.ts'
+import { vectorsByStep } from '../../src/analysis/backtest/slot-results.ts'
 import { instantAt } from '../../src/analysis/backtest/source.ts'
 import { openNotifications, openSilences } from '../support/alertmanager/shared-state.ts'
 import { alertSamples, groupsOf, memoryServer, routesOf, storedAlertSamples } from '../support/alertmanager/backtest.ts'
@@ -152,7 +152,7 @@ async function live(server, storage, random) {
     store: memoryRuleStore(),
     query: (expr, ms) =>
       server.source(expr, instantAt(ms), 0).then(
-        (found) => vectorsOf(found, ms, 0, 1)[0],
+        (found) => vectorsByStep(found, ms, 0, 1)[0],
         (thrown) => (failures++, Promise.reject(thrown)),
       ),
     selectLast: async () => ({ labels: [], times: new Float64Array(), values: new Float64Array() }),

@@ -26,14 +26,15 @@ export class Allowance {
   /** When the backtest last continued after a pause, on the monotonic clock. */
   #resumedMs: number
   #periods = 0
-  /** The characters of all labels and annotations that `keepText` has counted. */
-  #text = 0
+  /** The characters of all labels and annotations that `countText` has counted. */
+  #textLength = 0
 
   constructor(timeoutMs: number, monotonicMs: () => number, signal: Cancellation) {
     this.monotonicMs = monotonicMs
     this.#timeoutMs = timeoutMs
     this.#signal = signal
-    this.#startedMs = this.#resumedMs = monotonicMs()
+    this.#startedMs = monotonicMs()
+    this.#resumedMs = this.#startedMs
   }
 
   /**
@@ -48,7 +49,10 @@ export class Allowance {
       throw new BacktestRefusal(
         `within ${printDuration(this.#timeoutMs)}: choose a shorter range, fewer rules or fewer series`,
       )
-    return nextTurn().then(() => void (this.#resumedMs = this.monotonicMs()))
+
+    return nextTurn().then(() => {
+      this.#resumedMs = this.monotonicMs()
+    })
   }
 
   /** For work that cannot await `pace`: throws if the thread has been blocked for too long. */
@@ -57,23 +61,24 @@ export class Allowance {
       throw new BacktestRefusal('these templates: they take too long')
   }
 
-  /** To be called after waiting for something else, so that the wait does not count as blocking. */
-  resumed(): void {
+  /** Call this after waiting for a query. At most one time slice of the wait then counts as blocking the thread. */
+  endWait(): void {
     this.#resumedMs = Math.max(this.#resumedMs, this.monotonicMs() - sliceMs)
   }
 
   /** Counts one period in which an alert was active against the limit. */
-  keepPeriod(): void {
-    if (++this.#periods > backtestLimits.periodsMax)
+  countPeriod(): void {
+    this.#periods++
+    if (this.#periods > backtestLimits.periodsMax)
       throw new BacktestRefusal(
         `alerts that become active more than ${backtestLimits.periodsMax} times: choose a shorter range`,
       )
   }
 
   /** Counts labels or annotations that stay in memory. */
-  keepText(pairs: readonly string[]): void {
-    for (const text of pairs) this.#text += text.length
-    if (this.#text > backtestLimits.textMax)
+  countText(pairs: readonly string[]): void {
+    for (const text of pairs) this.#textLength += text.length
+    if (this.#textLength > backtestLimits.textMax)
       throw new BacktestRefusal(
         `alerts with more than ${backtestLimits.textMax >> 20} MiB of labels and annotations: choose a shorter range`,
       )

@@ -7,7 +7,7 @@
 // and memory of a backtest, and its `pace` lets other work run.
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import type { Result } from '../../core/base/result.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
 import type { Scope } from '../../core/model/scope.ts'
@@ -26,7 +26,7 @@ import { Coverage } from './coverage.ts'
 import { replayNotifications, type Routing } from './notification-replay.ts'
 import { otherAlerts } from './other-alerts.ts'
 import { RuleReplay, type Posting, type ScheduledRule } from './rule-replay.ts'
-import { evaluationFailure, type Diagnose, type Source } from './source.ts'
+import { evaluationFailure, stepCount, type Diagnose, type Source } from './source.ts'
 
 /** The server on which the rules would have run. */
 export type BacktestedServer = Readonly<{
@@ -52,7 +52,7 @@ export type BacktestOptions = Readonly<{
    * one Alertmanager, without the global `alert_relabel_configs`.
    */
   routing: Result<Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>>
-  /** Only alerts within it are routed, because routes for other labels may be those of other tenants. */
+  /** Only alerts within this scope are routed, because routes for other labels may belong to other tenants. */
   scope?: Scope | undefined
   /** Limits the evaluations of all rules together. */
   evaluationsMax: number
@@ -68,10 +68,7 @@ export async function backtest(
   const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
   if (scheduled.length === 0) throw new PromhiveError('BAD_REQUEST', 'cannot backtest: there is no alerting rule')
 
-  const evaluations = scheduled.reduce(
-    (sum, { slots }) => sum + Math.floor((slots.endMs - slots.startMs) / slots.stepMs) + 1,
-    0,
-  )
+  const evaluations = scheduled.reduce((sum, { slots }) => sum + stepCount(slots), 0)
   if (evaluations > options.evaluationsMax) {
     const what = `${evaluations} evaluations in ${printDuration(endMs - startMs)}`
     throw new BacktestRefusal(`${what}: the limit is ${options.evaluationsMax}. Choose a shorter range or fewer rules`)
@@ -106,11 +103,8 @@ export async function backtest(
     return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${problem}`] }
 
   const fullRouting = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
-  return {
-    ...replayed,
-    notifications: await notificationsOf(replays, fullRouting, options, server, allowance, warnings),
-    warnings,
-  }
+  const notifications = await routeAlerts(replays, fullRouting, options, server, allowance, warnings)
+  return { ...replayed, notifications, warnings }
 }
 
 /** The alerting rules of a group, with their evaluation times (`slots`). */
@@ -126,13 +120,14 @@ export function schedule(
   // The phase depends on the group's name and file. `sharedFile` is the file's name as all nodes of a hive know it.
   const namesakes = server.groups.filter(({ name }) => name === group.name)
   const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
-  const phaseMs =
-    running === undefined
-      ? 0
-      : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
+  let phaseMs = 0
+  if (running !== undefined) {
+    const file = server.isHive ? sharedFile(running.file) : running.file
+    phaseMs = groupPhaseMs(file, group.name, stepMs)
+  }
 
-  // From the first evaluation at or after the start of the range
-  const slots = { startMs: slotBefore(range.startMs - 1, stepMs, phaseMs) + stepMs, endMs: range.endMs, stepMs }
+  const lastSlotBeforeRangeMs = slotBefore(range.startMs - 1, stepMs, phaseMs)
+  const slots = { startMs: lastSlotBeforeRangeMs + stepMs, endMs: range.endMs, stepMs }
   const queryOffsetMs = group.queryOffsetMs ?? global.ruleQueryOffsetMs
   return group.rules.flatMap((options) =>
     options.kind === 'alert'
@@ -143,20 +138,20 @@ export function schedule(
 
 /**
  * What the notifier does to the labels of an alert: it adds external labels, applies `alert_relabel_configs`, and then
- * `own`, the relabelling for one Alertmanager. The function returns null for a dropped alert.
+ * the relabelling for one Alertmanager. The returned function gives null for a dropped alert.
  */
-function relabelling({ alerting }: BacktestedServer['config'], own: Relabel | null): Relabel {
+function relabelling({ alerting }: BacktestedServer['config'], relabelForAlertmanager: Relabel | null): Relabel {
   const compiled = compileRelabel(alerting.alertRelabelConfigs)
   return (labels) => {
     const alert = { labels, annotations: [], startsAtMs: 0, endsAtMs: 0, generatorUrl: '' }
-    const [sent] = relabelAlerts([alert], alerting.externalLabels, (all) => compiled.apply(all))
+    const [sent] = relabelAlerts([alert], alerting.externalLabels, (allLabels) => compiled.apply(allLabels))
     if (sent === undefined) return null
-    return own === null ? sent.labels : own(sent.labels)
+    return relabelForAlertmanager === null ? sent.labels : relabelForAlertmanager(sent.labels)
   }
 }
 
 /** Replays the alerts through the routes, together with those of other rules. Adds to `warnings` what is left out. */
-async function notificationsOf(
+async function routeAlerts(
   replays: readonly RuleReplay[],
   routing: Routing,
   { startMs, endMs, scope }: BacktestOptions,
@@ -164,53 +159,51 @@ async function notificationsOf(
   allowance: Allowance,
   warnings: string[],
 ): Promise<NotificationBacktest> {
+  const isInScope = (labels: Labels): boolean => scope?.includes(labels) ?? true
+
   // The labels of each alert after relabelling; null if it is dropped
   const sentAs = new Map<Labels, Labels | null>()
   const postings: Posting[] = []
   for (const posting of replays.flatMap((replay) => replay.postings)) {
     if (!sentAs.has(posting.labels)) sentAs.set(posting.labels, routing.relabel(posting.labels))
     const labels = sentAs.get(posting.labels)!
-    if (labels !== null && (scope?.includes(labels) ?? true)) postings.push({ ...posting, labels })
+    if (labels !== null && isInScope(labels)) postings.push({ ...posting, labels })
     await allowance.pace()
   }
 
   const sent = [...sentAs.values()].filter((labels) => labels !== null)
-  // The replayed alerts that are routed, as opposed to the alerts of other rules
-  const own = sent.filter((labels) => scope?.includes(labels) ?? true)
-  if (sent.length < sentAs.size) warnings.push(`alert_relabel_configs drops ${sentAs.size - sent.length} of the alerts`)
-  if (own.length < sent.length)
-    warnings.push(
-      `Notifications are not shown for ${sent.length - own.length} of the alerts, which lack the labels ${scope!.text}`,
-    )
-  if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
+  const backtestedAlerts = sent.filter(isInScope)
+  const dropped = sentAs.size - sent.length
+  const outOfScope = sent.length - backtestedAlerts.length
+  if (dropped > 0) warnings.push(`alert_relabel_configs drops ${dropped} of the alerts`)
+  if (outOfScope > 0)
+    warnings.push(`Notifications are not shown for ${outOfScope} of the alerts, which lack the labels ${scope!.text}`)
+  if (backtestedAlerts.length === 0) return { origin: routing.origin, receivers: [], first: [] }
 
   // Alerts of other rules may inhibit the replayed ones or share their groups, so they are read from the series ALERTS.
-  // Stored alerts of the replayed rules are skipped, or they would count twice. The metric name is '', because the
-  // labels of an alert have none.
-  const replaced = replays.map(({ alerting }) => writtenMatchers(alerting, ''))
+  // Stored alerts of the replayed rules are skipped, or they would count twice.
+  const noMetricName = ''
+  const matchersByRule = replays.map(({ alerting }) => writtenMatchers(alerting, noMetricName))
   const isReplaced = (labels: Labels): boolean =>
-    replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
+    matchersByRule.some((matchers) => matchers.every(({ name, value }) => labelValue(labels, name) === value))
   const { resendDelayMs, source } = server
   const query = {
     startMs,
     endMs,
-    own,
+    backtestedAlerts,
     isReplaced,
     routing,
     intervalMs: server.config.global.evaluationIntervalMs,
     resendDelayMs,
   }
 
-  // The postings of the other alerts; or the error message if their query has failed; or null if there are too many
-  const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
-  const isKnown = Array.isArray(others)
-  if (!isKnown)
-    warnings.push(
-      `Inhibition by and grouping with the alerts of other rules are left out: ${others ?? 'there are too many'}`,
-    )
-
-  return replayNotifications(
-    { startMs, endMs, routing, postings: isKnown ? postings.concat(others) : postings, own },
-    allowance,
+  const { value: otherPostings, problem } = await otherAlerts(query, source, allowance).then(
+    (found) => (found === null ? failure('there are too many') : success(found)),
+    (thrown: unknown) => failure(evaluationFailure(thrown)),
   )
+  if (problem !== null)
+    warnings.push(`Inhibition by and grouping with the alerts of other rules are left out: ${problem}`)
+
+  const allPostings = problem === null ? postings.concat(otherPostings) : postings
+  return replayNotifications({ startMs, endMs, routing, postings: allPostings, backtestedAlerts }, allowance)
 }

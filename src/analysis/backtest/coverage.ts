@@ -35,7 +35,7 @@ export class Coverage {
   /** The times (steps) at which selectors are checked for samples. */
   readonly #grid: Grid
   /** The cache of `#firstResultMs`, by query. */
-  readonly #firstResults = new Map<string, number>()
+  readonly #firstResults = new Map<string, number | null>()
   readonly #beginnings: Beginning[] = []
   /** Failed queries that `check` has yet to report. */
   readonly #failures: string[] = []
@@ -52,8 +52,8 @@ export class Coverage {
   }
 
   /**
-   * Returns a warning for each selector of a rule that has no samples. Without such a warning, checks whether something
-   * else keeps the rule from having a result. Also notes when each selector's samples begin, for `lateWarnings`.
+   * Returns a warning for each selector of a rule that has no samples. If there is no such warning, it checks whether
+   * something else keeps the rule from firing. It also notes when each selector's samples begin, for `lateWarnings`.
    * @param mayBeEmpty whether an empty selector is intended, as in an `absent` that has fired.
    */
   async check(rule: string, expr: Expr, mayBeEmpty: boolean): Promise<string[]> {
@@ -62,15 +62,15 @@ export class Coverage {
       // Metrics such as ALERTS have series only while something is wrong
       if (usuallyEmpty.has(name)) continue
       const firstMs = await this.#firstResultMs(selector)
-      if (firstMs !== Infinity) this.#beginnings.push({ rule, selector, firstMs })
-      else if (await this.#wouldBeRecorded(name, new Set())) {
+      if (firstMs !== null) {
+        this.#beginnings.push({ rule, selector, firstMs })
+      } else if (await this.#wouldBeRecorded(name, new Set())) {
         this.unrecorded.add(selector)
         warnings.push(`${rule}: ${selector} has no samples in this time. A backtest does not evaluate recording rules`)
       } else if (!mayBeEmpty) {
         const diagnosis = await this.#diagnose(selector)
-        warnings.push(
-          `${rule}: ${selector} has no samples in this time${diagnosis === null ? '' : `. ${diagnosis.message}`}`,
-        )
+        const explanation = diagnosis === null ? '' : `. ${diagnosis.message}`
+        warnings.push(`${rule}: ${selector} has no samples in this time${explanation}`)
       }
     }
     for (const failure of this.#failures.splice(0)) warnings.push(`${rule}: ${failure}`)
@@ -86,9 +86,9 @@ export class Coverage {
 
   /** Asks the server why an expression is empty. Errors give null, because a backtest is valid without the answer. */
   async #diagnose(expr: string, timeMs = this.#subject.endMs): Promise<QueryDiagnosis | null> {
-    const found = await this.#server.diagnose?.(expr, timeMs).catch(() => null)
-    // Like the other warnings, it has no final full stop
-    return found ? { ...found, message: found.message.replace(/\.$/, '') } : null
+    const diagnosis = await this.#server.diagnose?.(expr, timeMs).catch(() => null)
+    // The message becomes a warning, and warnings have no final full stop
+    return diagnosis ? { ...diagnosis, message: diagnosis.message.replace(/\.$/, '') } : null
   }
 
   /**
@@ -98,20 +98,21 @@ export class Coverage {
   lateWarnings(): string[] {
     const { startMs, endMs } = this.#subject
     const { stepMs } = this.#grid
-    const covered = (firstMs: number): string =>
+    const describeCoverage = (firstMs: number): string =>
       `only in the last ${printDuration(endMs - firstMs + stepMs)} of ${printDuration(endMs - startMs)}`
     const describe = ({ rule, selector, firstMs }: Beginning): string =>
-      `${rule}: ${selector} has samples ${covered(firstMs)}`
+      `${rule}: ${selector} has samples ${describeCoverage(firstMs)}`
 
     const late = this.#beginnings.filter(({ firstMs }) => firstMs > this.#grid.startMs)
-    if (late.length < 2 || late.length < this.#beginnings.length) return late.map(describe)
+    const areAllLate = late.length === this.#beginnings.length
+    if (late.length < 2 || !areAllLate) return late.map(describe)
 
-    // All selectors begin late: one warning covers them, and only those that begin later still get their own
+    // One warning covers all selectors. A selector that begins even later than the others gets a separate one.
     const earliestMs = late.reduce((least, { firstMs }) => Math.min(least, firstMs), Infinity)
     // The first scrapes of different targets may fall into neighbouring steps
     const later = late.filter(({ firstMs }) => firstMs > earliestMs + stepMs)
     return [
-      `All metrics of these rules have samples ${covered(earliestMs)}. Choose a shorter time range`,
+      `All metrics of these rules have samples ${describeCoverage(earliestMs)}. Choose a shorter time range`,
       ...later.map(describe),
     ]
   }
@@ -127,37 +128,43 @@ export class Coverage {
     for (const rule of this.#subject.groups.flatMap(({ rules }) => rules)) {
       if (rule.kind !== 'record' || rule.name !== name) continue
       const outputSelector = printLabels(labelsFrom([...labelPairs(rule.labels), [metricNameLabel, name]]))
-      if ((await this.#firstResultMs(outputSelector)) !== Infinity) continue
+      if ((await this.#firstResultMs(outputSelector)) !== null) continue
 
       const { expr } = readExpression(rule.expr, this.#server.features)
-      // A scalar always has a result, and `group` does not accept it
+      // A scalar always has a result, and `#firstResultMs` cannot query it, because `group()` needs a vector
       if (valueType(expr) === 'scalar') return true
-      if ((await this.#firstResultMs(printExpr(expr))) !== Infinity) return true
-      for (const [selector, input] of plainSelectors(expr))
-        if ((await this.#firstResultMs(selector)) === Infinity && (await this.#wouldBeRecorded(input, visited)))
-          return true
+      if ((await this.#firstResultMs(printExpr(expr))) !== null) return true
+
+      for (const [selector, inputName] of plainSelectors(expr)) {
+        const isInputMissing = (await this.#firstResultMs(selector)) === null
+        if (isInputMissing && (await this.#wouldBeRecorded(inputName, visited))) return true
+      }
     }
     return false
   }
 
-  /** The first step at which a query has a result; Infinity if there is none. */
-  async #firstResultMs(query: string): Promise<number> {
-    const known = this.#firstResults.get(query)
-    if (known !== undefined) return known
+  /** The first step at which a query has a result; null if there is none. */
+  async #firstResultMs(query: string): Promise<number | null> {
+    const cached = this.#firstResults.get(query)
+    if (cached !== undefined) return cached
 
     // Lets other work run, and throws if the backtest has timed out or was canceled
     await this.#allowance.pace()
+
+    // `group()` reduces the result to one series
+    const seriesMax = 1
     const firstIn = (grid: Grid): Promise<number | undefined> =>
-      this.#server.source(`group(${query})`, grid, 1).then(
+      this.#server.source(`group(${query})`, grid, seriesMax).then(
         ([series]) => series?.timesMs[0],
         (thrown: unknown) => {
-          // The replay is valid without the answer, so this warning replaces those about missing or late samples
+          // The replay is valid without the answer. So report the failure, and assume samples from the start, which
+          // avoids further warnings about this query.
           this.#failures.push(`cannot check whether ${query} has samples: ${messageOf(thrown)}`)
           return grid.startMs
         },
       )
     // Most selectors have samples from the start, which spares the query over the whole range
-    const firstMs = (await firstIn(instantAt(this.#grid.startMs))) ?? (await firstIn(this.#grid)) ?? Infinity
+    const firstMs = (await firstIn(instantAt(this.#grid.startMs))) ?? (await firstIn(this.#grid)) ?? null
     this.#firstResults.set(query, firstMs)
     return firstMs
   }

@@ -49,28 +49,29 @@ export type NotificationReplay = Readonly<{
   startMs: number
   endMs: number
   routing: Routing
-  /** What the rules have sent, both the backtested and the other ones. The labels are those after relabelling. */
+  /** The alerts that the backtested rules and other rules have sent, each with its time, and after relabelling. */
   postings: readonly Posting[]
   /** The alerts of the backtest. Notifications without any of them do not count. */
-  own: readonly Labels[]
+  backtestedAlerts: readonly Labels[]
 }>
 
 /** The result lists this many of the earliest notifications. Later ones are only counted. */
 const listedMax = 1_000
 const defaultRetentionMs = 120 * 3_600_000
 const maintenanceMs = 3_600_000
+/** The owner of the configuration file, and the owner of a configuration that was saved without a tenant. */
+const fileOwner = null
+const noTenant = ''
 
-/**
- * The configurations that apply to any of these alerts. The owner null stands for the configuration file.
- * `effectiveRouting` adds the `tree` of routes and the inhibit rules.
- */
+/** The configurations that apply to any of these alerts, each with its `tree` of routes and its inhibit rules. */
 export function configsFor(
   alerts: readonly Labels[],
   { config: file, saved = new Map(), tenancy = noTenancy }: Routing,
 ) {
-  const owners = new Set<ConfigOwner>([null, '', ...alerts.map((labels) => labelValue(labels, tenancy.label))])
+  const tenants = alerts.map((labels) => labelValue(labels, tenancy.label))
+  const owners = new Set<ConfigOwner>([fileOwner, noTenant, ...tenants])
   return [...owners].flatMap((owner) => {
-    const config = owner === null ? file : saved.get(owner)
+    const config = owner === fileOwner ? file : saved.get(owner)
     return config === undefined ? [] : [{ owner, config, ...effectiveRouting(config, owner, tenancy) }]
   })
 }
@@ -79,58 +80,64 @@ export async function replayNotifications(
   replay: NotificationReplay,
   allowance: Allowance,
 ): Promise<NotificationBacktest> {
-  const { startMs, endMs, routing, own } = replay
+  const { startMs, endMs, routing, backtestedAlerts } = replay
   // As the clock advances, it lets pending promises settle, and `pace` lets the server's other work run
   const clock = simulatedClock(startMs, async () => {
     await afterPromises()
     await allowance.pace()
   })
-  const ownKeys = new Set(own.map(labelsKey))
-  const first: BacktestNotification[] = []
-  const configs = configsFor(own, routing).map((one) => {
-    const outlines = (one.owner === null ? routing.receivers : undefined) ?? one.config.receivers
-    return {
-      ...one,
-      receivers: new Map(outlines.map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)])),
-    }
+
+  const backtestedKeys = new Set(backtestedAlerts.map(labelsKey))
+  const firstNotifications: BacktestNotification[] = []
+  const configs = configsFor(backtestedAlerts, routing).map((entry) => {
+    const replacements = entry.owner === fileOwner ? routing.receivers : undefined
+    const outlines = replacements ?? entry.config.receivers
+    const receivers = new Map(
+      outlines.map((options) => [options.name, countingReceivers(options, clock, backtestedKeys, firstNotifications)]),
+    )
+    return { ...entry, receivers }
   })
-  const alertmanager = openAlertmanager(
-    routing,
-    (config) => configs.find((one) => one.config === config)!.receivers,
-    clock,
-  )
+  const receiversOf = (config: AlertmanagerConfig) => configs.find((entry) => entry.config === config)!.receivers
+  const alertmanager = openAlertmanager(routing, receiversOf, clock)
   for (const { config, owner } of configs) alertmanager.apply(config, owner)
+
   // Post in the order of time. Each request has the alerts that one rule has sent at one time.
-  const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
-  for (let from = 0, to = 0; from < due.length; from = to) {
-    const { atMs, rule } = due[from]!
-    while (due[to]?.atMs === atMs && due[to]!.rule === rule) to++
+  const postings = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
+  for (let from = 0, to = 0; from < postings.length; from = to) {
+    const { atMs, rule } = postings[from]!
+    while (postings[to]?.atMs === atMs && postings[to]!.rule === rule) to++
     // A flush that is due at this time comes first, because a real evaluation takes a moment
     if (atMs > clock.nowMs()) await clock.advance(atMs - clock.nowMs())
     alertmanager.post(
-      due.slice(from, to).map(({ labels, startsAtMs, endsAtMs }) => {
+      postings.slice(from, to).map(({ labels, startsAtMs, endsAtMs }) => {
         return { labels, annotations: [], startsAt: momentOf(startsAtMs), endsAt: momentOf(endsAtMs), generatorUrl: '' }
       }),
     )
   }
   await clock.advance(endMs - clock.nowMs())
+
   // The receivers to which the backtest's alerts are routed, also those that got no notification
   const reached = configs.flatMap(({ tree, receivers }) => {
-    const names = new Set(own.flatMap((labels) => tree.match(labels).map(({ receiver }) => receiver)))
+    const routes = backtestedAlerts.flatMap((labels) => tree.match(labels))
+    const names = new Set(routes.map(({ receiver }) => receiver))
     return Array.from(names, (name) => ({ name, integrations: receivers.get(name)!.map(({ counts }) => counts) }))
   })
-  return { origin: routing.origin, receivers: reached.sort((a, b) => compareText(a.name, b.name)), first }
+  return {
+    origin: routing.origin,
+    receivers: reached.sort((a, b) => compareText(a.name, b.name)),
+    first: firstNotifications,
+  }
 }
 
 type CountingReceiver = Receiver &
   Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
 
-/** Stand-ins for the integrations of a receiver. They count the notifications, and append the earliest to `first`. */
+/** Stand-ins for the integrations of a receiver. They count the notifications, and append the first ones to a list. */
 function countingReceivers(
   options: ReceiverOutline,
   clock: Clock,
-  ownKeys: ReadonlySet<string>,
-  first: BacktestNotification[],
+  backtestedKeys: ReadonlySet<string>,
+  firstNotifications: BacktestNotification[],
 ): CountingReceiver[] {
   return integrationsOf(options).flatMap(([integration, entries]) =>
     entries.map(({ send_resolved }, index): CountingReceiver => {
@@ -139,9 +146,9 @@ function countingReceivers(
         const firing = alerts.filter(({ status }) => status === 'firing').length
         counts.notifications++
         if (firing === 0) counts.resolved++
-        if (first.length >= listedMax) return
+        if (firstNotifications.length >= listedMax) return
         const resolved = alerts.length - firing
-        first.push({
+        firstNotifications.push({
           atMs,
           receiver,
           integration: counts.integration,
@@ -157,7 +164,7 @@ function countingReceivers(
         sendResolved: send_resolved,
         counts,
         async send(notification) {
-          if (notification.alerts.some(({ labels }) => ownKeys.has(labelsKey(labels)))) count(notification)
+          if (notification.alerts.some(({ labels }) => backtestedKeys.has(labelsKey(labels)))) count(notification)
           // Take 1 ms, as a real notification ends after its flush. That decides at which flush `repeat_interval` ends.
           await clock.sleep(1)
           return { kind: 'sent' }
@@ -168,18 +175,17 @@ function countingReceivers(
   )
 }
 
-/**
- * An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. A limit of 0 means
- * none.
- */
+/** An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. */
 function openAlertmanager(
   routing: Routing,
   receiversOf: (config: AlertmanagerConfig) => ReadonlyMap<string, readonly Receiver[]>,
   clock: Clock,
 ): Alertmanager {
   const metrics = new MetricsRegistry()
-  const random = simulatedRandom(1)
-  const state = {
+  const seed = 1
+  const random = simulatedRandom(seed)
+  const noLimit = 0
+  const storeOptions = {
     clock,
     logger,
     metrics,
@@ -194,7 +200,7 @@ function openAlertmanager(
       peerTimeoutMs: 0,
       startDelayMs: 0,
       sweepIntervalMs: maintenanceMs,
-      alertsPerNameMax: 0,
+      alertsPerNameMax: noLimit,
       groupKeysInMetrics: false,
       alertNamesInMetrics: false,
     },
@@ -205,8 +211,14 @@ function openAlertmanager(
       metrics,
       notificationMetrics: new NotificationMetrics(metrics, { receiverNames: false }),
       runtime: new ActorRuntime({ clock, random, logger, metrics }),
-      silences: new SilenceStore({ ...state, random, silencesMax: 0, silenceBytesMax: 0, isLabelName: () => true }),
-      log: new NotificationStore(state),
+      silences: new SilenceStore({
+        ...storeOptions,
+        random,
+        silencesMax: noLimit,
+        silenceBytesMax: noLimit,
+        isLabelName: () => true,
+      }),
+      log: new NotificationStore(storeOptions),
       peer: lonePeer,
       events: null,
       tenancy: () => routing.tenancy ?? noTenancy,

@@ -13,7 +13,7 @@ import type { QueryVector } from '../../alerting/rules/querying.ts'
 import { labelsMap } from '../../alerting/template/alert-template.ts'
 import { defaultExpandLimits, type ExpandLimits } from '../../alerting/template/expand.ts'
 import { BacktestRefusal, type Allowance } from './allowance.ts'
-import { slotResults, vectorsOf, type SlotResult } from './slot-results.ts'
+import { slotResults, vectorsByStep, type SlotResult } from './slot-results.ts'
 import { evaluationFailure, instantAt, type Grid, type Source } from './source.ts'
 
 /** The settings of the server on which the rules would have run. */
@@ -30,15 +30,15 @@ export type ScheduledRule = Readonly<{
 
 /** An alert as it was sent to the Alertmanager at `atMs`. The alerts of one `rule` and time are sent in one request. */
 export type Posting = {
-  /** Only compared by identity, to find the postings of the same rule. */
-  readonly rule: unknown
+  /** The replayed rule, or the name of another rule. It is only compared, to find the postings of the same rule. */
+  readonly rule: ScheduledRule | string
   readonly atMs: number
   readonly labels: Labels
   readonly startsAtMs: number
   endsAtMs: number
 }
 
-/** One time in which an alert was active. `firedAtMs` and `endedAtMs` are null until it has fired or ended. */
+/** A span of time in which an alert was active. `firedAtMs` and `endedAtMs` are null until it has fired or ended. */
 type Period = { -readonly [K in keyof AlertPeriod]: AlertPeriod[K] }
 
 /** These limits are lower than for rule files, because everybody with read access may run a backtest. */
@@ -47,11 +47,12 @@ const templateLimits: ExpandLimits = {
   outputMax: 16 << 10,
   resultMax: 16 << 10,
   stepsMax: 100_000,
+  // The queries that one template may run
   questionsMax: 10,
   timeoutMs: 10_000,
 }
 /** Annotations are expanded only for this many of the alerts that fire. */
-const describedMax = 1_000
+const annotatedMax = 1_000
 
 export class RuleReplay {
   /** What the rule would have sent to the Alertmanager, sorted by time. */
@@ -66,18 +67,18 @@ export class RuleReplay {
   readonly #rule: ScheduledRule
   readonly #settings: ReplaySettings
   readonly #source: Source
-  /** Limits time and memory. `pace` lets other work run, and `resumed` notes that a wait has ended. */
+  /** Limits time and memory. `pace` lets other work run, and `endWait` notes that a query has returned. */
   readonly #allowance: Allowance
   readonly #evaluation: Omit<AlertEvaluation, 'timeMs'>
   /** All alerts so far, by the key of their labels. */
   readonly #alerts = new Map<string, Readonly<{ labels: Labels; periods: Period[] }>>()
   /** The current period of each active alert. */
-  readonly #active = new Map<Alert, Period>()
+  readonly #activePeriods = new Map<Alert, Period>()
   /** The last posting of each firing alert, which `#post` extends. */
   readonly #lastPosting = new Map<Labels, Posting>()
   #evaluations = 0
   /** The number of periods that have got their value and annotations. */
-  #described = 0
+  #annotatedCount = 0
   #failures: RuleBacktest['failures'] = null
 
   constructor(rule: ScheduledRule, settings: ReplaySettings, source: Source, allowance: Allowance) {
@@ -88,7 +89,7 @@ export class RuleReplay {
     this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,
-      // Matters only for results that lack samples, and those of a backtest never do
+      // This setting applies only to partial results, such as when a shard is missing. A backtest has none.
       isSureWhereSeen: false,
       limit: rule.group.limit,
       externalLabels: labelsMap(settings.externalLabels),
@@ -107,18 +108,21 @@ export class RuleReplay {
 
   async run(): Promise<RuleBacktest> {
     const { group, options, expression, slots, queryOffsetMs } = this.#rule
-    const queries = { ...slots, startMs: slots.startMs - queryOffsetMs, endMs: slots.endMs - queryOffsetMs }
-    for await (const results of slotResults(expression, queries, this.#source)) {
-      this.#allowance.resumed()
+    const queryGrid = { ...slots, startMs: slots.startMs - queryOffsetMs, endMs: slots.endMs - queryOffsetMs }
+    for await (const results of slotResults(expression, queryGrid, this.#source)) {
+      this.#allowance.endWait()
       await this.#allowance.pace()
       for (const result of results) {
-        const slotMs = slots.startMs + this.#evaluations++ * slots.stepMs
-        const isIdle = result.problem === null && result.value.labels.length === 0 && this.alerting.active.size === 0
-        if (isIdle) continue
+        const slotMs = slots.startMs + this.#evaluations * slots.stepMs
+        this.#evaluations++
+        // An empty result changes nothing while the rule has no alerts
+        const isEmpty = result.problem === null && result.value.labels.length === 0
+        if (isEmpty && this.alerting.active.size === 0) continue
         await this.#evaluate(result, slotMs)
         await this.#allowance.pace()
       }
     }
+
     return {
       group: group.name,
       name: options.name,
@@ -130,59 +134,63 @@ export class RuleReplay {
   }
 
   async #evaluate({ value: vector, problem }: SlotResult, slotMs: number): Promise<void> {
-    if (problem !== null) return this.#fail(problem, slotMs)
+    if (problem !== null) return this.#countFailure(problem, slotMs)
     try {
       await this.alerting.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
     } catch (thrown) {
-      return this.#fail(evaluationFailure(thrown), slotMs)
+      return this.#countFailure(evaluationFailure(thrown), slotMs)
     }
-    const fired = this.#followPeriods(slotMs)
-    if (fired.length > 0 && this.#described < describedMax) await this.#describe(fired, vector, slotMs)
+
+    const fired = this.#updatePeriods(slotMs)
+    if (fired.length > 0 && this.#annotatedCount < annotatedMax) await this.#annotate(fired, vector, slotMs)
     for (const alert of this.alerting.takeUnsent(slotMs, this.#settings.resendDelayMs, this.#rule.slots.stepMs))
       this.#post(alert, slotMs)
   }
 
-  #fail(message: string, slotMs: number): void {
-    const before = this.#failures ?? { count: 0, firstAtMs: slotMs, message }
-    this.#failures = { ...before, count: before.count + 1 }
+  #countFailure(message: string, slotMs: number): void {
+    const failures = this.#failures ?? { count: 0, firstAtMs: slotMs, message }
+    this.#failures = { ...failures, count: failures.count + 1 }
     if (this.#failures.count > backtestLimits.failuresMax)
       throw new BacktestRefusal(
-        `${this.#rule.options.name}, which fails more than ${backtestLimits.failuresMax} times: ${before.message}`,
+        `${this.#rule.options.name}, which fails more than ${backtestLimits.failuresMax} times: ${failures.message}`,
       )
   }
 
   /** Begins and ends periods after an evaluation. Returns the alerts that have begun to fire. */
-  #followPeriods(slotMs: number): Alert[] {
+  #updatePeriods(slotMs: number): Alert[] {
     const fired: Alert[] = []
     let continued = 0
     for (const [key, alert] of this.alerting.active) {
       if (alert.state === 'inactive') continue
       continued++
-      const period = this.#active.get(alert) ?? this.#begin(key, alert)
+      const period = this.#activePeriods.get(alert) ?? this.#beginPeriod(key, alert)
       if (period.firedAtMs === null && alert.state === 'firing') fired.push(alert)
       period.firedAtMs = alert.firedAtMs
     }
-    // All periods continue, so none has to be ended
-    if (continued === this.#active.size) return fired
-    for (const [alert, period] of this.#active) {
-      if (alert.state !== 'inactive' && this.alerting.active.get(labelsKey(alert.labels)) === alert) continue
+
+    // If all periods continue, none has to be ended
+    if (continued === this.#activePeriods.size) return fired
+    for (const [alert, period] of this.#activePeriods) {
+      // The rule may have dropped the alert, or replaced it by a new one with the same labels
+      const isStillActive = alert.state !== 'inactive' && this.alerting.active.get(labelsKey(alert.labels)) === alert
+      if (isStillActive) continue
       period.endedAtMs = slotMs
-      this.#active.delete(alert)
+      this.#activePeriods.delete(alert)
       this.#lastPosting.delete(alert.labels)
     }
     return fired
   }
 
-  #begin(key: string, alert: Alert): Period {
+  #beginPeriod(key: string, alert: Alert): Period {
     const { labels, activeAtMs } = alert
     const period = { activeAtMs, firedAtMs: null, endedAtMs: null }
-    this.#allowance.keepPeriod()
+    this.#allowance.countPeriod()
     if (!this.#alerts.has(key)) {
-      this.#allowance.keepText(labels)
+      this.#allowance.countText(labels)
       this.#alerts.set(key, { labels, periods: [] })
     }
     this.#alerts.get(key)!.periods.push(period)
-    this.#active.set(alert, period)
+    this.#activePeriods.set(alert, period)
     return period
   }
 
@@ -190,20 +198,21 @@ export class RuleReplay {
    * Adds the value and the annotations to the periods of alerts that have begun to fire. For that, it evaluates the
    * rule with its annotations, over only the series that have the values of these alerts.
    */
-  async #describe(fired: readonly Alert[], { labels, values }: QueryVector, slotMs: number): Promise<void> {
-    const wanted = new Set(fired.map(({ value }) => value))
+  async #annotate(fired: readonly Alert[], { labels, values }: QueryVector, slotMs: number): Promise<void> {
+    const firedValues = new Set(fired.map(({ value }) => value))
     const vector = {
-      labels: labels.filter((_, i) => wanted.has(values[i]!)),
-      values: values.filter((value) => wanted.has(value)),
+      labels: labels.filter((_, i) => firedValues.has(values[i]!)),
+      values: values.filter((value) => firedValues.has(value)),
       warnings: [],
     }
-    const whole = new AlertingRule(this.#rule.options, this.#rule.group.labels)
-    await whole.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
-    for (const alert of fired.slice(0, describedMax - this.#described)) {
-      const annotations = whole.active.get(labelsKey(alert.labels))?.annotations ?? []
-      this.#allowance.keepText(annotations)
-      this.#described++
-      Object.assign(this.#active.get(alert)!, {
+    const annotatedRule = new AlertingRule(this.#rule.options, this.#rule.group.labels)
+    await annotatedRule.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
+
+    for (const alert of fired.slice(0, annotatedMax - this.#annotatedCount)) {
+      const annotations = annotatedRule.active.get(labelsKey(alert.labels))?.annotations ?? []
+      this.#allowance.countText(annotations)
+      this.#annotatedCount++
+      Object.assign(this.#activePeriods.get(alert)!, {
         value: formatSampleValue(alert.value),
         annotations: labelsToObject(annotations),
       })
@@ -221,6 +230,7 @@ export class RuleReplay {
       last.endsAtMs = endsAtMs
       return
     }
+
     const posting = {
       rule: this.#rule,
       atMs,
@@ -235,13 +245,15 @@ export class RuleReplay {
   async #templateQuery(expr: string, timeMs: number): Promise<QueryVector> {
     try {
       await this.#allowance.pace()
-      const found = await this.#source(expr, instantAt(timeMs), backtestLimits.seriesMax + 1)
+      const grid = instantAt(timeMs)
+      const found = await this.#source(expr, grid, backtestLimits.seriesMax + 1)
       if (found.length > backtestLimits.seriesMax)
         throw new BacktestRefusal(`a query of more than ${backtestLimits.seriesMax} series`)
-      // The result of an instant query: a step of 0 ms, and one step
-      return vectorsOf(found, timeMs, 0, 1)[0]!
+      const steps = 1
+      const [vector] = vectorsByStep(found, grid.startMs, grid.stepMs, steps)
+      return vector!
     } finally {
-      this.#allowance.resumed()
+      this.#allowance.endWait()
     }
   }
 }

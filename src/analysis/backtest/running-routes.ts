@@ -16,20 +16,22 @@ export async function runningRoutes(
 ): Promise<Pick<Routing, 'config' | 'receivers'>> {
   const { status, body } = await client.request({ ...options, method: 'GET', url, bodyBytesMax: statusBytesMax })
   if (status !== 200) throw new Error(`it responds with status ${status}`)
-  const { receivers, ...sections } = outlineOf(decodeJsonText(body))
-  // Parse the routes with receivers that have only a name. JSON is valid YAML, and '' is the name of the file.
-  const { config, problems } = parseAlertmanagerConfig(
-    JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) }),
-    '',
-  )
+  const { receivers, ...sections } = parseOutline(decodeJsonText(body))
+
+  // Parse the routes with receivers that have only a name. JSON is valid YAML.
+  const text = JSON.stringify({ ...sections, receivers: receivers.map(({ name }) => ({ name })) })
+  const noFileName = ''
+  const { config, problems } = parseAlertmanagerConfig(text, noFileName)
   if (config === null) throw new Error(`${problems[0]!.path}: ${problems[0]!.message}`)
   return { config, receivers }
 }
 
-/** The sections that affect routing. /api/v2/status has the configuration in a field; otherwise the body is it. */
-function outlineOf(body: string): ReturnType<typeof routingOutline> {
+/** Returns the sections of the configuration that affect routing. */
+function parseOutline(body: string): ReturnType<typeof routingOutline> {
   try {
-    return routingOutline((JSON.parse(body) as { config?: { original: string } }).config?.original ?? body)
+    // /api/v2/status has the configuration in a field. For /api/promhive/routes, the whole body is the configuration.
+    const response = JSON.parse(body) as { config?: { original: string } }
+    return routingOutline(response.config?.original ?? body)
   } catch (thrown) {
     throw new Error('its response has no configuration', { cause: thrown })
   }

@@ -10,7 +10,7 @@ import { nodesOf } from '../../promql/walk.ts'
 import type { Expression } from '../../alerting/rules/expression.ts'
 import type { QueryVector } from '../../alerting/rules/querying.ts'
 import { BacktestRefusal } from './allowance.ts'
-import { evaluationFailure, instantAt, type Grid, type Series, type Source } from './source.ts'
+import { evaluationFailure, instantAt, stepCount, type Grid, type Series, type Source } from './source.ts'
 
 /** The result of one evaluation, or the error message of its query. */
 export type SlotResult = Result<QueryVector>
@@ -33,30 +33,39 @@ export async function* slotResults(
   source: Source,
 ): AsyncGenerator<readonly SlotResult[]> {
   const { endMs, stepMs } = grid
-  const widest = dependsOnRange(expr) ? 1 : stepsMax
-  let wanted = firstSteps
+  const stepsLimit = dependsOnRange(expr) ? 1 : stepsMax
+  let nextSteps = firstSteps
   for (let startMs = grid.startMs; startMs <= endMs;) {
-    const steps = Math.min(wanted, widest, Math.floor((endMs - startMs) / stepMs) + 1)
+    const steps = Math.min(nextSteps, stepsLimit, stepCount({ startMs, endMs, stepMs }))
     const seriesMax = Math.min(backtestLimits.seriesMax, Math.floor(pointsMax / steps))
-    const part = steps === 1 ? instantAt(startMs) : { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs }
+    const queryGrid = steps === 1 ? instantAt(startMs) : { startMs, endMs: startMs + (steps - 1) * stepMs, stepMs }
     // Ask for one series more than the limit, to see whether it is exceeded
-    const { value: found, problem } = await source(text, part, seriesMax + 1).then(success, (thrown: unknown) =>
+    const { value: found, problem } = await source(text, queryGrid, seriesMax + 1).then(success, (thrown: unknown) =>
       failure(evaluationFailure(thrown)),
     )
-    const isComplete = problem === null && found.length <= seriesMax
-    if (!isComplete && steps > 1) {
-      wanted = Math.ceil(steps / growth)
+
+    const hasTooManySeries = problem === null && found.length > seriesMax
+    if ((problem !== null || hasTooManySeries) && steps > 1) {
+      // Try again with fewer steps
+      nextSteps = Math.ceil(steps / growth)
       continue
     }
-    if (!isComplete && problem === null)
+    if (hasTooManySeries)
       throw new BacktestRefusal(
         `a rule with more than ${seriesMax} alerts at once: aggregate or select fewer series in ${shortened(text)}`,
       )
-    yield problem === null ? vectorsOf(found, startMs, stepMs, steps).map(success) : [failure(problem)]
+
+    if (problem === null) {
+      yield vectorsByStep(found, startMs, stepMs, steps).map(success)
+      // With as many series as this query had, the next one fills at most half of `pointsMax`
+      const fittingSteps = Math.floor(pointsMax / 2 / Math.max(1, found.length))
+      nextSteps = Math.min(steps * growth, fittingSteps)
+    } else {
+      yield [failure(problem)]
+      // The step after a failed one is queried alone
+      nextSteps = 1
+    }
     startMs += steps * stepMs
-    // The step after a failed one is queried alone. Otherwise grow, but only to half of `pointsMax` at this many
-    // series.
-    wanted = problem !== null ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
   }
 }
 
@@ -72,20 +81,25 @@ function dependsOnRange(expr: Expr): boolean {
     if (node.kind === 'matrix') return isRelative(node.range)
     if (node.kind !== 'selector' && node.kind !== 'subquery') return false
     const durations = node.kind === 'selector' ? [node.offset] : [node.offset, node.range, node.step]
-    return (node.at !== null && node.at.kind !== 'time') || isRelative(durations)
+    const isAtStartOrEnd = node.at !== null && node.at.kind !== 'time'
+    return isAtStartOrEnd || isRelative(durations)
   })
 }
 
 /** Turns series over time into a vector for each step. */
-export function vectorsOf(all: readonly Series[], startMs: number, stepMs: number, steps: number): QueryVector[] {
+export function vectorsByStep(
+  series: readonly Series[],
+  startMs: number,
+  stepMs: number,
+  steps: number,
+): QueryVector[] {
   // The samples of each step; null for a step without any
   const columns = Array.from({ length: steps }, (): { labels: Labels[]; values: number[] } | null => null)
-  for (const { labels, timesMs, values } of all) {
+  for (const { labels, timesMs, values } of series) {
     for (let i = 0; i < timesMs.length; i++) {
-      const column = (columns[steps === 1 ? 0 : Math.round((timesMs[i]! - startMs) / stepMs)] ??= {
-        labels: [],
-        values: [],
-      })
+      const step = steps === 1 ? 0 : Math.round((timesMs[i]! - startMs) / stepMs)
+      columns[step] ??= { labels: [], values: [] }
+      const column = columns[step]
       column.labels.push(labels)
       column.values.push(values[i]!)
     }

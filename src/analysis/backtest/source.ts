@@ -22,15 +22,19 @@ export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis 
 
 /** Returns the message of an error that would also have failed a real evaluation of the rule. Rethrows all others. */
 export function evaluationFailure(thrown: unknown): string {
-  const isOfQuery =
+  const isQueryError =
     thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
   // A refusal has the code QUERY_LIMIT too, but means that the whole backtest is over a limit
-  if (!isOfQuery || thrown instanceof BacktestRefusal) throw thrown
+  if (!isQueryError || thrown instanceof BacktestRefusal) throw thrown
   return thrown.message
 }
 
 export const instantAt = (timeMs: number): Grid => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
 
+/** The number of steps of a range query. */
+export const stepCount = ({ startMs, endMs, stepMs }: Grid): number => Math.floor((endMs - startMs) / stepMs) + 1
+
+/** The value is text for a float, and an object for a native histogram. */
 type Point = readonly [seconds: number, value: unknown]
 type SeriesJson = Readonly<{
   metric: Record<string, string>
@@ -45,20 +49,20 @@ type SeriesJson = Readonly<{
  * alert.
  */
 export function decodeSeries(data: unknown): Series[] {
-  const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
-  const all =
-    resultType === 'scalar'
-      ? [{ metric: {}, value: result as Point }]
-      : resultType === 'string'
-        ? []
-        : (result as SeriesJson[])
-  return all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
-    const single = value ?? histogram
-    const points = single === undefined ? values.concat(histograms) : [single]
+  return resultAsSeries(data).map(({ metric, value, histogram, values = [], histograms = [] }) => {
+    const instantPoint = value ?? histogram
+    const points = instantPoint === undefined ? values.concat(histograms) : [instantPoint]
     return {
       labels: labelsFromObject(metric),
       timesMs: Float64Array.from(points, ([seconds]) => Math.round(seconds * 1000)),
       values: Float64Array.from(points, ([, text]) => (typeof text === 'string' ? (parseGoFloat(text) ?? NaN) : 0)),
     }
   })
+}
+
+function resultAsSeries(data: unknown): SeriesJson[] {
+  const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
+  if (resultType === 'scalar') return [{ metric: {}, value: result as Point }]
+  if (resultType === 'string') return []
+  return result as SeriesJson[]
 }

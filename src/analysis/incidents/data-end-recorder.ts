@@ -2,7 +2,7 @@
 // a target goes down (find-data-end.ts). The samples that show this expire long before the incident does.
 //
 // A rule keeps a resolved alert for 15 minutes, also over a restart, and reports it after each evaluation. So a check
-// that has failed, was undecided or found no room is repeated without a timer.
+// that has failed, was undecided or did not fit into the queue is repeated without a timer.
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
 import type { SeriesNeed } from '../../alerting/rules/selectors/needs.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -19,7 +19,7 @@ const waitingChecksMax = 2_000
 export class DataEndRecorder {
   readonly #store: IncidentStore
   readonly #source: () => DataEndSource | null
-  /** For each incident, the time of the resolution that has been checked. An incident may be reopened. */
+  /** For each incident, the time of the checked resolution. A reopened incident ends anew, and is checked again. */
   readonly #checkedEndsMs = new WeakMap<IndexEntry, number>()
   readonly #waiting = new Map<IndexEntry, Check>()
   #isRunning = false
@@ -33,8 +33,13 @@ export class DataEndRecorder {
 
   /** Checks the resolved alerts of a rule in the background. Their incidents must be in the store. */
   evaluated(rule: EvaluatedRule): void {
-    let parsed: SeriesNeed | undefined
-    const need = (): SeriesNeed => (parsed ??= rule.need())
+    // The selectors are derived only if a check runs, and then once for all alerts of the rule
+    let cachedNeed: SeriesNeed | undefined
+    const need = (): SeriesNeed => {
+      cachedNeed ??= rule.need()
+      return cachedNeed
+    }
+
     for (const latest of rule.alerts) {
       // If the alert is pending again, `replaced` is the resolved one before it
       const { labels, beganAtMs, seenAtMs, keepFiringSinceMs, resolvedAtMs } = latest.replaced ?? latest

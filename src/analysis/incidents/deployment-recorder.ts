@@ -1,7 +1,7 @@
 // Copies deployments from samples into the incidents around them, because samples expire long before incidents do.
 //
-// It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which
-// hours are done: after a start, all hours with incidents are examined again, a few in each round. That also covers
+// It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. The progress is not
+// stored: after a start, all hours with incidents are examined again, a few in each round. That also covers
 // downtimes, and incidents that were recorded without deployments.
 //
 // An incident is the record of one alert from its start to its end. A deployment is a change of a target's version. The
@@ -24,14 +24,15 @@ const marginMs = 15 * 60_000
 /** No range around an incident begins earlier than this before its start, or ends later after its end. */
 const reachMsMax = hourMs
 const hoursPerRound = 4
-/** Of each hour, this many incidents decide which targets of a large job are examined. */
+/** In a large job, only some targets are examined. The targets of this many incidents of each hour are preferred. */
 const preferredMax = 100
+const incidentsPerYield = 1_024
 
 export class DeploymentRecorder {
   readonly #store: IncidentStore
   readonly #tenantLabel: () => string
   /** The hours since the epoch that have yet to be examined, with the number of failed attempts. */
-  readonly #dueHours = new Map<number, number>()
+  readonly #pendingHours = new Map<number, number>()
   #lastRoundMs = -Infinity
   #round: Promise<void> | null = null
   #isClosed = false
@@ -46,7 +47,8 @@ export class DeploymentRecorder {
    * `hoursPerRound` hours.
    */
   update(source: DeploymentSource): Promise<void> {
-    return (this.#round ??= this.#runRound(source).finally(() => (this.#round = null)))
+    this.#round ??= this.#runRound(source).finally(() => (this.#round = null))
+    return this.#round
   }
 
   close(): void {
@@ -56,36 +58,40 @@ export class DeploymentRecorder {
   async #runRound(source: DeploymentSource): Promise<void> {
     const { clock, logger } = this.#store.options
     const nowMs = clock.nowMs()
-    await this.#inSlices(this.#addDueHours(Math.min(this.#lastRoundMs, nowMs), nowMs))
+    await this.#inSlices(this.#addPendingHours(Math.min(this.#lastRoundMs, nowMs), nowMs))
     this.#lastRoundMs = nowMs
 
     // The hours with the fewest failures come first, and among those the newest
-    const due = [...this.#dueHours].sort(([a, aFailures], [b, bFailures]) => aFailures - bFailures || b - a)
-    for (const [hour, failures] of due.slice(0, hoursPerRound)) {
+    const queue = Array.from(this.#pendingHours, ([hour, failures]) => ({ hour, failures }))
+    queue.sort((a, b) => a.failures - b.failures || b.hour - a.hour)
+    for (const { hour, failures } of queue.slice(0, hoursPerRound)) {
       try {
         await this.#examine(source, hour * hourMs, nowMs)
-        this.#dueHours.delete(hour)
+        this.#pendingHours.delete(hour)
       } catch (thrown) {
-        this.#dueHours.set(hour, failures + 1)
-        // A single failure may pass, and a lasting one is logged only once
-        if (failures === 1)
+        this.#pendingHours.set(hour, failures + 1)
+        // A single failure may be temporary, and a lasting problem should be logged only once
+        const isSecondFailure = failures === 1
+        if (isSecondFailure)
           logger.warn({ err: messageOf(thrown) }, 'Cannot read the deployments around incidents. Retrying')
       }
     }
   }
 
   /** Adds the hours around incidents, as far as they may have new samples since the last round at `sinceMs`. */
-  *#addDueHours(sinceMs: number, nowMs: number): Steps {
+  *#addPendingHours(sinceMs: number, nowMs: number): Steps {
     for (const [i, entry] of this.#firedSince(sinceMs - reachMsMax).entries()) {
-      if (i % 1_024 === 0) yield
+      if (i % incidentsPerYield === 0) yield
       for (const { startMs, endMs } of rangesAround(entry)) {
-        // An alert with a long `for` may fire after this range has ended, and earlier rounds have skipped it
+        // Earlier rounds have skipped an incident until it fired. With a long `for`, that may be after this range.
         const wasComplete = Math.max(endMs, entry.firedMs!) + marginMs < sinceMs
         if (wasComplete) continue
 
-        const first = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
-        for (let hour = first; hour * hourMs <= Math.min(endMs, nowMs); hour++)
-          this.#dueHours.set(hour, this.#dueHours.get(hour) ?? 0)
+        const firstHour = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
+        for (let hour = firstHour; hour * hourMs <= Math.min(endMs, nowMs); hour++) {
+          const failures = this.#pendingHours.get(hour) ?? 0
+          this.#pendingHours.set(hour, failures)
+        }
       }
     }
   }
@@ -105,10 +111,11 @@ export class DeploymentRecorder {
     const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + reachMsMax)
     // The labels of the incidents' alerts
     const alerts = entries.slice(0, preferredMax).map(({ series }) => labelsToObject(labelsOf(series)))
-    // An alert without an instance, such as a watchdog, would prefer all targets
+    // An alert that names no target, such as a watchdog, would be related to all targets
+    const targetAlerts = alerts.filter((alert) => 'instance' in alert || 'pod' in alert)
     const isPreferred = (labels: Labels): boolean => {
       const target = labelsToObject(labels)
-      return alerts.some((alert) => ('instance' in alert || 'pod' in alert) && isRelated(target, alert))
+      return targetAlerts.some((alert) => isRelated(target, alert))
     }
 
     const range = { startMs: startMs - marginMs, endMs: Math.min(endMs + marginMs, nowMs) }
@@ -123,14 +130,14 @@ export class DeploymentRecorder {
       const ranges = rangesAround(entry)
       // An incident of a tenant gets only that tenant's deployments. One without a tenant ('') gets all.
       const { tenant } = entry.traits
-      const around = found
+      const nearby = found
         .filter(({ atMs }) => ranges.some(({ startMs, endMs }) => atMs >= startMs && atMs <= endMs))
         .filter(({ labels }) => tenant === '' || labelValue(labels, this.#tenantLabel()) === tenant)
-      if (around.length === 0) continue
+      if (nearby.length === 0) continue
 
       // Merge the new deployments into the stored incident. Null leaves it unchanged.
-      amend(this.#store, entry, ({ deployments: known = [] }) => {
-        const deployments = around.filter((one) => !known.some((other) => isSameEvent(one, other)))
+      amend(this.#store, entry, ({ deployments: recorded = [] }) => {
+        const deployments = nearby.filter((deployment) => !recorded.some((other) => isSameEvent(deployment, other)))
         return deployments.length === 0 ? null : { deployments }
       })
     }

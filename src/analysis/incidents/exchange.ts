@@ -59,16 +59,14 @@ export class IncidentExchange implements GossipedState {
 
     // Nodes of older releases do not know this request
     const request = requestIfSupported(hive, hive.membership, 'incidents')
-    // The transport responds first, and `#withPulled` then answers a pull
+    // `peer` handles each request first. If the request is a pull, `#withPulled` then puts incidents in the response.
     const serve: GossipHive['serve'] = (respond) =>
       hive.serve((received) => this.#withPulled(received, respond(received)))
 
-    this.peer = new HivePeer(
-      hasAlertmanager ? nameWithAlertmanager : this.key,
-      { membership: hive.membership, request, serve },
-      [this],
-      store.options.clock,
-    )
+    const peerName = hasAlertmanager ? nameWithAlertmanager : this.key
+    const sharedStates = [this]
+    const transport = { membership: hive.membership, request, serve }
+    this.peer = new HivePeer(peerName, transport, sharedStates, store.options.clock)
     store.onChange = (frame) => this.broadcast(frame)
   }
 
@@ -82,9 +80,8 @@ export class IncidentExchange implements GossipedState {
    * have one.
    */
   get hasAlertmanager(): boolean {
-    return (
-      this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)
-    )
+    if (this.peer.addresses('absent').length > 0) return true
+    return this.peer.members().some(({ name }) => name === nameWithAlertmanager)
   }
 
   /** Whether this node is pulling incidents, or has yet to compare its digest with some node. */
@@ -149,9 +146,9 @@ export class IncidentExchange implements GossipedState {
     for (const [node, { sinceMs, sums }] of this.#digests) {
       this.#digests.delete(node)
       // Use the sender's retention limit, so that both sums leave out the same expired incidents
-      const own = this.#store.index.sums(sinceMs)
+      const localSums = this.#store.index.sums(sinceMs)
       try {
-        for (const [bucket, sum] of sums.entries()) if (sum !== own[bucket]) await this.#pull(node, bucket)
+        for (const [bucket, sum] of sums.entries()) if (sum !== localSums[bucket]) await this.#pull(node, bucket)
       } catch (thrown) {
         // The node's next digest causes another attempt
         this.#store.options.logger.debug({ node, err: messageOf(thrown) }, 'Cannot fetch the incidents of another node')
@@ -162,17 +159,16 @@ export class IncidentExchange implements GossipedState {
 
   /** Fetches and merges a node's incidents in a bucket, except those whose checksums are known here. */
   async #pull(node: NodeId, bucket: number): Promise<void> {
-    const known = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
-    for (let hasMore = true; hasMore && !this.#isClosed;) {
-      const parts = [
-        { key: pullKey, data: encodeFrame({ kind: 'pull', bucket, sinceMs: this.#store.keptSinceMs, known }) },
-      ]
+    const knownChecksums = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
+    let hasMore = true
+    while (hasMore && !this.#isClosed) {
+      const pullFrame = encodeFrame({ kind: 'pull', bucket, sinceMs: this.#store.keptSinceMs, known: knownChecksums })
       const request: GossipRequest = {
         kind: 'gossip',
         from: this.#hive.membership.number,
         name: this.key,
-        parts,
-        // This field is the transport's own pull, which would request the node's digest
+        parts: [{ key: pullKey, data: pullFrame }],
+        // This field has nothing to do with the pull of incidents. It would ask the node for its digest.
         pull: 'none',
       }
       const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse
@@ -183,7 +179,7 @@ export class IncidentExchange implements GossipedState {
 
       // The next pull must skip what was received. The index cannot tell, because merging changes checksums, and
       // expired incidents are not kept.
-      for (const { frame } of framesIn(data)) known.push(checksumOf(frame))
+      for (const { frame } of framesIn(data)) knownChecksums.push(checksumOf(frame))
       hasMore = data.length >= pullBytesMax
     }
   }
@@ -193,15 +189,19 @@ export class IncidentExchange implements GossipedState {
     const part = parts.find(({ key }) => key === pullKey)
     if (part === undefined || !this.peer.isMember) return response
 
-    const { bucket, sinceMs, known } = decodeFrame(part.data) as IncidentPull
-    const checksums = new Set(known)
+    const { bucket, sinceMs, known: knownChecksums } = decodeFrame(part.data) as IncidentPull
+    const checksums = new Set(knownChecksums)
     const frames: Uint8Array[] = []
     let bytes = 0
     for (const entry of this.#store.index.inBucket(bucket)) {
       const hasExpired = this.#store.hasExpired(entry) || (entry.endMs ?? Infinity) < sinceMs
-      const frame = checksums.has(entry.checksum) || hasExpired ? null : this.#store.frameOf(entry)
-      if (frame !== null) frames.push(frame)
-      if ((bytes += frame?.length ?? 0) >= pullBytesMax) break
+      if (checksums.has(entry.checksum) || hasExpired) continue
+      const frame = this.#store.frameOf(entry)
+      if (frame === null) continue
+
+      frames.push(frame)
+      bytes += frame.length
+      if (bytes >= pullBytesMax) break
     }
     return { ...response, parts: [{ key: this.key, data: Buffer.concat(frames) }] }
   }

@@ -3,31 +3,37 @@
 import type { IncidentEnd, IncidentRecord, IncidentStatus } from '../../../protocols/bus/incident-records.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import type { IndexEntry } from './incident-index.ts'
-import { hashOfTexts } from './incident.ts'
+import { hashOfTexts, noRuleKey } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 
 /** A cache by array, because rules and the Alertmanager pass the same array of labels with every update of an alert. */
 const hashes = new WeakMap<Labels, string>()
 
 export function hashOfLabels(labels: Labels): string {
-  return hashes.get(labels) ?? (hashes.set(labels, hashOfTexts(labels)), hashes.get(labels)!)
+  let hash = hashes.get(labels)
+  if (hash === undefined) {
+    hash = hashOfTexts(labels)
+    hashes.set(labels, hash)
+  }
+  return hash
 }
 
 /** The remaining fields of a record that has no events yet. `isShortened` says whether events were dropped. */
 export const withoutEvents = { addedLabels: [], events: [], isShortened: false } as const
 
 /**
- * The status that follows that of `entry`, which is undefined for a new incident. The higher version wins a merge.
- * `end` is null for an active incident. `ruleKey` names the rule that will end it; '' if the Alertmanager will.
+ * The status of a new incident. `end` is null while it is active, and `ruleKey` names the rule that will end it. When
+ * two records of an incident are merged, the status with the higher version wins.
  */
-export function nextStatus(
-  entry: IndexEntry | undefined,
-  end: IncidentEnd | null,
-  ruleKey = entry?.traits.ruleKey ?? '',
-): IncidentStatus {
+export function firstStatus(end: IncidentEnd | null, ruleKey = noRuleKey): IncidentStatus {
   // An incident that is first seen after its end starts at version 1, to win against another node's record of its
   // start, which has version 0
-  return { version: entry === undefined ? Number(end !== null) : entry.traits.version + 1, ruleKey, end }
+  return { version: end === null ? 0 : 1, ruleKey, end }
+}
+
+/** The status that replaces the current status of an incident. */
+export function nextStatus(entry: IndexEntry, end: IncidentEnd | null, ruleKey = entry.traits.ruleKey): IncidentStatus {
+  return { version: entry.traits.version + 1, ruleKey, end }
 }
 
 /** Merges facts into a known incident. `factsOf` returns null if the record has them already. */
@@ -37,14 +43,18 @@ export function amend(
   factsOf: (record: IncidentRecord) => Partial<IncidentRecord> | null,
 ): void {
   const record = store.read(entry)
-  const facts = record && factsOf(record)
-  // `own` marks a change by this node, which is sent to the others. `facts` is null too if the record is unreadable.
-  if (facts !== null) store.put({ ...record!, ...facts }, 'own')
+  if (record === null) return
+  const facts = factsOf(record)
+  if (facts !== null) store.put({ ...record, ...facts }, 'local')
 }
 
-/** Ends an incident, or reopens it if `end` is null. */
-export function setEnd(store: IncidentStore, entry: IndexEntry, end: IncidentEnd | null): void {
+export function setEnd(store: IncidentStore, entry: IndexEntry, end: IncidentEnd): void {
   amend(store, entry, () => ({ status: nextStatus(entry, end) }))
+}
+
+export function reopen(store: IncidentStore, entry: IndexEntry): void {
+  const noEnd = null
+  amend(store, entry, () => ({ status: nextStatus(entry, noEnd) }))
 }
 
 /**

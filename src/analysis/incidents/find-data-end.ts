@@ -21,7 +21,7 @@ import {
 import { equals } from '../../core/model/matcher.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 
-/** `series` lists the label sets in a range, and `latest` their last samples. A `limit` of 0 means none. */
+/** `series` lists the label sets in a range, and `latest` their last samples. */
 export type DataEndSource = Pick<SeriesReads, 'series' | 'latest'> & Readonly<{ lookbackMs: number }>
 /** `seenAtMs` is the last evaluation that confirmed the alert. */
 export type ResolvedAlert = Pick<Alert, 'labels' | 'seenAtMs' | 'keepFiringSinceMs'> &
@@ -35,7 +35,8 @@ type SeriesState = Readonly<{ kind: 'continued' | 'undecided' } | { kind: 'ended
 
 /** Limits the series that each storage worker returns for one read. */
 const seriesMax = 200
-const targetNames = ['job', 'instance']
+const noLimit = 0
+const targetLabelNames = ['job', 'instance']
 /** Caches the labels of one example series per selector, for all alerts that are checked with the same `need`. */
 const examples = new WeakMap<Selector, Labels>()
 
@@ -52,35 +53,35 @@ export async function findDataEnd(
   need: SeriesNeed,
   nowMs: number,
 ): Promise<Finding> {
+  // A lower bound for the time of the last evaluation whose result had the alert
   const lastResultMs = Math.min(alert.seenAtMs, absentMsOf(alert) - source.lookbackMs)
 
   const dataEnds = new Map<SelectorNeed, RecordedDataEnd>()
   let isUndecided = false
-  for (const part of selectorNeeds(need)) {
+  for (const selectorNeed of selectorNeeds(need)) {
     // The oldest sample that the last result may have used. `reachMs` covers the selector's range and offset.
-    const startMs = lastResultMs - part.reachMs - source.lookbackMs
-    const selector = await selectorOfAlert(source, part.matchers, alert, startMs)
+    const startMs = lastResultMs - selectorNeed.reachMs - source.lookbackMs
+    const selector = await selectorOfAlert(source, selectorNeed.matchers, alert, startMs)
     const state = await seriesState(source, selector, alert, nowMs)
-    isUndecided ||= state.kind === 'undecided'
+    if (state.kind === 'undecided') isUndecided = true
     if (state.kind !== 'ended') continue
 
     const range = { startMs, endMs: state.byMs }
     const series = await source.series({ matchers: [selector], ...range, limit: seriesMax })
     const lost = await lostTargets(source, series, range)
-    if (lost !== null) dataEnds.set(part, { ...lost, endMs: alert.resolvedAtMs })
+    if (lost !== null) dataEnds.set(selectorNeed, { ...lost, endMs: alert.resolvedAtMs })
   }
 
   // `unmet` is empty unless the ended selectors are enough to leave the whole expression without a result
-  const [dataEnd] = unmet(need, (part) => dataEnds.get(part) ?? null)
+  const [dataEnd] = unmet(need, (selectorNeed) => dataEnds.get(selectorNeed) ?? null)
   if (dataEnd !== undefined) return { kind: 'dataEnded', dataEnd }
   return { kind: isUndecided ? 'undecided' : 'recovered' }
 }
 
 /**
  * Narrows a selector to the series of an alert. Rules add labels, so these series may lack any label of the alert, and
- * the matchers must accept a missing label. But the index can skip other series, of which a metric may have a million,
- * only by a label that is required. So this first tries to require those labels that an example series of the metric
- * has.
+ * the matchers must accept a missing label. But such matchers are slow, because the index cannot use them to skip
+ * series, and a metric may have a million. So this first tries to require the labels that one example series has.
  */
 async function selectorOfAlert(
   source: DataEndSource,
@@ -88,18 +89,27 @@ async function selectorOfAlert(
   alert: ResolvedAlert,
   startMs: number,
 ): Promise<Selector> {
-  const someOf = (one: Selector) => source.series({ matchers: [one], startMs, endMs: absentMsOf(alert), limit: 1 })
-  const requiring = (example: Labels): Selector => [
-    ...selector,
-    ...labelPairs(alert.labels).map(([name, value]) =>
-      matcherOfValues(name, labelValue(example, name) === '' ? [value, ''] : [value]),
-    ),
-  ]
+  const findSeries = (matchers: Selector) =>
+    source.series({ matchers: [matchers], startMs, endMs: absentMsOf(alert), limit: 1 })
+  const requiringLabelsOf = (example: Labels): Selector => {
+    const alertMatchers = labelPairs(alert.labels).map(([name, value]) => {
+      const isRequired = labelValue(example, name) !== ''
+      return matcherOfValues(name, isRequired ? [value] : [value, ''])
+    })
+    return [...selector, ...alertMatchers]
+  }
+  const noLabels: Labels = []
 
-  const example = examples.get(selector) ?? (await someOf(selector))[0] ?? []
-  examples.set(selector, example)
-  const narrow = requiring(example)
-  return (await someOf(narrow)).length > 0 ? narrow : requiring([])
+  let example = examples.get(selector)
+  if (example === undefined) {
+    const [first] = await findSeries(selector)
+    example = first ?? noLabels
+    examples.set(selector, example)
+  }
+
+  const narrow = requiringLabelsOf(example)
+  const found = await findSeries(narrow)
+  return found.length > 0 ? narrow : requiringLabelsOf(noLabels)
 }
 
 async function seriesState(
@@ -112,17 +122,20 @@ async function seriesState(
   const between = (startMs: number, endMs: number) => ({ matchers: [selector], startMs, endMs, limit: 1 })
 
   // A target may have returned in good health while `keep_firing_for` kept the alert
-  const wasKept = absentMs < alert.resolvedAtMs
-  if (wasKept && (await source.latest(between(absentMs + 1, alert.resolvedAtMs))).length > 0)
-    return { kind: 'continued' }
+  if (absentMs < alert.resolvedAtMs) {
+    const returned = await source.latest(between(absentMs + 1, alert.resolvedAtMs))
+    if (returned.length > 0) return { kind: 'continued' }
+  }
 
-  if ((await source.latest(between(absentMs - source.lookbackMs + 1, absentMs))).length === 0)
-    return { kind: 'ended', byMs: absentMs }
+  // The series that the first evaluation without the alert could still see
+  const visible = await source.latest(between(absentMs - source.lookbackMs + 1, absentMs))
+  if (visible.length === 0) return { kind: 'ended', byMs: absentMs }
 
   // A remote-write sender that dies leaves no staleness markers. Its rates then end while its series are still within
   // the lookback, so wait for the lookback to pass.
   const expiryMs = absentMs + source.lookbackMs
-  if ((await source.series(between(absentMs + 1, expiryMs))).length > 0) return { kind: 'continued' }
+  const withLaterSamples = await source.series(between(absentMs + 1, expiryMs))
+  if (withLaterSamples.length > 0) return { kind: 'continued' }
   return nowMs < expiryMs ? { kind: 'undecided' } : { kind: 'ended', byMs: expiryMs }
 }
 
@@ -133,32 +146,33 @@ async function lostTargets(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
 ): Promise<Omit<RecordedDataEnd, 'endMs'> | null> {
   // A recording rule may have removed `instance`, and the series then stands for all targets of its job
-  const ofTargets = targetNames.flatMap((name) => {
+  const targetMatchers = targetLabelNames.flatMap((name) => {
     const values = new Set(series.map((labels) => labelValue(labels, name)))
     return values.size === 0 || values.has('') ? [] : [matcherOfValues(name, [...values])]
   })
-  if (ofTargets.length === 0) return null
+  if (targetMatchers.length === 0) return null
 
-  const selection = { matchers: [[equals(metricNameLabel, 'up'), ...ofTargets]], endMs, limit: 0 }
-  const namesakes = await source.series({ ...selection, startMs })
+  const selection = { matchers: [[equals(metricNameLabel, 'up'), ...targetMatchers]], endMs, limit: noLimit }
+  const upSeries = await source.series({ ...selection, startMs })
   // Several senders may have the same job and instance, so prefer targets whose other labels agree. If none does, which
   // can happen with `honor_labels`, use all.
-  const exact = namesakes.filter((up) => series.some((labels) => hasTargetLabels(labels, up)))
-  const targets = (exact.length > 0 ? exact : namesakes).toSorted(compareLabels)
+  const exactMatches = upSeries.filter((up) => series.some((labels) => hasTargetLabels(labels, up)))
+  const targets = (exactMatches.length > 0 ? exactMatches : upSeries).toSorted(compareLabels)
   if (targets.length === 0) return null
 
   const latest = await source.latest({ ...selection, startMs: endMs - source.lookbackMs + 1 })
-  const scraped = latest.filter(({ labels }) => exact.length === 0 || exact.some((up) => labelsEqual(up, labels)))
+  const scraped = latest.filter(
+    ({ labels }) => exactMatches.length === 0 || exactMatches.some((up) => labelsEqual(up, labels)),
+  )
   if (scraped.some(({ value }) => value !== 0)) return null
 
   // A target that is still scraped has `up` 0, and is `down`. If there is none, the targets are `gone`.
   const [down] = scraped.map(({ labels }) => labels).sort(compareLabels)
-  return {
-    cause: down === undefined ? 'gone' : 'down',
-    target: withLabel(down ?? targets[0]!, metricNameLabel, ''),
-    hasOtherTargets: (down === undefined ? targets : scraped).length > 1,
-  }
+  if (down !== undefined) return { cause: 'down', target: withoutName(down), hasOtherTargets: scraped.length > 1 }
+  return { cause: 'gone', target: withoutName(targets[0]!), hasOtherTargets: targets.length > 1 }
 }
+
+const withoutName = (series: Labels): Labels => withLabel(series, metricNameLabel, '')
 
 /** Whether a series agrees with a target's `up` in all labels that both have. */
 function hasTargetLabels(series: Labels, up: Labels): boolean {

@@ -1,4 +1,4 @@
-// Rebuilds the incidents from before recording began out of the raw samples of ALERTS. An incident is a run of samples
+// Rebuilds incidents from the samples of ALERTS, for the time before recording began. An incident is a run of samples
 // of one alert, pending or firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so
 // that times and ids do not depend on it.
 import { detailRanks, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
@@ -9,12 +9,13 @@ import { metadataLabels } from '../../core/model/metadata.ts'
 import { matcherOfValues } from '../../core/model/scope.ts'
 import { isStaleAt } from '../../core/model/staleness.ts'
 import { withoutEvents } from './facts.ts'
+import { noRuleKey } from './incident.ts'
 
-export type RawSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array }>
+export type StoredSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array }>
 
 export type SampleSource = Readonly<{
   /** Both ends are included. */
-  select: (matchers: readonly Matcher[], startMs: number, endMs: number) => Promise<readonly RawSeries[]>
+  select: (matchers: readonly Matcher[], startMs: number, endMs: number) => Promise<readonly StoredSeries[]>
   /** Samples of an alert that are further apart belong to different incidents. */
   gapMs: number
   /** No samples outside of this range are read. */
@@ -26,11 +27,12 @@ export type SampleSource = Readonly<{
 
 /**
  * `firedMs` is the time of the first firing sample, and `endMs` that of the staleness marker; null if there is none.
- * `lastMs` is the time of the last sample; −Infinity in a run that has only a marker.
+ * `lastMs` is the time of the last sample, or `noSampleMs` in a run that has only a marker.
  */
 type Run = { startMs: number; firedMs: number | null; lastMs: number; endMs: number | null }
 type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
 
+const noSampleMs = -Infinity
 /** Samples are read in pieces of this length. */
 const pieceMs = 86_400_000
 /** Few samples can make many runs, and each takes about 1.5 KiB outside of the memory for queries. */
@@ -51,13 +53,11 @@ export async function incidentsFromSamples(
   const alerts = new Map<string, AlertRuns>()
   let runCount = 0
 
-  /** Adds the runs of one piece of time to `alerts`, and returns its number of series. Null reads all alert names. */
-  const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<number> => {
-    const selector = [
-      equals(metricNameLabel, 'ALERTS'),
-      ...matchers,
-      ...(names === null ? [] : [matcherOfValues('alertname', names)]),
-    ]
+  /** Adds the runs of one piece of time to `alerts`, and returns its number of series. */
+  const readPiece = async (startMs: number, endMs: number, onlyNames?: readonly string[]): Promise<number> => {
+    const selector = [equals(metricNameLabel, 'ALERTS'), ...matchers]
+    if (onlyNames !== undefined) selector.push(matcherOfValues('alertname', onlyNames))
+
     const found = await source.select(selector, startMs, endMs)
     for (const series of found) {
       const labels = withoutLabels(series.labels, nonAlertLabels)
@@ -66,9 +66,9 @@ export async function incidentsFromSamples(
       const key = labelsKey(labels)
       if (!alerts.has(key)) alerts.set(key, { labels, runs: [] })
       const { runs } = alerts.get(key)!
-      runCount -= runs.length
+      const runsBefore = runs.length
       addRuns(series, gapMs, runs)
-      runCount += runs.length
+      runCount += runs.length - runsBefore
       if (runCount > runsMax)
         throw new PromhiveError(
           'TOO_LARGE',
@@ -79,54 +79,54 @@ export async function incidentsFromSamples(
   }
 
   const isActive = (run: Run): boolean => source.isLive === true && run.endMs === null && run.lastMs + gapMs > newestMs
-  const inRange = ({ runs }: AlertRuns): Run[] =>
-    joined(runs, gapMs).filter(
-      (run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs),
-    )
+  const overlapsRange = (run: Run): boolean => {
+    const runEndMs = isActive(run) ? Infinity : (run.endMs ?? run.lastMs)
+    return run.startMs <= range.endMs && runEndMs >= range.startMs
+  }
+  const runsInRange = ({ runs }: AlertRuns): Run[] => joinRuns(runs, gapMs).filter(overlapsRange)
   // The names of the alerts with a run in the range that `isCut` finds cut off by the edge of what has been read
-  const alertNamesWith = (isCut: (run: Run) => boolean): string[] => [
-    ...new Set(
-      [...alerts.values()]
-        .filter((alert) => inRange(alert).some(isCut))
-        .map(({ labels }) => labelValue(labels, 'alertname')),
-    ),
-  ]
+  const alertNamesWith = (isCut: (run: Run) => boolean): string[] => {
+    const cutAlerts = [...alerts.values()].filter((alert) => runsInRange(alert).some(isCut))
+    return [...new Set(cutAlerts.map(({ labels }) => labelValue(labels, 'alertname')))]
+  }
 
   let fromMs = Math.max(oldestMs, range.startMs - gapMs)
   let toMs = Math.min(newestMs, range.endMs + gapMs)
   if (fromMs > toMs) return []
 
   // Read the range backwards. Its older part is often beyond the retention of samples, so pieces grow while empty.
-  for (let atMs = toMs, lengthMs = pieceMs; atMs >= fromMs;) {
-    const count = await read(Math.max(fromMs, atMs - lengthMs + 1), atMs, null)
-    atMs -= lengthMs
-    lengthMs = count === 0 ? 2 * lengthMs : pieceMs
+  let pieceEndMs = toMs
+  let lengthMs = pieceMs
+  while (pieceEndMs >= fromMs) {
+    const seriesCount = await readPiece(Math.max(fromMs, pieceEndMs - lengthMs + 1), pieceEndMs)
+    pieceEndMs -= lengthMs
+    lengthMs = seriesCount === 0 ? 2 * lengthMs : pieceMs
   }
 
   // Follow the runs that may have begun before the range
   for (; fromMs > oldestMs; fromMs -= pieceMs) {
     const names = alertNamesWith((run) => run.startMs - gapMs < fromMs)
     if (names.length === 0) break
-    await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
+    await readPiece(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
   }
 
   // Follow the runs that may continue after it
   for (; toMs < newestMs; toMs += pieceMs) {
     const names = alertNamesWith((run) => run.endMs === null && run.lastMs + gapMs > toMs)
     if (names.length === 0) break
-    await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
+    await readPiece(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
   }
 
   return [...alerts.values()].flatMap((alert) =>
-    inRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))),
+    runsInRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))),
   )
 }
 
 /**
  * Splits one piece of a series into runs. A staleness marker whose samples are in the previous piece becomes a run
- * without samples, which `joined` attaches to them.
+ * without samples, which `joinRuns` attaches to them.
  */
-function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[]): void {
+function addRuns({ labels, times, values }: StoredSeries, gapMs: number, runs: Run[]): void {
   // A staleness marker is a special NaN, which only its bits tell from other NaNs
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   const isFiring = labelValue(labels, 'alertstate') === 'firing'
@@ -136,7 +136,7 @@ function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[
     const atMs = times[i]!
     const isMarker = isStaleAt(bits, i)
     if (run === null || run.endMs !== null || atMs - run.lastMs > gapMs) {
-      run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: -Infinity, endMs: null }
+      run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: noSampleMs, endMs: null }
       runs.push(run)
     }
     if (isMarker) run.endMs = atMs
@@ -145,20 +145,26 @@ function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[
 }
 
 /** Joins the runs of consecutive pieces, and a pending run with the firing one that begins at its marker. */
-function joined(runs: readonly Run[], gapMs: number): Run[] {
-  const all: Run[] = []
+function joinRuns(runs: readonly Run[], gapMs: number): Run[] {
+  const joinedRuns: Run[] = []
   for (const run of runs.toSorted((a, b) => a.startMs - b.startMs || a.lastMs - b.lastMs)) {
-    const last = all.at(-1)
-    if (last !== undefined && run.startMs <= (last.endMs ?? last.lastMs + gapMs)) {
+    const last = joinedRuns.at(-1)
+    const continuesLast = last !== undefined && run.startMs <= (last.endMs ?? last.lastMs + gapMs)
+    if (continuesLast) {
       // The run that reaches further decides the end, so the marker of the pending series does not end a firing alert
-      const isLater = Math.max(run.lastMs, run.endMs ?? -Infinity) >= Math.max(last.lastMs, last.endMs ?? -Infinity)
+      const isLater = latestMsOf(run) >= latestMsOf(last)
       last.firedMs ??= run.firedMs
       last.lastMs = Math.max(last.lastMs, run.lastMs)
       if (isLater) last.endMs = run.endMs
-    } else if (run.lastMs > -Infinity) all.push({ ...run })
+    } else if (run.lastMs !== noSampleMs) {
+      joinedRuns.push({ ...run })
+    }
   }
-  return all
+  return joinedRuns
 }
+
+/** The time of a run's last sample or staleness marker. */
+const latestMsOf = ({ lastMs, endMs }: Run): number => Math.max(lastMs, endMs ?? -Infinity)
 
 /**
  * A run without a staleness marker ends at its last sample, for an unknown reason. The record is never stored or
@@ -175,7 +181,7 @@ function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run, isAc
     source: 'rule',
     tenant: '',
     firedMs,
-    status: { version: 0, ruleKey: '', end: isActive ? null : end },
+    status: { version: 0, ruleKey: noRuleKey, end: isActive ? null : end },
     details,
     ...withoutEvents,
   }

@@ -30,13 +30,14 @@ export class IncidentFile {
   }
 
   /**
-   * Passes each intact frame to `take`. Returns the number of damaged bytes between them. May be repeated after a
+   * Passes each intact frame to `onFrame`. Returns the number of damaged bytes between them. May be repeated after a
    * failure.
    */
-  *load(take: (frame: Uint8Array, offset: number) => void): Steps<number> {
+  *load(onFrame: (frame: Uint8Array, offset: number) => void): Steps<number> {
     if (!this.#disk.exists(this.#path)) return 0
 
-    const file = (this.#file ??= this.#disk.open(this.#path, 'append'))
+    this.#file ??= this.#disk.open(this.#path, 'append')
+    const file = this.#file
     const size = file.size()
     // Each read has room for one more frame, so that a frame that begins in a piece is complete
     const piece = new Uint8Array(Math.min(size, pieceBytes + frameBytesMax))
@@ -44,9 +45,10 @@ export class IncidentFile {
     let intactBytes = 0
     let end = 0
     for (let start = 0; start < size; start = Math.max(end, start + pieceBytes)) {
+      const bytesRead = file.read(piece, start)
       // `framesIn` skips damage, and returns only frames that begin within the first `pieceBytes`
-      for (const { frame, offset } of framesIn(piece.subarray(0, file.read(piece, start)), pieceBytes)) {
-        take(frame, start + offset)
+      for (const { frame, offset } of framesIn(piece.subarray(0, bytesRead), pieceBytes)) {
+        onFrame(frame, start + offset)
         intactBytes += frame.length
         end = start + offset + frame.length
         yield
@@ -59,7 +61,8 @@ export class IncidentFile {
 
   read(offset: number, bytes: number): Uint8Array {
     const frame = new Uint8Array(bytes)
-    return frame.subarray(0, this.#file!.read(frame, offset))
+    const bytesRead = this.#file!.read(frame, offset)
+    return frame.subarray(0, bytesRead)
   }
 
   /** Resolves to the offset of the first frame, when all are durable. */
@@ -85,7 +88,7 @@ export class IncidentFile {
    */
   async replace(frames: Iterable<Uint8Array>, onReplaced: () => void): Promise<void> {
     const path = this.#path
-    const before = this.#file
+    const oldFile = this.#file
     let end = 0
     this.#file = await replaceFileAsync(this.#disk, { path, draft: `${path}.new`, staysOpen: true }, async (file) => {
       for (const parts of byteBatches(frames, batchBytes)) {
@@ -98,7 +101,7 @@ export class IncidentFile {
     // After a crash, the old file would do just as well. So the rename need not be synced until the next append.
     this.#isNameDurable = false
     onReplaced()
-    before?.close()
+    oldFile?.close()
   }
 
   close(): void {

@@ -8,7 +8,7 @@ import { failedReceiversOf, hashOfTexts, printIncidentId, receiversOf } from './
  * The incidents with the same labels, by start. The labels are JSON, because an array of texts takes three times the
  * memory.
  */
-export type IncidentSeries = Readonly<{ hash: string; labelsJson: string; entries: IndexEntry[] }>
+export type IncidentSeries = { readonly hash: string; readonly labelsJson: string; entries: IndexEntry[] }
 
 /** The fields that most incidents of a rule have in common, so that they share one object. */
 export type Traits = Readonly<{
@@ -18,10 +18,10 @@ export type Traits = Readonly<{
   name: string
   /** Grows whenever the incident is ended or reopened. */
   version: number
-  /** Names the rule that will end the incident; '' if the Alertmanager will. */
+  /** Names the rule that will end the incident; `noRuleKey` if the Alertmanager will. */
   ruleKey: string
   endReason: IncidentEnd['reason'] | null
-  /** The rank of the recorded annotations and rule. Those of a higher rank replace them. */
+  /** The rank of the incident's details (annotations and rule). In a merge, details of a higher rank replace them. */
   detailRank: number
   /** What external labels and alert relabelling have added or changed. */
   addedLabels: Labels
@@ -70,20 +70,23 @@ export class IncidentIndex {
   activeSize = 0
   /** The length of all incidents' current frames. */
   frameBytes = 0
-  /** The incidents that have not ended, by the key of their rule; '' for those that no rule has recorded. */
+  /** The incidents that have not ended, by their `ruleKey`. */
   readonly active = new Map<string, Set<IndexEntry>>()
   /** `activeSize` for each `Owner`, by its JSON. */
   readonly #activeSizes = new Map<string, number>()
   readonly #buckets = Array.from({ length: bucketCount }, () => new Map<string, IncidentSeries>())
   /** The shared `Traits` objects, by their JSON. */
-  readonly #traits = new Map<string, Traits>()
+  readonly #sharedTraits = new Map<string, Traits>()
 
   entries(): IndexEntry[] {
     // flatMap takes several times as long
-    const all: IndexEntry[] = []
-    for (const bucket of this.#buckets)
-      for (const { entries } of bucket.values()) for (const entry of entries) all.push(entry)
-    return all
+    const allEntries: IndexEntry[] = []
+    for (const bucket of this.#buckets) {
+      for (const { entries } of bucket.values()) {
+        for (const entry of entries) allEntries.push(entry)
+      }
+    }
+    return allEntries
   }
 
   *allSeries(): Generator<IncidentSeries> {
@@ -101,8 +104,12 @@ export class IncidentIndex {
   sums(sinceMs: number): number[] {
     return this.#buckets.map((bucket) => {
       let sum = 0
-      for (const { entries } of bucket.values())
-        for (const { endMs, checksum } of entries) if (endMs === null || endMs >= sinceMs) sum = (sum + checksum) | 0
+      for (const { entries } of bucket.values()) {
+        for (const { endMs, checksum } of entries) {
+          // The sum wraps around at 32 bits
+          if (endMs === null || endMs >= sinceMs) sum = (sum + checksum) | 0
+        }
+      }
       return sum
     })
   }
@@ -122,7 +129,7 @@ export class IncidentIndex {
     return this.find(entry.series.hash, entry.startMs) === entry
   }
 
-  activeOf(ruleKey: string): ReadonlySet<IndexEntry> {
+  activeOfRule(ruleKey: string): ReadonlySet<IndexEntry> {
     return this.active.get(ruleKey) ?? noEntries
   }
 
@@ -134,46 +141,61 @@ export class IncidentIndex {
   set(record: IncidentRecord, frame: Uint8Array, hash = hashOfTexts(record.labels)): IndexEntry {
     const { startMs, firedMs } = record
     const endMs = record.status.end?.atMs ?? null
-    const traits = this.#traitsOf(record)
+    const traits = this.#sharedTraitsOf(record)
     const checksum = checksumOf(frame)
     const bytes = frame.length
+
     let entry = this.find(hash, startMs)
     if (entry === undefined) {
       const bucket = this.#buckets[bucketOf(hash)]!
       const series = bucket.get(hash) ?? { hash, labelsJson: JSON.stringify(record.labels), entries: [] }
       entry = { series, startMs, firedMs, endMs, traits, checksum, offset: 0, bytes }
-      // An array that grows from empty gets room for 17 elements, and most series have one incident
-      if (series.entries.length === 0) bucket.set(hash, Object.assign(series, { entries: [entry] }))
-      else series.entries.splice(positionOf(series.entries, startMs), 0, entry)
+      if (series.entries.length === 0) {
+        // Most series have one incident. Adding it to the empty array would make V8 allocate room for 17 elements.
+        series.entries = [entry]
+        bucket.set(hash, series)
+      } else {
+        series.entries.splice(positionOf(series.entries, startMs), 0, entry)
+      }
     } else {
-      this.#account(entry, -1)
+      this.#account(entry, 'remove')
       Object.assign(entry, { firedMs, endMs, traits, checksum, bytes })
     }
-    this.#account(entry, 1)
+    this.#account(entry, 'add')
     return entry
   }
 
   remove(entries: ReadonlySet<IndexEntry>): void {
-    for (const entry of entries) this.#account(entry, -1)
-    for (const series of new Set(entries.values().map((entry) => entry.series))) {
-      Object.assign(series, { entries: series.entries.filter((entry) => !entries.has(entry)) })
+    for (const entry of entries) this.#account(entry, 'remove')
+
+    const affectedSeries = new Set(entries.values().map((entry) => entry.series))
+    for (const series of affectedSeries) {
+      series.entries = series.entries.filter((entry) => !entries.has(entry))
       if (series.entries.length === 0) this.#buckets[bucketOf(series.hash)]!.delete(series.hash)
     }
   }
 
-  /** Adds an entry to the totals and to `active`, or for -1 takes it out of them. */
-  #account(entry: IndexEntry, sign: 1 | -1): void {
+  /** Adds an entry to the totals and to `active`, or removes it from them. */
+  #account(entry: IndexEntry, change: 'add' | 'remove'): void {
     const { traits, bytes, endMs } = entry
+    const sign = change === 'add' ? 1 : -1
     this.count += sign
     this.size += sign * sizeOf(entry)
     this.frameBytes += sign * bytes
     if (endMs !== null) return
+
     this.activeSize += sign * sizeOf(entry)
     this.#addActiveSize([traits.tenant], sign * sizeOf(entry))
     this.#addActiveSize([traits.tenant, traits.name], sign * sizeOf(entry))
+
     const active = this.active.get(traits.ruleKey) ?? new Set()
-    if (sign > 0) this.active.set(traits.ruleKey, active.add(entry))
-    else if (active.delete(entry) && active.size === 0) this.active.delete(traits.ruleKey)
+    if (change === 'add') {
+      active.add(entry)
+      this.active.set(traits.ruleKey, active)
+    } else {
+      active.delete(entry)
+      if (active.size === 0) this.active.delete(traits.ruleKey)
+    }
   }
 
   #addActiveSize(owner: Owner, growth: number): void {
@@ -182,11 +204,15 @@ export class IncidentIndex {
     else this.#activeSizes.set(JSON.stringify(owner), size)
   }
 
-  #traitsOf(record: IncidentRecord): Traits {
+  #sharedTraitsOf(record: IncidentRecord): Traits {
     const traits = traitsOf(record)
     const key = JSON.stringify(Object.values(traits))
-    if (this.#traits.size >= sharedTraitsMax) this.#traits.clear()
-    return this.#traits.get(key) ?? (this.#traits.set(key, traits), traits)
+    if (this.#sharedTraits.size >= sharedTraitsMax) this.#sharedTraits.clear()
+
+    const shared = this.#sharedTraits.get(key)
+    if (shared !== undefined) return shared
+    this.#sharedTraits.set(key, traits)
+    return traits
   }
 }
 

@@ -25,6 +25,9 @@ import {
   type Labels,
 } from '../../core/model/labels.ts'
 
+/** The `ruleKey` of an incident that no rule has recorded. The Alertmanager ends such an incident. */
+export const noRuleKey = ''
+
 /** A longer timeline keeps the first and the last half of this number. */
 export const eventsMax = 100
 const deploymentsMax = { related: 10, elsewhere: 3 }
@@ -34,10 +37,15 @@ const allAnnotationsCharactersMax = 16_384
 const sentenceCharacters = 200
 const nameCharactersMax = 200
 
-/** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
-export const hashOfTexts = (texts: readonly string[]): string =>
-  Buffer.from(sha256Hex(labelsKey(texts)), 'hex').toString('hex', 0, 8)
+const hashBytes = 8
 
+/** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
+export function hashOfTexts(texts: readonly string[]): string {
+  const digest = Buffer.from(sha256Hex(labelsKey(texts)), 'hex')
+  return digest.toString('hex', 0, hashBytes)
+}
+
+/** The hash of the labels, a hyphen, and the start in base 36. */
 export const printIncidentId = (labelsHash: string, startMs: number): string => `${labelsHash}-${startMs.toString(36)}`
 
 export function parseIncidentId(id: string): Readonly<{ labelsHash: string; startMs: number }> | null {
@@ -49,25 +57,29 @@ export const shortened = (text: string, charactersMax: number): string =>
   text.length <= charactersMax ? text : `${text.slice(0, charactersMax).toWellFormed()}…`
 
 /** Shortens long annotations, and leaves out the last ones if there are too many. */
-export function keptAnnotations(annotations: Labels): Labels {
-  const kept: string[] = []
+export function limitAnnotations(annotations: Labels): Labels {
+  const limited: string[] = []
   // Names and texts alternate in the array
   const count = annotations.length / 2
-  for (let i = 0, room = allAnnotationsCharactersMax; i < count && room > 0; i++) {
+  let room = allAnnotationsCharactersMax
+  for (let i = 0; i < count && room > 0; i++) {
     const name = annotations[2 * i]!
     const text = annotations[2 * i + 1]!
     // The later annotations keep room for a sentence each
     const reserved = sentenceCharacters * (count - 1 - i)
     const charactersMax = Math.min(annotationCharactersMax, Math.max(sentenceCharacters, room - reserved))
-    kept.push(shortened(name, nameCharactersMax), shortened(text, charactersMax))
-    room -= kept.at(-2)!.length + kept.at(-1)!.length
+
+    const shortName = shortened(name, nameCharactersMax)
+    const shortText = shortened(text, charactersMax)
+    limited.push(shortName, shortText)
+    room -= shortName.length + shortText.length
   }
-  return kept
+  return limited
 }
 
 /**
  * End reasons by precedence. If nodes end an incident at the same time, their statuses have the same version. The
- * reason that comes later here then wins, because its node knew more about the end.
+ * reason that comes later here then wins, because its node knew more about the end. `undefined` is an active incident.
  */
 const endRanks = [undefined, 'unknown', 'expired', 'resolved', 'duplicate'] as const
 
@@ -85,7 +97,7 @@ function compareStatuses(a: IncidentStatus, b: IncidentStatus): number {
 const compareDetails = (a: IncidentDetails, b: IncidentDetails): number =>
   a.rank - b.rank || compareText(JSON.stringify(detailsRow(a)), JSON.stringify(detailsRow(b)))
 
-/** A data end says that an alert was resolved only because its series ended. That of the later resolution wins. */
+/** A data end says that an alert was resolved only because its series ended. The later resolution wins. */
 const compareDataEnds = (a: RecordedDataEnd, b: RecordedDataEnd): number =>
   a.endMs - b.endMs || compareText(JSON.stringify(dataEndRow(a)), JSON.stringify(dataEndRow(b)))
 
@@ -108,17 +120,22 @@ function mergeDeployments(
   { labels, startMs }: IncidentRecord,
 ): RecordedDeployment[] {
   const alert = labelsToObject(labels)
-  const nearest = [...new Map(all.map((one) => [JSON.stringify([one.atMs, one.text, one.labels]), one]))]
-    .sort(
-      ([aText, a], [bText, b]) => Math.abs(a.atMs - startMs) - Math.abs(b.atMs - startMs) || compareText(aText, bText),
-    )
-    .map(([, one]) => one)
+  const keyOf = ({ atMs, text, labels: target }: RecordedDeployment): string => JSON.stringify([atMs, text, target])
+  const distanceMs = ({ atMs }: RecordedDeployment): number => Math.abs(atMs - startMs)
+  const byKey = new Map(all.map((deployment) => [keyOf(deployment), deployment]))
+  const nearestFirst = [...byKey].sort(
+    ([aKey, a], [bKey, b]) => distanceMs(a) - distanceMs(b) || compareText(aKey, bKey),
+  )
 
   const room = { ...deploymentsMax }
-  const kept: RecordedDeployment[] = []
-  for (const one of nearest)
-    if (room[isRelated(labelsToObject(one.labels), alert) ? 'related' : 'elsewhere']-- > 0) kept.push(one)
-  return kept.sort((a, b) => a.atMs - b.atMs)
+  const selected: RecordedDeployment[] = []
+  for (const [, deployment] of nearestFirst) {
+    const category = isRelated(labelsToObject(deployment.labels), alert) ? 'related' : 'elsewhere'
+    if (room[category] === 0) continue
+    room[category]--
+    selected.push(deployment)
+  }
+  return selected.sort((a, b) => a.atMs - b.atMs)
 }
 
 /** Both must have the same labels and start. The events of either may be in any order. */
@@ -127,7 +144,9 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
   const deployments = [...(a.deployments ?? []), ...(b.deployments ?? [])]
   const dataEnd = a.dataEnd && b.dataEnd ? greater(a.dataEnd, b.dataEnd, compareDataEnds) : (a.dataEnd ?? b.dataEnd)
   // Remove the excess events from the middle
-  const dropped = events.splice(eventsMax / 2, Math.max(0, events.length - eventsMax))
+  const excessCount = Math.max(0, events.length - eventsMax)
+  events.splice(eventsMax / 2, excessCount)
+
   return {
     labels: a.labels,
     startMs: a.startMs,
@@ -138,12 +157,13 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
     details: greater(a.details, b.details, compareDetails),
     addedLabels: greater(a.addedLabels, b.addedLabels, compareLabels),
     events,
-    isShortened: a.isShortened || b.isShortened || dropped.length > 0,
+    isShortened: a.isShortened || b.isShortened || excessCount > 0,
     ...(deployments.length > 0 && { deployments: mergeDeployments(deployments, a) }),
     ...(dataEnd !== undefined && { dataEnd }),
   }
 }
 
+/** A page is a notification of the firing alert that was sent successfully. */
 export const isPage = (event: RecordedEvent): event is Extract<RecordedEvent, { kind: 'notified' }> =>
   event.kind === 'notified' && event.status === 'firing' && event.outcome === 'sent'
 
@@ -153,8 +173,11 @@ export const receiversOf = ({ events }: IncidentRecord): string[] =>
 
 /** The receivers for which every notification of the firing alert has failed, sorted. */
 export function failedReceiversOf(record: IncidentRecord): string[] {
-  const tried = record.events.flatMap((one) => (one.kind === 'notified' && one.status === 'firing' ? one.receiver : []))
-  return [...new Set(tried).difference(new Set(receiversOf(record)))].sort(compareText)
+  const tried = new Set<string>()
+  for (const event of record.events)
+    if (event.kind === 'notified' && event.status === 'firing') tried.add(event.receiver)
+  const reached = new Set(receiversOf(record))
+  return [...tried.difference(reached)].sort(compareText)
 }
 
 /** Whether two events report the same inhibition or mute intervals. Each node records these at a time of its own. */

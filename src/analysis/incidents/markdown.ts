@@ -8,9 +8,9 @@ import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
 import { calendarOf } from '../../alerting/template/time.ts'
 
 function timeText(ms: number, zone: TimeZone): string {
-  // `seconds` is the zone's offset from UTC at that time. `calendarOf` takes nanoseconds.
-  const { seconds, name } = zone(ms)
-  const { year, month, day, hour, minute, second } = calendarOf(BigInt(Math.floor(ms) + seconds * 1000) * 1_000_000n)
+  const { seconds: utcOffsetSeconds, name } = zone(ms)
+  const localNs = BigInt(Math.floor(ms) + utcOffsetSeconds * 1000) * 1_000_000n
+  const { year, month, day, hour, minute, second } = calendarOf(localNs)
   const pad = (value: number): string => String(value).padStart(2, '0')
   return `${year}-${pad(month)}-${pad(day)} ${pad(hour)}:${pad(minute)}:${pad(second)} ${name}`.trimEnd()
 }
@@ -25,8 +25,8 @@ export function incidentMarkdown(incident: Incident, zone: TimeZone, url: string
     labels: (labels) => printLabels(labelsFromObject(labels)),
   }
   // Deployments are version changes around the incident: of targets related to the alert, or of others
-  const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (one) =>
-    one.isRelated ? 'related' : 'elsewhere',
+  const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (deployment) =>
+    deployment.isRelated ? 'related' : 'elsewhere',
   )
   return markdownOf(incident, format, url, { related, elsewhere, notes: [] })
 }

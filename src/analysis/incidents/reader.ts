@@ -72,10 +72,14 @@ function listedTextLength({ labels, addedLabels, details }: IncidentRecord): num
 /** Counting notifications reads each incident from the file, so only the latest ones are counted. */
 const countedIncidentsMax = 2_000
 
-function labelTest(filter: IncidentFilter): (labels: Labels) => boolean {
+const seriesPerYield = 512
+const anyReceiver = ''
+
+function compileLabelFilter(filter: IncidentFilter): (labels: Labels) => boolean {
   const selectors = filter.selectors.map(compileMatchers)
+  if (selectors.length === 0) return () => true
   return (labels) =>
-    selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+    selectors.some((matchers) => matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
 }
 
 /** Serves one request. */
@@ -110,17 +114,15 @@ export class IncidentReader {
     if (last === null && after !== '')
       throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
 
-    const all = await this.#find(filter)
+    const matching = await this.#find(filter)
     const position = last && { startMs: last.startMs, series: { hash: last.labelsHash } }
-    const rest = all.filter((one) => position === null || latestFirst(position, one) < 0)
+    const unlisted = matching.filter((incident) => position === null || latestFirst(position, incident) < 0)
 
     // Find the start time at which the page ends, and sort only the incidents from then on. Sorting plain numbers is
     // many times quicker than sorting all incidents.
-    const oldestMs =
-      Float64Array.from(rest, ({ startMs }) => startMs)
-        .sort()
-        .at(-limit) ?? -Infinity
-    const page = rest
+    const sortedStartsMs = Float64Array.from(unlisted, ({ startMs }) => startMs).sort()
+    const oldestMs = sortedStartsMs.at(-limit) ?? -Infinity
+    const page = unlisted
       .filter(({ startMs }) => startMs >= oldestMs)
       .sort(latestFirst)
       .slice(0, limit)
@@ -128,8 +130,8 @@ export class IncidentReader {
     const { incidents, count } = this.#readPage(page)
     return {
       incidents,
-      total: all.length,
-      next: rest.length > count ? idOf(page[count - 1]!) : null,
+      total: matching.length,
+      next: unlisted.length > count ? idOf(page[count - 1]!) : null,
       recordedSinceMs: store.beganMs,
     }
   }
@@ -138,23 +140,24 @@ export class IncidentReader {
   #readPage(page: readonly (IndexEntry | Sampled)[]): { incidents: ListedIncident[]; count: number } {
     const incidents: ListedIncident[] = []
     let count = 0
-    let length = 0
-    while (count < page.length && length <= Math.max(pageTextMax.total, count * pageTextMax.average)) {
-      const one = page[count++]!
-      const record = 'record' in one ? one.record : this.#read(one)
+    let textLength = 0
+    for (const incident of page) {
+      if (textLength > Math.max(pageTextMax.total, count * pageTextMax.average)) break
+      count++
+      const isSampled = 'record' in incident
+      const record = isSampled ? incident.record : this.#read(incident)
       if (record === null) continue
 
-      length += listedTextLength(record)
+      textLength += listedTextLength(record)
       const listed = listedIncident(record, this.#deps.scope)
-      incidents.push('record' in one ? { ...listed, source: 'samples' } : listed)
+      incidents.push(isSampled ? { ...listed, source: 'samples' } : listed)
     }
     return { incidents, count }
   }
 
   async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {
-    return this.#inSlices(
-      summarize(await this.#find(filter), (traits) => this.#deliveriesOf(traits), zone, this.#nowMs),
-    )
+    const incidents = await this.#find(filter)
+    return this.#inSlices(summarize(incidents, (traits) => this.#deliveriesOf(traits), zone, this.#nowMs))
   }
 
   notifications(filter: IncidentFilter): Promise<NotificationCount> {
@@ -163,27 +166,21 @@ export class IncidentReader {
   }
 
   *#countNotifications(filter: IncidentFilter): Steps<NotificationCount> {
-    const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(
-      ({ traits }) => this.#deliveriesOf(traits).receivers.length > 0,
-    )
+    const recorded = yield* this.#findRecorded(filter, compileLabelFilter(filter))
+    const notified = recorded.filter(({ traits }) => this.#deliveriesOf(traits).receivers.length > 0)
 
     const sent = new Set<string>()
     let lastMs: number | null = null
-    let isComplete = paged.length <= countedIncidentsMax
-    for (const entry of paged.sort(latestFirst).slice(0, countedIncidentsMax)) {
+    let isComplete = notified.length <= countedIncidentsMax
+    for (const entry of notified.sort(latestFirst).slice(0, countedIncidentsMax)) {
       yield
       const { events = [], isShortened = false } = this.#read(entry) ?? {}
       // A shortened incident has dropped events to limit its size
-      isComplete &&= !isShortened
+      if (isShortened) isComplete = false
       for (const event of events) {
-        if (
-          event.kind !== 'notified' ||
-          event.outcome !== 'sent' ||
-          event.atMs < filter.startMs ||
-          event.atMs > filter.endMs
-        )
-          continue
-        if (filter.receiver !== '' && event.receiver !== filter.receiver) continue
+        if (event.kind !== 'notified' || event.outcome !== 'sent') continue
+        if (event.atMs < filter.startMs || event.atMs > filter.endMs) continue
+        if (filter.receiver !== anyReceiver && event.receiver !== filter.receiver) continue
         // One notification appears in the incidents of all its alerts, and must count once
         sent.add(`${event.atMs} ${event.group} ${event.integration} ${event.receiver}`)
         lastMs = Math.max(lastMs ?? 0, event.atMs)
@@ -195,13 +192,12 @@ export class IncidentReader {
   /** Throws NOT_FOUND, in the same way for an incident that does not exist and for one outside of the scope. */
   async get(id: string): Promise<Incident> {
     const parsed = parseIncidentId(id)
-    const incident =
-      parsed &&
-      (this.#getRecorded(parsed.labelsHash, parsed.startMs) ??
-        (await this.#getSampled(parsed.labelsHash, parsed.startMs)))
-    if (incident === null)
-      throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
-    return incident
+    if (parsed !== null) {
+      const { labelsHash, startMs } = parsed
+      const incident = this.#getRecorded(labelsHash, startMs) ?? (await this.#getSampled(labelsHash, startMs))
+      if (incident !== null) return incident
+    }
+    throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
   }
 
   #getRecorded(hash: string, startMs: number): Incident | null {
@@ -212,17 +208,18 @@ export class IncidentReader {
     while (entry?.traits.endReason === 'duplicate')
       entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
 
-    const record = entry === undefined || store.hasExpired(entry) ? null : this.#read(entry)
-    return record === null || scope?.includes(record.labels) === false
-      ? null
-      : wholeIncident(record, scope, this.#nowMs)
+    if (entry === undefined || store.hasExpired(entry)) return null
+
+    const record = this.#read(entry)
+    if (record === null || scope?.includes(record.labels) === false) return null
+    return wholeIncident(record, scope, this.#nowMs)
   }
 
   #read(entry: IndexEntry): IncidentRecord | null {
-    const record = this.#isHidden(entry.traits) ? null : this.#deps.store.read(entry)
-    return record !== null && this.#deps.hidesAlertmanager === true
-      ? { ...record, events: [], isShortened: false }
-      : record
+    if (this.#isHidden(entry.traits)) return null
+    const record = this.#deps.store.read(entry)
+    if (record === null) return null
+    return this.#deps.hidesAlertmanager === true ? { ...record, events: [], isShortened: false } : record
   }
 
   #isHidden({ source }: Traits): boolean {
@@ -235,21 +232,20 @@ export class IncidentReader {
 
   #matchesDeliveries(traits: Traits, { receiver, isUndelivered }: IncidentFilter): boolean {
     const { receivers, failedReceivers } = this.#deliveriesOf(traits)
-    if (receiver === '') return !isUndelivered || failedReceivers.length > 0
+    if (receiver === anyReceiver) return !isUndelivered || failedReceivers.length > 0
     return (isUndelivered ? failedReceivers : receivers).includes(receiver)
   }
 
   async #getSampled(hash: string, startMs: number): Promise<Incident | null> {
-    const found = await incidentsFromSamples(
-      this.#sampleSource(),
-      { startMs, endMs: startMs },
-      [],
-      (labels) => hashOfTexts(labels) === hash,
-    )
-    if (found.length === 0) return null
-    const recorded = this.#recordedInsteadOf(hash, found[0]!)
+    // An id has only the hash of the labels, from which no matchers can be made
+    const noMatchers: Matcher[] = []
+    const hasHash = (labels: Labels): boolean => hashOfTexts(labels) === hash
+    const [sampled] = await incidentsFromSamples(this.#sampleSource(), { startMs, endMs: startMs }, noMatchers, hasHash)
+    if (sampled === undefined) return null
+
+    const recorded = this.#recordedInsteadOf(hash, sampled)
     if (recorded !== undefined) return this.#getRecorded(hash, recorded.startMs)
-    return { ...wholeIncident(found[0]!, this.#deps.scope, this.#nowMs), source: 'samples' }
+    return { ...wholeIncident(sampled, this.#deps.scope, this.#nowMs), source: 'samples' }
   }
 
   /** The recorded incident that overlaps a sampled one. An alert that was active when recording began has both. */
@@ -276,9 +272,10 @@ export class IncidentReader {
 
   /** The recorded and the sampled incidents that match, unsorted. Adds to `warnings` what may be missing. */
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
-    const matches = labelTest(filter)
+    const matches = compileLabelFilter(filter)
     // Samples do not say who was notified, so they never match a receiver
-    const sampled = filter.receiver === '' && !filter.isUndelivered ? await this.#findSampled(filter, matches) : []
+    const filtersByDelivery = filter.receiver !== anyReceiver || filter.isUndelivered
+    const sampled = filtersByDelivery ? [] : await this.#findSampled(filter, matches)
     const recorded = await this.#inSlices(this.#findRecorded(filter, matches))
     this.#warnOfEvictions(filter)
     return [...recorded, ...sampled]
@@ -289,28 +286,33 @@ export class IncidentReader {
     const { endMs, selectors, states } = filter
     const startMs = Math.max(filter.startMs, this.#nowMs - store.options.retentionMs)
     const needsLabels = scope !== null || selectors.length > 0
+    const isWanted = (labels: Labels, addedLabels: Labels): boolean => {
+      if (scope?.includes(labels) === false) return false
+      return matches(labels) || matches(mergeLabels(labels, addedLabels))
+    }
 
     const found: IndexEntry[] = []
     let count = 0
     for (const series of store.index.allSeries()) {
-      if (++count % 512 === 0) yield
+      count++
+      if (count % seriesPerYield === 0) yield
+
       let labels: Labels | undefined
       // Caches the last test of labels, because the incidents of a series nearly always share their added labels
-      let tested: Readonly<{ added: Labels; isMatch: boolean }> | undefined
+      let lastTest: Readonly<{ added: Labels; isMatch: boolean }> | undefined
       for (const entry of series.entries) {
         const { addedLabels: added, endReason } = entry.traits
-        if (entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs || endReason === 'duplicate') continue
+        const isOutsideRange = entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs
+        if (isOutsideRange || endReason === 'duplicate') continue
         if (!states.includes(stateOf(entry)) || this.#isHidden(entry.traits)) continue
         if (!this.#matchesDeliveries(entry.traits, filter)) continue
 
-        if (needsLabels && tested?.added !== added) {
+        if (needsLabels) {
           labels ??= labelsOf(series)
-          tested = {
-            added,
-            isMatch: scope?.includes(labels) !== false && (matches(labels) || matches(mergeLabels(labels, added))),
-          }
+          if (lastTest?.added !== added) lastTest = { added, isMatch: isWanted(labels, added) }
+          if (!lastTest.isMatch) continue
         }
-        if (tested?.isMatch !== false) found.push(entry)
+        found.push(entry)
       }
     }
     return found
@@ -320,13 +322,9 @@ export class IncidentReader {
   async #findSampled(filter: IncidentFilter, matches: (labels: Labels) => boolean): Promise<Sampled[]> {
     let records: IncidentRecord[]
     try {
-      records = await incidentsFromSamples(
-        this.#sampleSource(),
-        filter,
-        // A read takes one selector. With several, all alerts are read, and `matches` filters them.
-        filter.selectors.length === 1 ? filter.selectors[0]! : [],
-        matches,
-      )
+      // A read takes one selector. With several, all alerts are read, and `matches` filters them.
+      const matchers = filter.selectors.length === 1 ? filter.selectors[0]! : []
+      records = await incidentsFromSamples(this.#sampleSource(), filter, matchers, matches)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
       this.warnings.push(
@@ -340,9 +338,9 @@ export class IncidentReader {
       // Of a sampled incident's series, only the hash is ever read
       const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
       const incident = { series, startMs, firedMs, endMs: status.end?.atMs ?? null, traits: traitsOf(record), record }
-      return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined
-        ? [incident]
-        : []
+      if (!filter.states.includes(stateOf(incident))) return []
+      const isAlsoRecorded = this.#recordedInsteadOf(series.hash, record) !== undefined
+      return isAlsoRecorded ? [] : [incident]
     })
   }
 
@@ -353,9 +351,13 @@ export class IncidentReader {
     // tenant, or the incidents of one rule that have fired (`resolved`) or have only been pending (`cleared`).
     for (const [group, endMs] of store.floors) {
       const [tenant, name, hasFired] = parseFloorGroup(group)
-      if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue
-      if (this.#maySeeTenant(tenant))
-        names.add(this.#deps.hidesAlertmanager === true ? 'some alerts' : (name ?? 'many rules'))
+      if (endMs < startMs) continue
+      const isWholeTenant = hasFired === undefined
+      if (!isWholeTenant && !states.includes(hasFired ? 'resolved' : 'cleared')) continue
+      if (!this.#maySeeTenant(tenant)) continue
+
+      if (this.#deps.hidesAlertmanager === true) names.add('some alerts')
+      else names.add(name ?? 'many rules')
     }
     if (names.size === 0) return
 
@@ -372,6 +374,7 @@ export class IncidentReader {
   }
 
   async #inSlices<T>(steps: Steps<T>): Promise<T> {
-    return (await takeSlices(steps, this.#deps.store.options.clock))!.value
+    const finished = await takeSlices(steps, this.#deps.store.options.clock)
+    return finished!.value
   }
 }

@@ -16,6 +16,7 @@ import type { EvaluatedRule, RuleRecorder } from '../../alerting/rules/environme
 import { AlertmanagerFacts, type AlertmanagerFactsDependencies } from './alertmanager-facts.ts'
 import { setEnd } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
+import { noRuleKey } from './incident.ts'
 import { recordRule, ruleKeyOf } from './rule-facts.ts'
 
 export type RecordedAlertmanager = Readonly<{
@@ -41,6 +42,10 @@ export type RecorderDependencies = AlertmanagerFactsDependencies &
 const queuedAlertsMax = 500_000
 /** The lower limit while the file cannot be read. That may last for days, and paging needs the memory. */
 const unreadableQueuedAlertsMax = 5_000
+/** Work that holds no alerts counts as one alert against these limits. */
+const leastAlertCount = 1
+/** Work is dropped before it is known which tenants it concerns. */
+const anyTenant = null
 
 export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   readonly #deps: RecorderDependencies
@@ -63,16 +68,21 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   watch(alertmanager: RecordedAlertmanager): void {
     this.#alertmanager = alertmanager
     alertmanager.silences.onChange((silence) =>
-      this.#enqueue(this.#facts.silenceChanged(silence, alertmanager.alerts), 1),
+      this.#enqueue(this.#facts.silenceChanged(silence, alertmanager.alerts), leastAlertCount),
     )
   }
 
   evaluated(rule: EvaluatedRule): void {
     const { store } = this.#deps
-    // Most rules have no alerts. Queued work may still begin an incident, which this evaluation must end
-    const isIdle = rule.alerts.length === 0 && this.#running === null && store.isLoaded
-    if (isIdle && (store.index.active.size === 0 || !store.index.active.has(ruleKeyOf(rule.record)))) return
-    this.#enqueue(this.#recordRule(rule), rule.alerts.length + 1)
+    // Most rules have neither alerts nor active incidents, and are skipped. But while work is queued, that work may
+    // still begin an incident, which this evaluation must end.
+    const isIndexCurrent = this.#running === null && store.isLoaded
+    if (rule.alerts.length === 0 && isIndexCurrent) {
+      const { active } = store.index
+      const hasActiveIncidents = active.size > 0 && active.has(ruleKeyOf(rule.record))
+      if (!hasActiveIncidents) return
+    }
+    this.#enqueue(this.#recordRule(rule), rule.alerts.length + leastAlertCount)
   }
 
   *#recordRule(rule: EvaluatedRule): Steps {
@@ -92,7 +102,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   }
 
   suppressed(group: AlertGroup, snapshot: GroupSnapshot): void {
-    if (snapshot.inhibited.length + snapshot.muted.length > 0)
+    if (snapshot.inhibited.length > 0 || snapshot.muted.length > 0)
       this.#enqueue(this.#facts.suppressed(snapshot, [...group.alerts()]), group.size)
   }
 
@@ -106,49 +116,63 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
    * cannot know.
    */
   review(ruleSlots: RuleSlots | null, hasOtherAlertmanager = false): void {
-    this.#enqueue(this.#review(ruleSlots, hasOtherAlertmanager), 1)
+    this.#enqueue(this.#review(ruleSlots, hasOtherAlertmanager), leastAlertCount)
   }
 
   *#review(ruleSlots: RuleSlots | null, hasOtherAlertmanager: boolean): Steps {
     const { store, isCurrent } = this.#deps
     const alertmanager = this.#alertmanager
     // The incidents of the alerts that the Alertmanager has; null if this node has no Alertmanager
-    const confirmed = alertmanager && (yield* this.#facts.received([...alertmanager.alerts()], alertmanager.silences))
+    let confirmed: ReadonlySet<IndexEntry> | null = null
+    if (alertmanager !== null)
+      confirmed = yield* this.#facts.received([...alertmanager.alerts()], alertmanager.silences)
+
     // The incidents whose end nobody will report, each with the time at which to end it
     const orphans = new Map<IndexEntry, number>()
     const nowMs = store.options.clock.nowMs()
-    if (confirmed !== null || !hasOtherAlertmanager)
-      // The key '' has the incidents that no rule has recorded. They are orphans if the Alertmanager lacks their alert.
-      for (const entry of store.index.activeOf('').difference(confirmed ?? new Set())) orphans.set(entry, nowMs)
-    const ruleKeys = new Set(store.index.active.keys()).difference(new Set(['']))
+
+    // An incident that no rule has recorded is an orphan if no Alertmanager has its alert
+    const knowsAllAlerts = confirmed !== null || !hasOtherAlertmanager
+    if (knowsAllAlerts) {
+      const unconfirmed = store.index.activeOfRule(noRuleKey).difference(confirmed ?? new Set())
+      for (const entry of unconfirmed) orphans.set(entry, nowMs)
+    }
+
+    // The incident of a rule is an orphan if the rule is no longer evaluated
+    const ruleKeys = new Set(store.index.active.keys())
+    ruleKeys.delete(noRuleKey)
     if (ruleSlots !== null && ruleKeys.size > 0) {
       for (const { record, slotMs, isOutdated } of ruleSlots()) {
         const key = ruleKeyOf(record)
-        if (ruleKeys.delete(key) && isOutdated())
-          for (const entry of store.index.activeOf(key)) orphans.set(entry, slotMs)
+        const hasActiveIncidents = ruleKeys.has(key)
+        ruleKeys.delete(key)
+        if (hasActiveIncidents && isOutdated())
+          for (const entry of store.index.activeOfRule(key)) orphans.set(entry, slotMs)
         yield
       }
       // The keys that are left belong to rules that no longer have a record
-      for (const key of ruleKeys) for (const entry of store.index.activeOf(key)) orphans.set(entry, nowMs)
+      for (const key of ruleKeys) for (const entry of store.index.activeOfRule(key)) orphans.set(entry, nowMs)
     }
+
     // End only those that were orphans at the previous review too, because an incident may arrive from another node a
     // moment before its alert or the record of its rule
-    const before = this.#orphans
+    const previousOrphans = this.#orphans
     // Nothing counts as an orphan while the store may lack what other nodes have recorded
     this.#orphans = new Set(isCurrent() ? orphans.keys() : [])
-    for (const entry of this.#orphans.intersection(before)) {
+    for (const entry of this.#orphans.intersection(previousOrphans)) {
       if (entry.endMs === null) setEnd(store, entry, { reason: 'unknown', atMs: orphans.get(entry)! })
       yield
     }
   }
 
-  /** Queues work that refers to this many alerts. A full queue drops it, and notes that for all tenants (null). */
+  /** Queues work that refers to this many alerts. A full queue drops it. */
   #enqueue(steps: Steps<unknown>, alerts: number): void {
     if (this.#isClosed) return
     const { store } = this.#deps
     const isUnreadable = !store.isLoaded && store.problem !== null
-    if (this.#queuedAlerts > (isUnreadable ? unreadableQueuedAlertsMax : queuedAlertsMax))
-      return store.noteDropped(alerts, null)
+    const limit = isUnreadable ? unreadableQueuedAlertsMax : queuedAlertsMax
+    if (this.#queuedAlerts > limit) return store.noteDropped(alerts, anyTenant)
+
     this.#queue.push(steps)
     this.#queuedAlerts += alerts
     this.resume()
@@ -178,7 +202,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
       try {
         yield* steps
       } catch (thrown) {
-        store.noteDropped(1, null)
+        store.noteDropped(leastAlertCount, anyTenant)
         store.options.logger.error({ err: messageOf(thrown) }, 'Cannot record an incident')
       }
       yield

@@ -9,9 +9,9 @@ import type { Steps } from '../../core/base/steps.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import { formatSampleValue } from '../../core/model/number-text.ts'
 import type { EvaluatedRule } from '../../alerting/rules/environment.ts'
-import { hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
+import { firstStatus, hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
-import { hashOfTexts, keptAnnotations, shortened } from './incident.ts'
+import { hashOfTexts, limitAnnotations, noRuleKey, shortened } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 
 const exprCharactersMax = 16_384
@@ -21,29 +21,30 @@ export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => 
 
 export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
   const ruleKey = ruleKeyOf(rule.record)
-  // The incidents of the alerts that the rule has now; undefined for one that the store has not kept
-  const current = new Set<IndexEntry | undefined>()
+  // The incidents of the alerts that the rule has now
+  const current = new Set<IndexEntry>()
   /** By the hash of an alert's labels: the start of its latest incident, which also ends the earlier ones. */
-  const successors = new Map<string, number>()
+  const latestStartsMs = new Map<string, number>()
   for (const latest of rule.alerts) {
     // If an alert is pending again, `replaced` is the resolved one before it, which has an incident of its own
-    for (const alert of latest.replaced === undefined ? [latest] : [latest.replaced, latest]) {
+    const alerts = latest.replaced === undefined ? [latest] : [latest.replaced, latest]
+    for (const alert of alerts) {
       const entry = recordAlert(store, alert, { rule, ruleKey, tenantLabel })
-      current.add(entry)
       if (entry === undefined) continue
-      successors.set(entry.series.hash, entry.startMs)
+      current.add(entry)
+      latestStartsMs.set(entry.series.hash, entry.startMs)
       for (const other of duplicatesOf(entry, alert, ruleKey)) markDuplicate(store, other, entry)
     }
     yield
   }
 
-  // End the incidents whose alerts are gone. That is how a pending alert ends; a firing one was lost by its rule.
-  for (const entry of store.index.activeOf(ruleKey).difference(current)) {
+  // End the incidents whose alerts are gone. That is normal for a pending alert, but a firing one has been lost.
+  for (const entry of store.index.activeOfRule(ruleKey).difference(current)) {
     // Another node may have evaluated a later slot
     const isOfLaterSlot = entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs()
     if (entry.endMs !== null || isOfLaterSlot) continue
 
-    const atMs = Math.min(rule.slotMs, successors.get(entry.series.hash) ?? Infinity)
+    const atMs = Math.min(rule.slotMs, latestStartsMs.get(entry.series.hash) ?? Infinity)
     setEnd(store, entry, { reason: entry.firedMs === null ? 'resolved' : 'unknown', atMs })
     yield
   }
@@ -56,17 +57,19 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
  */
 function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): IndexEntry[] {
   const { entries } = entry.series
-  return entries
-    .slice(entries.lastIndexOf(entry) + 1)
-    .filter(
-      ({ startMs, traits }) => startMs <= seenAtMs && traits.ruleKey === ruleKey && traits.endReason !== 'duplicate',
-    )
-    .filter(({ firedMs, endMs, traits }) => firedMs === null || traits.endReason !== 'resolved' || endMs! >= seenAtMs)
+  const later = entries.slice(entries.lastIndexOf(entry) + 1)
+  return later.filter(({ startMs, firedMs, endMs, traits }) => {
+    // `seenAtMs` is the last evaluation that confirmed the alert
+    if (startMs > seenAtMs || traits.ruleKey !== ruleKey) return false
+    if (traits.endReason === 'duplicate') return false
+    const isAnotherOutage = firedMs !== null && traits.endReason === 'resolved' && endMs! < seenAtMs
+    return !isAnotherOutage
+  })
 }
 
 type Context = Readonly<{ rule: EvaluatedRule; ruleKey: string; tenantLabel: string }>
 
-/** Creates or updates the incident of an alert. Writes nothing if the incident is up to date. */
+/** Creates or updates the incident of an alert. Returns undefined if the store does not keep the incident. */
 function recordAlert(
   store: IncidentStore,
   alert: Alert,
@@ -83,19 +86,25 @@ function recordAlert(
   if (!isOutdated && entry.traits.detailRank >= rank) return entry
 
   const { expr, forMs, group, file } = rule
-  const ofRule = { expr: shortened(expr, exprCharactersMax), forMs, group, file, value: formatSampleValue(alert.value) }
-  const known = entry && store.read(entry)
-  const status = known && !isOutdated ? known.status : nextStatus(entry, end, ruleKey)
+  const ruleDetails = {
+    expr: shortened(expr, exprCharactersMax),
+    forMs,
+    group,
+    file,
+    value: formatSampleValue(alert.value),
+  }
+  const stored = entry === undefined ? null : store.read(entry)
+  const newStatus = entry === undefined ? firstStatus(end, ruleKey) : nextStatus(entry, end, ruleKey)
+  const status = stored !== null && !isOutdated ? stored.status : newStatus
 
   // The annotations and the value change with each evaluation, and the first ones of each rank are kept
-  const hasDetails = known && known.details.rank >= rank
+  const hasDetails = stored !== null && stored.details.rank >= rank
   const details = hasDetails
-    ? known.details
-    : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
+    ? stored.details
+    : { rank, annotations: limitAnnotations(alert.annotations), generatorUrl: '', rule: ruleDetails }
 
   const tenant = labelValue(labels, tenantLabel)
-  // `own` marks a change by this node, which is sent to the others
-  return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
+  return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'local')
 }
 
 /** Whether the incident's end, or its rule, must be corrected to match the alert. */
@@ -105,13 +114,18 @@ function hasOutdatedStatus(
   slotMs: number,
   nowMs: number,
 ): boolean {
-  // An incident with an empty `ruleKey` was begun by the Alertmanager, and the rule must take it over
-  if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
+  // An incident without a rule's key was begun by the Alertmanager, and the rule must take it over
+  if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === noRuleKey
   if (traits.endReason === 'duplicate') return false
 
-  // Only a slot after the end reopens the incident, because a failing rule repeats its last slot while its alerts
-  // expire. An end in the future is from before the clock was set back.
-  if (traits.endReason === 'unknown') return resolvedAtMs !== null || slotMs > endMs || endMs > nowMs
+  if (traits.endReason === 'unknown') {
+    if (resolvedAtMs !== null) return true
+    // An end in the future is from before the clock was set back
+    if (endMs > nowMs) return true
+    // Only a slot after the end reopens the incident, because a failing rule repeats its last slot while its alerts
+    // expire
+    return slotMs > endMs
+  }
 
   // If the rule has seen the alert after the recorded end, that end is wrong, whoever has recorded it
   return seenAtMs > endMs && resolvedAtMs !== endMs

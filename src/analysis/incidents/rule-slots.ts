@@ -10,13 +10,17 @@ import { isOutdated } from '../../alerting/rules/group-records.ts'
 
 export function ruleSlots(store: RuleStore, clock: Clock): RuleSlots {
   return () =>
-    // A record's `version` is its slot. Its packed `body` also has `refreshMs`, which says how often it is written.
-    store.records.published().map((record) => ({
-      record,
-      slotMs: record.version,
-      // `refreshMs: 0` gives the strictest age limit. Most records pass it, and so need not be unpacked.
-      isOutdated: () =>
-        isOutdated({ slotMs: record.version, refreshMs: 0 }, store, clock.nowMs()) &&
-        isOutdated(unpackRecord(record.body), store, clock.nowMs()),
-    }))
+    store.records.published().map((record) => {
+      const slotMs = record.version
+      return {
+        record,
+        slotMs,
+        isOutdated: () => {
+          // The age limit grows with `refreshMs`, the time between two writes of the record, which is in its packed
+          // body. Most records are within even the lowest limit, and so need not be unpacked.
+          const mayBeOutdated = isOutdated({ slotMs, refreshMs: 0 }, store, clock.nowMs())
+          return mayBeOutdated && isOutdated(unpackRecord(record.body), store, clock.nowMs())
+        },
+      }
+    })
 }

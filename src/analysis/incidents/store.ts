@@ -96,9 +96,10 @@ export class IncidentStore {
     while (!this.#isClosed && !this.isLoaded) {
       try {
         const steps = this.#file.load((frame, offset) => this.#loadFrame(frame, offset))
-        const damaged = await takeSlices(steps, clock, () => !this.#isClosed)
-        if (damaged === null) return
-        if (damaged.value > 0) this.#noteDamage()
+        const finished = await takeSlices(steps, clock, () => !this.#isClosed)
+        if (finished === null) return
+        const damagedBytes = finished.value
+        if (damagedBytes > 0) this.#noteDamage()
         this.isLoaded = true
         this.problem = null
       } catch (thrown) {
@@ -108,7 +109,7 @@ export class IncidentStore {
         await clock.sleep(retryMs)
       }
     }
-    this.#remove((entry) => isBelowFloor(entry, this.floors))
+    this.#removeIf((entry) => isBelowFloor(entry, this.floors))
     this.#evictAndWrite()
   }
 
@@ -125,22 +126,24 @@ export class IncidentStore {
     if (message.kind !== 'incident') return
 
     const hash = hashOfTexts(message.record.labels)
-    const known = this.index.find(hash, message.record.startMs)
-    if (known?.checksum === checksumOf(frame)) return
-    const before = known && this.read(known)
-    const record = before ? mergeIncidents(before, message.record) : message.record
-    const merged = before ? encodeFrame({ kind: 'incident', record }) : frame
-    if (before && known.checksum === checksumOf(merged)) return
+    const existing = this.index.find(hash, message.record.startMs)
+    if (existing?.checksum === checksumOf(frame)) return
+
+    const previous = existing && this.read(existing)
+    const record = previous ? mergeIncidents(previous, message.record) : message.record
+    const merged = previous ? encodeFrame({ kind: 'incident', record }) : frame
+    if (previous && existing.checksum === checksumOf(merged)) return
 
     const entry = this.index.set(record, merged, hash)
     entry.offset = offset
-    // If merging has added facts to this frame, the result has yet to be written
-    this.#setUnwritten(entry, checksumOf(merged) === checksumOf(frame) ? null : merged)
+    const isInFile = checksumOf(merged) === checksumOf(frame)
+    if (isInFile) this.#clearUnwritten(entry)
+    else this.#setUnwritten(entry, merged)
   }
 
   /**
-   * Null if the incident has been removed, or is damaged. A damaged one is removed, so that another node can replace
-   * it.
+   * Reads an incident's frame. Returns null if the incident has been removed, or is damaged. A damaged incident is
+   * removed here, so that another node can replace it.
    */
   frameOf(entry: IndexEntry): Uint8Array | null {
     if (!this.index.has(entry)) return null
@@ -159,36 +162,34 @@ export class IncidentStore {
 
   /**
    * Merges a partial record into the incident with the same labels and start. Returns its entry, or undefined if it is
-   * not kept. `origin` says whether this node or another one made the change. Only its own go to `onChange`.
+   * not kept. `origin` says which node made the change. Only changes by this node go to `onChange`.
    */
-  put(facts: IncidentRecord, origin: 'own' | 'peer'): IndexEntry | undefined {
+  put(facts: IncidentRecord, origin: 'local' | 'peer'): IndexEntry | undefined {
     const hash = hashOfTexts(facts.labels)
-    const known = this.index.find(hash, facts.startMs)
-    const before = known && this.read(known)
+    const existing = this.index.find(hash, facts.startMs)
+    const previous = existing && this.read(existing)
     // Merging new facts with themselves sorts and limits their events
-    const record = mergeIncidents(before ?? facts, facts)
+    const record = mergeIncidents(previous ?? facts, facts)
     const frame = encodeFrame({ kind: 'incident', record })
-    if (before && checksumOf(frame) === known.checksum) return known
+    if (previous && checksumOf(frame) === existing.checksum) return existing
 
     const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
-    if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
+    if (!previous && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
 
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
     // Only this node's new incidents, deployments and events need room. Ends, and facts from peers, do not.
-    const gainsDeployments = (record.deployments?.length ?? 0) > (before?.deployments?.length ?? 0)
-    const needsRoom =
-      origin === 'own' &&
-      (!before || gainsDeployments || record.events.length > Math.max(eventsMin, before.events.length))
-    if (isBacklogFull || frame.length > frameBytesMax || (needsRoom && !this.#hasRoomFor(incident))) {
+    const needsRoom = origin === 'local' && (!previous || hasGrown(previous, record))
+    const lacksRoom = needsRoom && !this.#hasRoomFor(incident)
+    if (isBacklogFull || frame.length > frameBytesMax || lacksRoom) {
       this.noteDropped(1, record.tenant)
-      return before ? known : undefined
+      return previous ? existing : undefined
     }
 
     const entry = this.index.set(record, frame, hash)
     this.#setUnwritten(entry, frame)
-    if (origin === 'own') this.onChange(frame)
+    if (origin === 'local') this.onChange(frame)
     // The update may have ended a known incident at a time below its floor
-    if (this.#isEvicted(entry)) this.#remove((one) => one === entry, [entry])
+    if (this.#isEvicted(entry)) this.#remove([entry])
     this.#evictAndWrite()
     return entry
   }
@@ -203,10 +204,10 @@ export class IncidentStore {
     const { index } = this
     if (endMs !== null) return true
     if (index.activeSize < sizeMax / 2) return index.activeSizeOf(tenant, name) < sizeMax / 4
-    return (
-      index.activeSize < (3 * sizeMax) / 4 &&
-      (tenant === '' ? index.activeSizeOf('', name) : index.activeSizeOf(tenant)) < sizeMax / 100
-    )
+
+    const isReserveLeft = index.activeSize < (3 * sizeMax) / 4
+    const ownerSize = tenant === '' ? index.activeSizeOf(tenant, name) : index.activeSizeOf(tenant)
+    return isReserveLeft && ownerSize < sizeMax / 100
   }
 
   /** Counts updates that were not recorded. @param tenant null if they may belong to any tenant. */
@@ -225,7 +226,7 @@ export class IncidentStore {
   }
 
   removeExpired(): void {
-    this.#remove((entry) => this.hasExpired(entry))
+    this.#removeIf((entry) => this.hasExpired(entry))
     for (const [group, endMs] of this.floors) if (this.hasExpired({ endMs })) this.floors.delete(group)
     this.#evictAndWrite()
   }
@@ -246,17 +247,15 @@ export class IncidentStore {
   }
 
   #evict(floors: Floors): void {
-    const before = this.index.count
-    this.#remove((entry) => isBelowFloor(entry, floors))
-    this.counts.evicted += before - this.index.count
+    const countBefore = this.index.count
+    this.#removeIf((entry) => isBelowFloor(entry, floors))
+    this.counts.evicted += countBefore - this.index.count
   }
 
-  /**
-   * Whether a floor covers the incident. Only then, which is rare, are floors in the future removed and it is checked
-   * again.
-   */
+  /** Whether a floor covers the incident. */
   #isEvicted(incident: Evictable): boolean {
     if (!isBelowFloor(incident, this.floors)) return false
+    // The floor may be from a wrong clock. Finding out visits all floors, so it is done only in this rare case.
     this.#forgetFutureFloors()
     return isBelowFloor(incident, this.floors)
   }
@@ -281,8 +280,10 @@ export class IncidentStore {
   #evictAndWrite(): void {
     const { sizeMax } = this.options
     // Eviction is pointless if active incidents take nearly all the space
-    if (this.index.size > sizeMax && this.index.activeSize <= sizeMax * (1 - 2 * evictedShare)) {
-      const floors = floorsToFree(this.index.entries(), this.index.size - sizeMax * (1 - evictedShare))
+    const canFreeEnough = this.index.activeSize <= sizeMax * (1 - 2 * evictedShare)
+    if (this.index.size > sizeMax && canFreeEnough) {
+      const targetSize = sizeMax * (1 - evictedShare)
+      const floors = floorsToFree(this.index.entries(), this.index.size - targetSize)
       this.#evict(floors)
       this.#applyBounds({ beganMs: this.beganMs, floors: [...floors] })
       this.#areBoundsWritten = false
@@ -291,17 +292,25 @@ export class IncidentStore {
     this.#startWriting()
   }
 
-  #remove(isGone: (entry: IndexEntry) => boolean, among = this.index.entries()): void {
-    const gone = new Set(among.filter(isGone))
-    this.index.remove(gone)
-    for (const entry of gone) this.#setUnwritten(entry, null)
+  #removeIf(isRemoved: (entry: IndexEntry) => boolean): void {
+    this.#remove(this.index.entries().filter(isRemoved))
   }
 
-  /** Sets the frame that waits to be written for an incident; null if none does. */
-  #setUnwritten(entry: IndexEntry, frame: Uint8Array | null): void {
-    this.#unwrittenBytes += (frame?.length ?? 0) - (this.#unwritten.get(entry)?.length ?? 0)
-    if (frame === null) this.#unwritten.delete(entry)
-    else this.#unwritten.set(entry, frame)
+  #remove(entries: readonly IndexEntry[]): void {
+    this.index.remove(new Set(entries))
+    for (const entry of entries) this.#clearUnwritten(entry)
+  }
+
+  /** Sets the frame that waits to be written for an incident. */
+  #setUnwritten(entry: IndexEntry, frame: Uint8Array): void {
+    const replacedBytes = this.#unwritten.get(entry)?.length ?? 0
+    this.#unwrittenBytes += frame.length - replacedBytes
+    this.#unwritten.set(entry, frame)
+  }
+
+  #clearUnwritten(entry: IndexEntry): void {
+    this.#unwrittenBytes -= this.#unwritten.get(entry)?.length ?? 0
+    this.#unwritten.delete(entry)
   }
 
   #noteDamage(): void {
@@ -336,7 +345,8 @@ export class IncidentStore {
     try {
       for (;;) {
         // The bounds alone are not written to an empty file
-        if (this.#unwritten.size > 0 || (!this.#areBoundsWritten && this.#file.bytes > 0)) await this.#append()
+        const mustWriteBounds = !this.#areBoundsWritten && this.#file.bytes > 0
+        if (this.#unwritten.size > 0 || mustWriteBounds) await this.#append()
         else if (!this.#needsRewrite()) break
         if (this.#needsRewrite()) await this.#rewrite()
       }
@@ -347,7 +357,11 @@ export class IncidentStore {
         'Cannot write the record of incidents: changes are kept in memory only, and a restart loses them. Retrying'
       if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, message)
       this.problem = messageOf(thrown)
-      if (!this.#isClosed) this.#retry = clock.after(retryMs, () => ((this.#retry = null), this.#startWriting()))
+      if (!this.#isClosed)
+        this.#retry = clock.after(retryMs, () => {
+          this.#retry = null
+          this.#startWriting()
+        })
     }
     this.#writing = null
   }
@@ -369,14 +383,15 @@ export class IncidentStore {
       entry.offset = offset
       offset += frame.length
       // An incident that has changed during the write needs another one
-      if (this.#unwritten.get(entry) === frame) this.#setUnwritten(entry, null)
+      if (this.#unwritten.get(entry) === frame) this.#clearUnwritten(entry)
     }
   }
 
   #needsRewrite(): boolean {
     if (this.#isClosed || this.options.clock.monotonicMs() < this.#rewriteAfterMs) return false
     const { frameBytes } = this.index
-    return this.#hasDamage || this.#file.bytes - frameBytes > Math.max(frameBytes / 2, outdatedBytesMin)
+    const outdatedBytes = this.#file.bytes - frameBytes
+    return this.#hasDamage || outdatedBytes > Math.max(frameBytes / 2, outdatedBytesMin)
   }
 
   /**
@@ -388,9 +403,9 @@ export class IncidentStore {
     const entries = this.index.entries()
     const offsets = new Float64Array(entries.length)
     try {
-      await this.#file.replace(this.#currentFrames(entries, offsets), () =>
-        entries.forEach((entry, i) => (entry.offset = offsets[i]!)),
-      )
+      await this.#file.replace(this.#currentFrames(entries, offsets), () => {
+        for (let i = 0; i < entries.length; i++) entries[i]!.offset = offsets[i]!
+      })
       this.#hasDamage = false
       this.#rewriteAfterMs = clock.monotonicMs() + rewritePauseMs
     } catch (thrown) {
@@ -416,4 +431,10 @@ export class IncidentStore {
     }
     yield this.boundsFrame()
   }
+}
+
+/** Whether an update has added deployments, or events beyond the first `eventsMin`. */
+function hasGrown(previous: IncidentRecord, updated: IncidentRecord): boolean {
+  const gainsDeployments = (updated.deployments?.length ?? 0) > (previous.deployments?.length ?? 0)
+  return gainsDeployments || updated.events.length > Math.max(eventsMin, previous.events.length)
 }

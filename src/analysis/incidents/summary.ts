@@ -19,6 +19,7 @@ export type CountedIncident = Pick<IndexEntry, 'series' | 'startMs' | 'firedMs' 
 /** The summary lists this many rules, those that have paged most often first. */
 const rulesMax = 1_000
 const hourMs = 3_600_000
+const incidentsPerYield = 1_024
 const noCounts = (): Counts => ({
   incidents: 0,
   paged: 0,
@@ -36,14 +37,18 @@ const noCounts = (): Counts => ({
  */
 function nightTest(zone: TimeZone): (ms: number) => boolean {
   const offsets = new Map<number, number>()
-  const offsetOfDay = (day: number): number =>
-    offsets.get(day) ?? (offsets.set(day, zone(day * 24 * hourMs).seconds), offsets.get(day)!)
+  const offsetOfDay = (day: number): number => {
+    if (!offsets.has(day)) offsets.set(day, zone(day * 24 * hourMs).seconds)
+    return offsets.get(day)!
+  }
+  const [nightStartHour, nightEndHour] = nightHours
+
   return (ms) => {
     const day = Math.floor(ms / 24 / hourMs)
-    const seconds = offsetOfDay(day) === offsetOfDay(day + 1) ? offsetOfDay(day) : zone(ms).seconds
-    const hour = Math.floor((ms + seconds * 1000) / hourMs) % 24
-    // `nightHours` has the hour at which the night begins, and that at which it ends
-    return hour >= nightHours[0] || hour < nightHours[1]
+    const isOffsetConstant = offsetOfDay(day) === offsetOfDay(day + 1)
+    const offsetSeconds = isOffsetConstant ? offsetOfDay(day) : zone(ms).seconds
+    const hour = Math.floor((ms + offsetSeconds * 1000) / hourMs) % 24
+    return hour >= nightStartHour || hour < nightEndHour
   }
 }
 
@@ -59,7 +64,7 @@ export function* summarize(
   const byReceiver = new Map<string, number>()
 
   for (const [i, incident] of incidents.entries()) {
-    if (i % 1_024 === 0) yield
+    if (i % incidentsPerYield === 0) yield
     const { startMs, firedMs, endMs, traits } = incident
     const rule = byName.get(traits.name) ?? { counts: noCounts(), last: incident }
     byName.set(traits.name, rule)
@@ -67,30 +72,29 @@ export function* summarize(
 
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)
     const { receivers, failedReceivers } = deliveriesOf(traits)
-    // These three are 0 or 1, so a product means "both"
-    const paged = Number(receivers.length > 0)
-    const atNight = Number(firedMs !== null && isNight(firedMs))
-    const short = Number(firedMs !== null && endMs !== null && firingMs < shortIncidentMs)
+    const hasPaged = receivers.length > 0
+    const isAtNight = firedMs !== null && isNight(firedMs)
+    const isShort = firedMs !== null && endMs !== null && firingMs < shortIncidentMs
     for (const counts of [total, rule.counts]) {
       counts.incidents++
-      counts.paged += paged
-      counts.undelivered += Number(failedReceivers.length > 0)
-      counts.atNight += atNight
-      counts.pagedAtNight += paged * atNight
-      counts.short += short
-      counts.pagedShort += paged * short
+      if (hasPaged) counts.paged++
+      if (failedReceivers.length > 0) counts.undelivered++
+      if (isAtNight) counts.atNight++
+      if (hasPaged && isAtNight) counts.pagedAtNight++
+      if (isShort) counts.short++
+      if (hasPaged && isShort) counts.pagedShort++
       counts.firingMs += firingMs
     }
     for (const receiver of receivers) byReceiver.set(receiver, (byReceiver.get(receiver) ?? 0) + 1)
   }
 
-  const rules = [...byName].sort(
-    ([aName, { counts: a }], [bName, { counts: b }]) =>
-      b.paged - a.paged || b.incidents - a.incidents || compareText(aName, bName),
+  const rules = Array.from(byName, ([name, { counts, last }]) => ({ name, counts, last }))
+  rules.sort(
+    (a, b) => b.counts.paged - a.counts.paged || b.counts.incidents - a.counts.incidents || compareText(a.name, b.name),
   )
   return {
     total,
-    rules: rules.slice(0, rulesMax).map(([name, { counts, last }]) => ({ name, lastId: idOf(last), ...counts })),
+    rules: rules.slice(0, rulesMax).map(({ name, counts, last }) => ({ name, lastId: idOf(last), ...counts })),
     rulesLeftOut: Math.max(0, rules.length - rulesMax),
     receivers: Array.from(byReceiver, ([name, paged]) => ({ name, paged })).sort(
       (a, b) => b.paged - a.paged || compareText(a.name, b.name),

@@ -25,8 +25,9 @@ export function stateOf({ firedMs, endMs }: Readonly<{ firedMs: number | null; e
 export function listedIncident(record: IncidentRecord, scope: Scope | null): ListedIncident {
   const { labels, source, firedMs, status, details, events } = record
   const startMs = Math.min(record.startMs, firedMs ?? Infinity)
-  // The clock may have been set back
-  const endMs = status.end && Math.max(status.end.atMs, firedMs ?? startMs)
+  // If the clock was set back, the recorded end may be before the firing or the start
+  const endMs = status.end === null ? null : Math.max(status.end.atMs, firedMs ?? startMs)
+  const endReason = status.end?.reason ?? null
   const acknowledged = events.findLast((event): event is SilenceEvent => event.kind === 'acknowledged')
   const dataEnd = dataEndOf(record, scope)
   const failedReceivers = failedReceiversOf(record)
@@ -42,12 +43,12 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
     firedMs,
     endMs,
     // `duplicate` marks an incident that two nodes began for one alert. The API has no such reason.
-    endReason: status.end && (status.end.reason === 'duplicate' ? 'unknown' : status.end.reason),
+    endReason: endReason === 'duplicate' ? 'unknown' : endReason,
     ...(dataEnd !== null && { dataEnd }),
     receivers: receiversOf(record),
     notifications: events.filter(isPage).length,
     ...(failedReceivers.length > 0 && { failedReceivers }),
-    acknowledgedBy: acknowledged === undefined ? null : textsOf(acknowledged, scope).name,
+    acknowledgedBy: acknowledged === undefined ? null : visibleTexts(acknowledged, scope).name,
     wasSilenced: events.some(({ kind }) => kind === 'silenced'),
   }
 }
@@ -84,7 +85,7 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
     ...silenceEvents(record.events, scope, endMs ?? nowMs),
     ...record.events
       .filter((event, i) => isFirstOfCause(event, i) && !isMuteAfterEnd(event))
-      .flatMap((event) => shown(event, scope)),
+      .flatMap((event) => timelineEvents(event, scope)),
   ]
 
   return {
@@ -100,28 +101,30 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
   }
 }
 
-/** An event for the timeline. Those of silences are left to `silenceEvents`. */
-function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
+/** Converts a recorded event for the timeline. Returns nothing for a silence, which `silenceEvents` converts. */
+function timelineEvents(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   const { kind, atMs } = event
   if (kind === 'muted') return [{ kind, atMs, intervals: event.intervals }]
-  if (kind === 'inhibited')
-    return [{ kind, atMs, by: scope?.includes(event.by) === false ? {} : labelsToObject(event.by) }]
+  if (kind === 'inhibited') {
+    const isSourceHidden = scope?.includes(event.by) === false
+    return [{ kind, atMs, by: isSourceHidden ? {} : labelsToObject(event.by) }]
+  }
   if (kind !== 'notified') return []
 
   const { receiver, integration, status, outcome, reason, alerts } = event
-  // The error of a notification with several alerts may quote those of another tenant
+  // A tenant does not see the error of a notification with several alerts, which may quote another tenant's alert
   const error = scope === null || alerts === 1 ? event.error : ''
   // A notification that was sent has an error if a plain text had to replace the configured message
-  const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
-  const detail = outcome === 'failed' ? error : success
+  const successDetail = error === '' ? reason : `${reason}, as plain text after: ${error}`
+  const detail = outcome === 'failed' ? error : successDetail
   return [{ kind, atMs, receiver, integration, status, outcome, detail, reason, error }]
 }
 
 /**
  * The timeline events for silences. The record has an event for each version of a silence; the last has its end.
- * `untilNowMs` is the end of the incident, or the present if it is active.
+ * `timelineEndMs` is the end of the incident, or the present if it is active.
  */
-function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, untilNowMs: number): IncidentEvent[] {
+function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, timelineEndMs: number): IncidentEvent[] {
   const bySilence = Map.groupBy(
     events.filter((event) => 'silenceId' in event),
     ({ silenceId }) => silenceId,
@@ -131,13 +134,13 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
     const last = versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
     const { atMs } = versions[0]!
     const { untilMs } = last
-    const { name, note } = textsOf(last, scope)
+    const { name, note } = visibleTexts(last, scope)
 
     const begin: IncidentEvent =
       last.kind === 'silenced'
         ? { kind: 'silenced', atMs, silenceId, createdBy: name, comment: note, untilMs }
         : { kind: 'acknowledged', atMs, silenceId, name, note, untilMs }
-    return untilMs < untilNowMs ? [begin, { kind: 'unsilenced', atMs: untilMs, silenceId }] : [begin]
+    return untilMs < timelineEndMs ? [begin, { kind: 'unsilenced', atMs: untilMs, silenceId }] : [begin]
   })
 }
 
@@ -145,8 +148,10 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
  * As in the API of silences, a tenant sees the author and the comment only of silences that name that tenant. `named`
  * has the labels for which the silence lists values.
  */
-function textsOf({ name, note, named }: SilenceEvent, scope: Scope | null): Readonly<{ name: string; note: string }> {
-  return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name))
-    ? { name, note }
-    : { name: '', note: '' }
+function visibleTexts(
+  { name, note, named }: SilenceEvent,
+  scope: Scope | null,
+): Readonly<{ name: string; note: string }> {
+  const namesTenant = (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name))
+  return namesTenant ? { name, note } : { name: '', note: '' }
 }

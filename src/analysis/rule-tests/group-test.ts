@@ -30,7 +30,7 @@ import { formatFloatE } from '../../core/model/number-text.ts'
 import { printProblem, type ConfigProblem } from '../../core/schema/problem.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { parseMetricSelector, printProblem as printQueryProblem } from '../../promql/parse/parse.ts'
-import { jsonDifference, type Shown } from './json-difference.ts'
+import { jsonDifference, type JsonValue } from './json-difference.ts'
 import { openRuleTestStorage, parseExpectedHistogram, type RuleTestStorage } from './storage.ts'
 import { readStart, type AlertTest, type ExprTest, type RuleTestGroup } from './test-file.ts'
 
@@ -51,7 +51,13 @@ export type GroupTestOptions = Readonly<{
   monotonicMs: () => number
 }>
 
-type SeenAlert = Readonly<{ labels: Labels; annotations: Labels }>
+type TestedAlert = Readonly<{ labels: Labels; annotations: Labels }>
+
+/** `histogram` is the text of a native histogram; null for a float. */
+type Sample = Readonly<{ labels: Labels; value: number; histogram: string | null }>
+
+/** promtool's indentation of the alerts in a failure. */
+const alertIndent = ' '.repeat(12)
 
 export class GroupTest {
   readonly #test: RuleTestGroup
@@ -74,10 +80,13 @@ export class GroupTest {
       features,
     })
     if (problem !== null) return [problem]
+
     try {
       const groups = this.#loadGroups(storage)
       if (groups === null) return this.#errors
-      if (!(await this.#evaluate(groups, storage, startMs))) return this.#errors
+      const hasEvaluated = await this.#evaluate(groups, storage, startMs)
+      if (!hasEvaluated) return this.#errors
+
       for (const test of this.#test.promql_expr_test) await this.#compareResponse(test, startMs, storage.query)
       this.#options.onDump?.(storage.dump(startMs + this.#endMs), this.#endMs)
       return this.#errors
@@ -99,21 +108,25 @@ export class GroupTest {
 
   /** The input series as a `load` command of promqltest, which the storage parses. */
   #script(): string {
-    return `load ${printDuration(this.#sampleIntervalMs)}\n${this.#test.input_series.map(({ series, values }) => `  ${series} ${values}\n`).join('')}`
+    const lines = this.#test.input_series.map(({ series, values }) => `  ${series} ${values}\n`)
+    return `load ${printDuration(this.#sampleIntervalMs)}\n${lines.join('')}`
   }
 
   /** The rule groups in the order of their evaluation. Null if a file has problems, which are added to `#errors`. */
   #loadGroups(storage: RuleTestStorage): GroupState[] | null {
     const { features, readRuleFile, ruleFiles, order, monotonicMs } = this.#options
-    const found = new Map<string, RuleGroup>()
+    const groupsByKey = new Map<string, RuleGroup>()
     for (const file of ruleFiles) {
       const { groups, problems } = readRuleFile(file)
       if (problems.length > 0) {
         appendAll(this.#errors, problems.map(printProblem))
         return null
       }
-      for (const group of groups) found.set(groupKey(group), group)
+      for (const group of groups) groupsByKey.set(groupKey(group), group)
     }
+
+    const defaultQueryOffsetMs = 0
+    const concurrentEvaluationsMax = 0
     const environment = {
       query: storage.query,
       selectLast: () => Promise.reject(new Error('BUG: a rule test restores nothing')),
@@ -125,15 +138,19 @@ export class GroupTest {
       metrics: new RuleMetrics(new MetricsRegistry()),
       flags: { ...defaultRuleFlags, externalUrl: this.#test.external_url },
       features,
-      settings: ruleSettings(labelsFromObject(this.#test.external_labels), 0),
-      places: new EvaluationPlaces(0),
+      settings: ruleSettings(labelsFromObject(this.#test.external_labels), defaultQueryOffsetMs),
+      places: new EvaluationPlaces(concurrentEvaluationsMax),
     }
-    const interval = this.#sampleIntervalMs
+    const defaultIntervalMs = this.#sampleIntervalMs
+    // No earlier server has evaluated these groups, so there are no alerts to search for
+    const mayHaveRun = false
+    const states = Array.from(
+      groupsByKey.values(),
+      (group) => new GroupState(group, group.intervalMs ?? defaultIntervalMs, mayHaveRun, environment),
+    )
+
     const rank = (group: GroupState): number => order.get(group.options.name) ?? 0
-    return Array.from(
-      found.values(),
-      (group) => new GroupState(group, group.intervalMs ?? interval, false, environment),
-    ).sort((a, b) => rank(a) - rank(b))
+    return states.sort((a, b) => rank(a) - rank(b))
   }
 
   /**
@@ -151,36 +168,32 @@ export class GroupTest {
       )
       return false
     }
+
     const endMs = this.#endMs
     const byTime = alertTests.toSorted((a, b) => a.eval_time - b.eval_time)
-    let next = 0
+    let nextTest = 0
     for (let offsetMs = 0; offsetMs <= endMs; offsetMs += intervalMs) {
       const timeMs = startMs + offsetMs
       const problem = storage.loadUntil(timeMs)
-      if (problem !== null) this.#errors.push(problem)
-      else {
-        const failures: string[] = []
-        for (const group of groups) {
-          await group.evaluate(timeMs)
-          for (const rule of group.status().rules) {
-            if (rule.lastError === '') continue
-            failures.push(
-              `    rule: ${rule.name}, time: ${printGoDuration(BigInt(timeMs) * 1_000_000n)}, err: ${rule.lastError}`,
-            )
-          }
-        }
+      if (problem !== null) {
+        this.#errors.push(problem)
+      } else {
+        const failures = await evaluateGroups(groups, timeMs)
         appendAll(this.#errors, failures)
         if (failures.length > 0) return false
       }
+
       // A test with a time between two evaluations uses the earlier one
-      for (; next < byTime.length && byTime[next]!.eval_time < offsetMs + intervalMs; next++)
-        this.#compareAlerts(byTime[next]!, groups)
+      while (nextTest < byTime.length && byTime[nextTest]!.eval_time < offsetMs + intervalMs) {
+        this.#compareAlerts(byTime[nextTest]!, groups)
+        nextTest++
+      }
     }
     return true
   }
 
   #compareAlerts(test: AlertTest, groups: readonly GroupState[]): void {
-    const got: SeenAlert[] = []
+    const got: TestedAlert[] = []
     for (const group of groups) {
       for (const rule of group.status().rules) {
         if (rule.kind !== 'alerting' || rule.name !== test.alertname) continue
@@ -188,22 +201,27 @@ export class GroupTest {
           if (state === 'firing') got.push({ labels, annotations })
       }
     }
-    const expected = test.exp_alerts.map((alert): SeenAlert => ({
-      labels: written({ ...alert.exp_labels, alertname: test.alertname }),
-      annotations: written(alert.exp_annotations),
+    const expected = test.exp_alerts.map((alert): TestedAlert => ({
+      labels: labelsAsWritten({ ...alert.exp_labels, alertname: test.alertname }),
+      annotations: labelsAsWritten(alert.exp_annotations),
     }))
     for (const list of [got, expected]) {
       list.sort((a, b) => compareLabels(a.labels, b.labels) || compareLabels(a.annotations, b.annotations))
     }
-    const same = (a: SeenAlert, b: SeenAlert | undefined): boolean =>
+
+    const isSame = (a: TestedAlert, b: TestedAlert | undefined): boolean =>
       b !== undefined && labelsEqual(a.labels, b.labels) && labelsEqual(a.annotations, b.annotations)
-    if (expected.length === got.length && expected.every((alert, i) => same(alert, got[i]))) return
-    const head = `${this.#test.name === '' ? '' : `    name: ${this.#test.name},\n`}    alertname: ${test.alertname}, time: ${printDuration(test.eval_time)}, \n`
+    if (expected.length === got.length && expected.every((alert, i) => isSame(alert, got[i]))) return
+
+    const nameLine = this.#test.name === '' ? '' : `    name: ${this.#test.name},\n`
+    const head = `${nameLine}    alertname: ${test.alertname}, time: ${printDuration(test.eval_time)}, \n`
     if (this.#options.diff) {
-      this.#errors.push(`${head}        diff: ${indent(jsonDifference(shown(expected), shown(got)), '            ')}`)
+      const difference = jsonDifference(alertsAsJson(expected), alertsAsJson(got))
+      this.#errors.push(`${head}        diff: ${indent(difference, alertIndent)}`)
     } else {
-      const exp = indent(printAlerts(expected), '            ')
-      this.#errors.push(`${head}        exp:${exp}, \n        got:${indent(printAlerts(got), '            ')}`)
+      const expectedText = indent(printAlerts(expected), alertIndent)
+      const gotText = indent(printAlerts(got), alertIndent)
+      this.#errors.push(`${head}        exp:${expectedText}, \n        got:${gotText}`)
     }
   }
 
@@ -217,72 +235,85 @@ export class GroupTest {
         startMs + test.eval_time,
         new AbortController().signal,
       )
-      labels.forEach((each, i) => {
+      labels.forEach((seriesLabels, i) => {
         const histogram = histograms?.[i] ?? null
         got.push({
-          labels: each,
+          labels: seriesLabels,
           value: histogram === null ? values[i]! : 0,
-          histogram: histogram === null ? '' : printTestHistogram(histogram),
+          histogram: histogram === null ? null : printTestHistogram(histogram),
         })
       })
     } catch (thrown) {
       this.#errors.push(`${head} err: ${messageOf(thrown)}`)
       return
     }
+
     const expected: Sample[] = []
     for (const sample of test.exp_samples) {
-      const { value: read, problem } = this.#readSample(sample)
+      const { value: parsed, problem } = this.#readSample(sample)
       if (problem !== null) {
         this.#errors.push(`${head} err: labels ${quote(sample.labels)}: ${problem}`)
         return
       }
-      expected.push(read)
+      expected.push(parsed)
     }
+
     const byLabels = (a: Sample, b: Sample): number => compareLabels(a.labels, b.labels)
     got.sort(byLabels)
     expected.sort(byLabels)
-    const same = (a: Sample, b: Sample): boolean =>
-      labelsKey(a.labels) === labelsKey(b.labels) && a.histogram === b.histogram && this.#sameValue(a.value, b.value)
-    if (expected.length === got.length && expected.every((sample, i) => same(sample, got[i]!))) return
+    const isSame = (a: Sample, b: Sample): boolean =>
+      labelsKey(a.labels) === labelsKey(b.labels) && a.histogram === b.histogram && this.#isSameValue(a.value, b.value)
+    if (expected.length === got.length && expected.every((sample, i) => isSame(sample, got[i]!))) return
     this.#errors.push(`${head}\n        exp: ${printSamples(expected)}\n        got: ${printSamples(got)}`)
   }
 
   #readSample(sample: ExprTest['exp_samples'][number]): Result<Sample> {
     const { value: labels, problem } = readMetric(sample.labels)
     if (problem !== null) return failure(problem)
-    if (sample.histogram === '') return success({ labels, value: sample.value, histogram: '' })
+    if (sample.histogram === '') return success({ labels, value: sample.value, histogram: null })
     const histogram = parseExpectedHistogram(sample.histogram)
     if (histogram.problem !== null) return histogram
     return success({ labels, value: sample.value, histogram: printTestHistogram(histogram.value) })
   }
 
   /** With fuzzy_compare, neighbouring floats count as equal. */
-  #sameValue(a: number, b: number): boolean {
+  #isSameValue(a: number, b: number): boolean {
     if (a === b) return true
-    return (
-      this.#options.fuzzy && Number.isFinite(a) && Number.isFinite(b) && [1n, -1n].includes(ordinal(a) - ordinal(b))
-    )
+    if (!this.#options.fuzzy || !Number.isFinite(a) || !Number.isFinite(b)) return false
+    const distance = ordinal(a) - ordinal(b)
+    return distance === 1n || distance === -1n
   }
 }
 
+/** Evaluates each group once, and returns a message for each rule that fails. */
+async function evaluateGroups(groups: readonly GroupState[], timeMs: number): Promise<string[]> {
+  const failures: string[] = []
+  for (const group of groups) {
+    await group.evaluate(timeMs)
+    for (const rule of group.status().rules) {
+      if (rule.lastError === '') continue
+      const timeNs = BigInt(timeMs) * 1_000_000n
+      failures.push(`    rule: ${rule.name}, time: ${printGoDuration(timeNs)}, err: ${rule.lastError}`)
+    }
+  }
+  return failures
+}
+
 /** Alerts for the output. If there are none, promtool shows one without labels. */
-function shown(alerts: readonly SeenAlert[]): Shown {
-  const all = alerts.length === 0 ? [{ labels: [], annotations: [] }] : alerts
-  return all.map(({ labels, annotations }) => ({
+function alertsAsJson(alerts: readonly TestedAlert[]): JsonValue {
+  const listed = alerts.length === 0 ? [{ labels: [], annotations: [] }] : alerts
+  return listed.map(({ labels, annotations }) => ({
     Labels: labelsToObject(labels),
     Annotations: labelsToObject(annotations),
   }))
 }
 
 /** Labels and annotations, including empty ones: promtool distinguishes an empty value from a missing one. */
-function written(pairs: Readonly<Record<string, string>>): Labels {
+function labelsAsWritten(pairs: Readonly<Record<string, string>>): Labels {
   return Object.entries(pairs)
     .sort(([a], [b]) => compareText(a, b))
     .flat()
 }
-
-/** `histogram` is the text of a native histogram; '' for a float. */
-type Sample = Readonly<{ labels: Labels; value: number; histogram: string }>
 
 const scratch = new DataView(new ArrayBuffer(8))
 
@@ -290,6 +321,7 @@ const scratch = new DataView(new ArrayBuffer(8))
 function ordinal(value: number): bigint {
   scratch.setFloat64(0, value)
   const bits = scratch.getBigInt64(0)
+  // A negative float is its magnitude with the sign bit set
   return bits < 0n ? -(bits & 0x7fffffffffffffffn) : bits
 }
 
@@ -298,27 +330,26 @@ function readMetric(text: string): Result<Labels> {
   if (text.trim() === '' || text.trim() === '{}') return success([])
   const { matchers, problems } = parseMetricSelector(text)
   if (matchers === null) return failure(printQueryProblem(text, problems[0]!))
-  const odd = matchers.find((matcher) => matcher.kind !== '=')
-  if (odd !== undefined) return failure(`unexpected label matching operator ${quote(odd.kind)}`)
+  const nonEquality = matchers.find((matcher) => matcher.kind !== '=')
+  if (nonEquality !== undefined) return failure(`unexpected label matching operator ${quote(nonEquality.kind)}`)
   return success(labelsFrom(matchers.map(({ name, value }) => [name, value] as const)))
 }
 
 function printSamples(samples: readonly Sample[]): string {
   if (samples.length === 0) return 'nil'
-  return samples
-    .map(
-      ({ labels, value, histogram }) =>
-        `${printLabels(labels)} ${histogram === '' ? formatFloatE(value).replace('e', 'E') : histogram}`,
-    )
-    .join(', ')
+  const texts = samples.map(({ labels, value, histogram }) => {
+    const valueText = histogram ?? formatFloatE(value).replace('e', 'E')
+    return `${printLabels(labels)} ${valueText}`
+  })
+  return texts.join(', ')
 }
 
-function printAlerts(alerts: readonly SeenAlert[]): string {
+function printAlerts(alerts: readonly TestedAlert[]): string {
   if (alerts.length === 0) return '[]'
-  const lines = alerts.map(
-    ({ labels, annotations }, i) =>
-      `${i}:${indent(`\nLabels:${printLabels(labels)}\nAnnotations:${printLabels(annotations)}`, '  ')}`,
-  )
+  const lines = alerts.map(({ labels, annotations }, i) => {
+    const fields = `\nLabels:${printLabels(labels)}\nAnnotations:${printLabels(annotations)}`
+    return `${i}:${indent(fields, '  ')}`
+  })
   return `[\n${lines.join(',\n')}\n]`
 }
 

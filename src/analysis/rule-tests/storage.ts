@@ -65,7 +65,7 @@ export const openRuleTestStorage: OpenRuleTestStorage = (script, options) => {
 /** The series of a `load` command. */
 function parseLoad(script: string, startMs: number, valuesMax: number): Result<readonly LoadedSeries[]> {
   const { commands, problem } = parseScript(script, valuesMax)
-  if (problem !== null) return failure(placeProblem(script, problem))
+  if (problem !== null) return failure(withPosition(script, problem))
   const [command] = commands
   if (command?.kind !== 'load') return failure('no "load" command found')
   const series = command.series.map(({ labels, values }) => ({
@@ -81,11 +81,12 @@ function parseLoad(script: string, startMs: number, valuesMax: number): Result<r
  * Adds the position to an error message: `line:column: parse error: …` if the metric is invalid, only the line if the
  * values are.
  */
-function placeProblem(script: string, { line, message }: ScriptProblem): string {
+function withPosition(script: string, { line, message }: ScriptProblem): string {
   const text = (script.split('\n')[line - 1] ?? '').trim()
   const { problems } = parseMetricSelector(text)
   const [first] = problems
   if (first === undefined || first.message !== message) return `${line}: parse error: ${message}`
+  // The line was parsed alone, so its position says line 1
   return printProblem(text, first).replace(/^1:/, `${line}:`)
 }
 
@@ -95,26 +96,27 @@ export function parseExpectedHistogram(text: string): Result<Histogram> {
   if (problem !== null) return failure(problem)
   if (values.length !== 1) return failure(`expected 1 value, got ${values.length}`)
   const { histogram, omitted, value } = values[0]!
-  return histogram === null ? failure(`expected histogram, got ${omitted ? '_' : value}`) : success(histogram)
+  if (histogram === null) return failure(`expected histogram, got ${omitted ? '_' : value}`)
+  return success(histogram)
 }
 
 /** A series with its newest sample. `timeMs` is −Infinity until it has one. */
-type Written = { readonly labels: Labels; timeMs: number; value: number; histogram: Histogram | null }
+type SeriesHead = { readonly labels: Labels; timeMs: number; value: number; histogram: Histogram | null }
 
 class TestStorage implements RuleTestStorage, Appender {
   readonly #memory = new MemoryStorage()
   /** The input series. `next` is the index of the first sample that is not readable yet. */
-  readonly #waiting: { readonly written: Written; readonly samples: readonly LoadedSample[]; next: number }[]
+  readonly #inputs: { readonly head: SeriesHead; readonly samples: readonly LoadedSample[]; next: number }[]
   readonly #defaultSubqueryStepMs: number
   readonly #features: PromqlFeatures
   /** The newest sample of each series. New samples must be later. */
-  readonly #written = new Map<string, Written>()
+  readonly #heads = new Map<string, SeriesHead>()
   /** The series that rules have opened, by the number that `open` has returned. */
-  readonly #handles = new Map<SeriesHandle, Written>()
+  readonly #handles = new Map<SeriesHandle, SeriesHead>()
   #lastHandle = 0
 
   constructor(series: readonly LoadedSeries[], defaultSubqueryStepMs: number, features: PromqlFeatures) {
-    this.#waiting = series.map(({ labels, samples }) => ({ written: this.#seriesOf(labels), samples, next: 0 }))
+    this.#inputs = series.map(({ labels, samples }) => ({ head: this.#headOf(labels), samples, next: 0 }))
     this.#defaultSubqueryStepMs = defaultSubqueryStepMs
     this.#features = features
   }
@@ -125,10 +127,12 @@ class TestStorage implements RuleTestStorage, Appender {
 
   loadUntil(timeMs: number): string | null {
     let problem: string | null = null
-    for (const each of this.#waiting) {
-      for (; each.next < each.samples.length && each.samples[each.next]!.timeMs <= timeMs; each.next++) {
-        const sample = each.samples[each.next]!
-        problem ??= this.#add(each.written, sample.timeMs, sample.value, sample.histogram)
+    for (const input of this.#inputs) {
+      for (; input.next < input.samples.length; input.next++) {
+        const sample = input.samples[input.next]!
+        if (sample.timeMs > timeMs) break
+        // After the first problem, the remaining samples up to this time are skipped
+        if (problem === null) problem = this.#add(input.head, sample.timeMs, sample.value, sample.histogram)
       }
     }
     return problem
@@ -140,15 +144,15 @@ class TestStorage implements RuleTestStorage, Appender {
 
   readonly query: QueryFunction = (expr, timeMs, signal) => {
     try {
-      return Promise.resolve(this.#run(expr, timeMs, signal))
+      return Promise.resolve(this.#queryVector(expr, timeMs, signal))
     } catch (thrown) {
       return Promise.reject(thrown as Error)
     }
   }
 
   dump(timeMs: number): string {
-    const all = matrixSeries(this.#evaluate('{__name__=~".+"}[100y]', timeMs, new AbortController().signal))
-    const lines = all.flatMap(({ labels, times, values, histogramTimes, histograms }) => [
+    const allSeries = matrixSeries(this.#evaluate('{__name__=~".+"}[100y]', timeMs, new AbortController().signal))
+    const lines = allSeries.flatMap(({ labels, times, values, histogramTimes, histograms }) => [
       `${printLabels(labels)} =>`,
       ...Array.from(times, (ms, i) => `${formatFloatF(values[i]!)} @[${ms}]`),
       ...Array.from(histogramTimes, (ms, i) => `${printHistogram(histograms[i]!)} @[${ms}]`),
@@ -171,7 +175,7 @@ class TestStorage implements RuleTestStorage, Appender {
     return runQuery(planned, this.#memory, budget).value
   }
 
-  #run(text: string, timeMs: number, signal: AbortSignal): QueryVector {
+  #queryVector(text: string, timeMs: number, signal: AbortSignal): QueryVector {
     const value = this.#evaluate(text, timeMs, signal)
     if (value.kind !== 'vector' && value.kind !== 'scalar') {
       throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
@@ -186,7 +190,8 @@ class TestStorage implements RuleTestStorage, Appender {
   }
 
   open(labels: Labels): SeriesHandle {
-    this.#handles.set(++this.#lastHandle, this.#seriesOf(labels))
+    this.#lastHandle++
+    this.#handles.set(this.#lastHandle, this.#headOf(labels))
     return this.#lastHandle
   }
 
@@ -210,9 +215,12 @@ class TestStorage implements RuleTestStorage, Appender {
       if (problem === null) appended++
       else firstError ||= problem
     }
+
+    const noHistogram = null
     for (let i = 0; i < batch.length; i++)
-      add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, null)
+      add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, noHistogram)
     for (const { handle, timeMs, histogram } of batch.histograms ?? []) add(handle, timeMs, histogram.sum, histogram)
+
     const refused = batch.length + (batch.histograms?.length ?? 0) - appended
     // All refusals count as out of order. `firstError` has the real reason.
     const counts = {
@@ -228,37 +236,38 @@ class TestStorage implements RuleTestStorage, Appender {
     return Promise.resolve({ appended, ...counts, pending: false, firstError })
   }
 
-  #seriesOf(labels: Labels): Written {
+  #headOf(labels: Labels): SeriesHead {
     const key = labelsKey(labels)
-    let written = this.#written.get(key)
-    if (written === undefined) {
-      written = { labels, timeMs: -Infinity, value: 0, histogram: null }
-      this.#written.set(key, written)
+    let head = this.#heads.get(key)
+    if (head === undefined) {
+      head = { labels, timeMs: -Infinity, value: 0, histogram: null }
+      this.#heads.set(key, head)
     }
-    return written
+    return head
   }
 
   /** Adds a sample. Returns an error message, or null; a repeated sample is not an error. */
-  #add(written: Written, timeMs: number, value: number, histogram: Histogram | null): string | null {
-    if (timeMs < written.timeMs) return 'out of order sample'
-    if (timeMs === written.timeMs) {
-      const isSame = histogram === null && written.histogram === null && Object.is(value, written.value)
+  #add(head: SeriesHead, timeMs: number, value: number, histogram: Histogram | null): string | null {
+    if (timeMs < head.timeMs) return 'out of order sample'
+    if (timeMs === head.timeMs) {
+      const isSame = histogram === null && head.histogram === null && Object.is(value, head.value)
       return isSame ? null : 'duplicate sample for timestamp'
     }
-    const stored = histogram === null ? null : hinted(histogram, written.histogram)
-    this.#memory.append(written.labels, timeMs, value, stored)
-    written.timeMs = timeMs
-    written.value = value
-    written.histogram = stored
+    const stored = histogram === null ? null : withResetHint(histogram, head.histogram)
+    this.#memory.append(head.labels, timeMs, value, stored)
+    head.timeMs = timeMs
+    head.value = value
+    head.histogram = stored
     return null
   }
 }
 
 /** Sets the counter-reset hint as a real storage would on reading, by comparing with the series' previous histogram. */
-function hinted(histogram: Histogram, before: Histogram | null): Histogram {
-  const { counterReset: own } = histogram
-  if (before === null || own === counterReset.gauge || own === counterReset.reset || isStale(histogram.sum))
-    return histogram
-  if (before.counterReset === counterReset.gauge || isStale(before.sum)) return histogram
-  return withCounterReset(histogram, detectReset(histogram, before) ? counterReset.reset : counterReset.notReset)
+function withResetHint(histogram: Histogram, previous: Histogram | null): Histogram {
+  if (previous === null) return histogram
+  const hint = histogram.counterReset
+  if (hint === counterReset.gauge || hint === counterReset.reset) return histogram
+  if (previous.counterReset === counterReset.gauge) return histogram
+  if (isStale(histogram.sum) || isStale(previous.sum)) return histogram
+  return withCounterReset(histogram, detectReset(histogram, previous) ? counterReset.reset : counterReset.notReset)
 }

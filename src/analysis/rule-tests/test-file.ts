@@ -57,7 +57,8 @@ export function parseRuleTestFile(source: string, file: string): RuleTestFile | 
   const tree = parseYaml(source, file)
   if (tree.problems.length > 0) return tree.problems
   const reader = new Reader(tree, { file })
-  const value = isNull(tree.root) ? testFile.defaults() : testFile.read(tree.root, reader, '')
+  const rootPath = ''
+  const value = isNull(tree.root) ? testFile.defaults() : testFile.read(tree.root, reader, rootPath)
   return reader.problems.length > 0 || value === undefined ? reader.problems : value
 }
 

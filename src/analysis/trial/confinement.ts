@@ -60,6 +60,7 @@ function closedPorts({ http, disk }: OutsidePorts, directory: string): OutsidePo
   }
 }
 
+/** Refuses all requests except those with these methods. */
 function withMethods(http: Http, methods: readonly HttpRequest['method'][]): Http {
   return {
     client(options, name) {
@@ -75,21 +76,22 @@ function withMethods(http: Http, methods: readonly HttpRequest['method'][]): Htt
 
 /** A disk that reads everywhere, but throws on any change outside of `directory`. */
 function writingBelow(disk: Disk, directory: string): Disk {
-  const own = (path: string): string => {
-    if (!`${path}/`.startsWith(`${directory}/`) || path.split('/').includes('..')) throw refusal(`write ${path}`)
+  const checkWritable = (path: string): string => {
+    const isInside = `${path}/`.startsWith(`${directory}/`) && !path.split('/').includes('..')
+    if (!isInside) throw refusal(`write ${path}`)
     return path
   }
   return {
     ...readOnlyDisk(disk),
-    open: (path, mode) => disk.open(mode === 'read' ? path : own(path), mode),
-    write: (path, bytes) => disk.write(own(path), bytes),
-    makeDirectory: (path) => disk.makeDirectory(own(path)),
-    rename: (from, to) => disk.rename(own(from), own(to)),
-    link: (from, to) => disk.link(own(from), own(to)),
-    remove: (path) => disk.remove(own(path)),
-    syncDirectory: (path) => disk.syncDirectory(own(path)),
-    syncNames: (path) => disk.syncNames(own(path)),
-    lock: (path) => disk.lock(own(path)),
+    open: (path, mode) => disk.open(mode === 'read' ? path : checkWritable(path), mode),
+    write: (path, bytes) => disk.write(checkWritable(path), bytes),
+    makeDirectory: (path) => disk.makeDirectory(checkWritable(path)),
+    rename: (from, to) => disk.rename(checkWritable(from), checkWritable(to)),
+    link: (from, to) => disk.link(checkWritable(from), checkWritable(to)),
+    remove: (path) => disk.remove(checkWritable(path)),
+    syncDirectory: (path) => disk.syncDirectory(checkWritable(path)),
+    syncNames: (path) => disk.syncNames(checkWritable(path)),
+    lock: (path) => disk.lock(checkWritable(path)),
   }
 }
 

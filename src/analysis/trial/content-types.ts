@@ -50,8 +50,9 @@ export class ContentTypes {
 
 function hasKnownType({ headers }: HttpResponse): boolean {
   try {
-    // Throws for an unknown type, because '' gives it no fallback protocol
-    formatOf(headers['content-type'] ?? '', '', { hasOpenMetrics2: true })
+    // Without a fallback protocol, `formatOf` throws for an unknown type
+    const noFallback = ''
+    formatOf(headers['content-type'] ?? '', noFallback, { hasOpenMetrics2: true })
     return true
   } catch {
     return false

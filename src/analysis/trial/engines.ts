@@ -26,9 +26,10 @@ export function ourEngine(
   const origin = { clientIp: '', method: 'GET', path: trialPath }
   return async (query, range) => {
     const input = { ...defaults, query, origin, partialResponse: false, bucket: { isComparison } }
-    const { data } = await (range.stepMs === 0
-      ? queries.instant({ ...input, timeMs: range.endMs }, signal)
-      : queries.range({ ...input, ...range, asColumns: false }, signal))
+    const isInstant = range.stepMs === 0
+    const { data } = isInstant
+      ? await queries.instant({ ...input, timeMs: range.endMs }, signal)
+      : await queries.range({ ...input, ...range, asColumns: false }, signal)
     // `data` is JSON in pages of shared memory, which must be returned after use
     const json = Buffer.concat(data).toString()
     releasePages(data)
@@ -38,14 +39,11 @@ export function ourEngine(
 
 export function theirEngine(prometheus: Prometheus, signal: Cancellation): Evaluator {
   const seconds = (ms: number): string => String(ms / 1000)
-  return (query, { startMs, endMs, stepMs }) =>
-    stepMs === 0
-      ? prometheus.get('query', { query, time: seconds(endMs) }, signal)
-      : prometheus.get(
-          'query_range',
-          { query, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs) },
-          signal,
-        )
+  return (query, { startMs, endMs, stepMs }) => {
+    if (stepMs === 0) return prometheus.get('query', { query, time: seconds(endMs) }, signal)
+    const parameters = { query, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs) }
+    return prometheus.get('query_range', parameters, signal)
+  }
 }
 
 export const atInstant = (timeMs: number): QueryRange => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })

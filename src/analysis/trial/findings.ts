@@ -38,28 +38,26 @@ export async function rulesThatCannotFire(
   for (const group of groups)
     for (const rule of group.rules) {
       const { expr } = parseExpr(rule.query, features)
-      if (
-        expr === null ||
-        rule.kind !== 'alerting' ||
-        rule.alerts.length > 0 ||
-        labelValue(rule.annotations, checkAnnotation) === 'false'
-      )
-        continue
+      if (expr === null || rule.kind !== 'alerting') continue
+      const hasOptedOut = labelValue(rule.annotations, checkAnnotation) === 'false'
+      if (rule.alerts.length > 0 || hasOptedOut) continue
 
       // The selectors that must find series for the expression to have a result
       const need = needOf(expr)
-      for (const { matchers } of selectorNeeds(need))
-        if (!diagnoses.has(matchersKey(matchers)))
-          diagnoses.set(
-            matchersKey(matchers),
-            (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers),
-          )
+      for (const { matchers } of selectorNeeds(need)) {
+        const key = matchersKey(matchers)
+        if (diagnoses.has(key)) continue
+        const hasSeries = await stored.isCurrent(matchers)
+        diagnoses.set(key, hasSeries ? null : await diagnose(stored, matchers))
+      }
 
       // `unmet` returns the empty selectors that rule out a result
       const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
+        if (!diagnosis) return null
         // A selector is not empty if its range or offset (`reachMs`) still reaches its last sample
-        if (!diagnosis || (diagnosis.lastSampleMs ?? 0) >= stored.nowMs - reachMs - stored.lookbackMs) return null
+        const oldestReadMs = stored.nowMs - reachMs - stored.lookbackMs
+        if ((diagnosis.lastSampleMs ?? 0) >= oldestReadMs) return null
         return { selector: selectorText(matchers), reason: diagnosis.reason, message: diagnosis.message }
       })
       if (emptySelectors.length > 0)
@@ -117,9 +115,10 @@ export class UnsentNotifications {
 
   list(): Remark[] {
     return Array.from(this.#byReceiver, ([name, { count, alertNames }]) => {
-      const names =
-        [...alertNames].slice(0, alertNamesMax).join(', ') + (alertNames.size > alertNamesMax ? ' and others' : '')
-      return { name, detail: `${count === 1 ? 'Once' : `${count} times`}, of ${names}.` }
+      const names = [...alertNames].slice(0, alertNamesMax).join(', ')
+      const more = alertNames.size > alertNamesMax ? ' and others' : ''
+      const howOften = count === 1 ? 'Once' : `${count} times`
+      return { name, detail: `${howOften}, of ${names}${more}.` }
     })
   }
 }

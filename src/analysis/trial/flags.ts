@@ -4,17 +4,19 @@ import type { FlagSpec } from '../../config/flag-parser.ts'
 import { flagTable, int, text, texts } from '../../config/flag-table.ts'
 import { serveFlagTable, type ServeFlagName } from '../../config/serve-flags.ts'
 
+const emptyByDefault = ''
+
 export const trialFlagTable = flagTable({
   'http.config.file': text(
-    '',
+    emptyByDefault,
     'File with HTTP client settings for Prometheus (basic_auth, authorization, tls_config, …).',
   ),
   grafana: text({ placeholder: '<URL>' }, 'Grafana whose dashboards are shown and compared.'),
   'grafana.token-file': text(
-    '',
+    emptyByDefault,
     'File with the token of a service account of Grafana. Default: the variable GRAFANA_TOKEN.',
   ),
-  'grafana.http.config.file': text('', 'File with HTTP client settings for Grafana.'),
+  'grafana.http.config.file': text(emptyByDefault, 'File with HTTP client settings for Grafana.'),
   'max-samples': int(
     { placeholder: '<number>' },
     'Total of samples after which the trial reads no more from Prometheus. Default: no total, but a low rate.',
@@ -29,7 +31,7 @@ export const trialFlagTable = flagTable({
  * The flags of `serve` that a trial applies: they neither write outside of the data directory nor send anything. A new
  * flag is off in a trial until it is listed here.
  */
-const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
+const harmlessFlags: ReadonlySet<string> = new Set<ServeFlagName>([
   'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature',
   'log.level', 'log.format', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards',
   'storage.workers',
@@ -61,30 +63,37 @@ export function divideArguments(argv: readonly string[]): TrialArguments {
   const divided: TrialArguments = { own: [], applied: [], switchedOff: [], unknown: [], urls: [] }
   for (let i = 0; i < argv.length; i++) {
     let word = argv[i]!
-    const written = /^--?([^=]+)/.exec(word)?.[1]
-    if (written === undefined) {
+    // The name is between the leading dashes and `=`
+    const [, writtenName] = /^--?([^=]+)/.exec(word) ?? []
+    if (writtenName === undefined) {
       divided.urls.push(word)
       continue
     }
 
-    const own = specOf(trialFlagTable, written)
-    const spec = own ?? specOf(serveFlagTable, written)
+    const trialSpec = specOf(trialFlagTable, writtenName)
+    const spec = trialSpec ?? specOf(serveFlagTable, writtenName)
     // The word after an unknown flag counts as its value, unless it could still be the URL of Prometheus
     const takesValue = spec === undefined ? divided.urls.length > 0 : spec.kind !== 'bool'
-    if (takesValue && !word.includes('=') && argv[i + 1]?.startsWith('-') === false) word += `=${argv[++i]}`
+    const nextWord = argv[i + 1]
+    const isNextAValue = nextWord !== undefined && !nextWord.startsWith('-')
+    if (takesValue && !word.includes('=') && isNextAValue) {
+      word += `=${nextWord}`
+      i++
+    }
 
     let kind: Exclude<keyof TrialArguments, 'urls'>
-    if (own) kind = 'own'
+    if (trialSpec) kind = 'own'
     else if (spec === undefined) kind = 'unknown'
-    else kind = harmless.has(spec.name) ? 'applied' : 'switchedOff'
-    divided[kind].push({ name: spec?.name ?? written, word })
+    else kind = harmlessFlags.has(spec.name) ? 'applied' : 'switchedOff'
+    divided[kind].push({ name: spec?.name ?? writtenName, word })
   }
   return divided
 }
 
 /** Finds a flag by its name, its alias, or the `no-` form of a switch. */
-export function specOf(table: readonly FlagSpec[], written: string): FlagSpec | undefined {
+export function specOf(table: readonly FlagSpec[], writtenName: string): FlagSpec | undefined {
   return table.find(
-    ({ name, alias, kind }) => name === written || alias === written || (kind === 'bool' && `no-${name}` === written),
+    ({ name, alias, kind }) =>
+      name === writtenName || alias === writtenName || (kind === 'bool' && `no-${name}` === writtenName),
   )
 }

@@ -20,10 +20,12 @@ const formerDefaults: Readonly<Record<string, string>> = {
   'web.local-assets': '/usr/share/prometheus/web/',
 }
 
+/** What the flags API shows for a flag that is off or empty. */
+const zeroValues = ['', '0', '0s', '0B', 'false']
+
 /** @param unknown names on the trial's command line that `serve` would refuse. */
 export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly string[]): Remark[] {
-  const isSet = (name: string): boolean =>
-    !/^(|0|0s|0B|false)$/.test(flags[name]!) && flags[name] !== formerDefaults[name]
+  const isSet = (name: string): boolean => !zeroValues.includes(flags[name]!) && flags[name] !== formerDefaults[name]
   const lacking = Object.keys(flags).filter((name) => specOf(serveFlagTable, name) === undefined && isSet(name))
   // The features that turn on nothing in Promhive
   const features = featuresOf(flags).filter((name) => readFeatures([name]).features.size === 0)
@@ -40,12 +42,14 @@ export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly stri
 const flagRemedy = (name: string): string =>
   name === 'storage.tsdb.retention' ? 'Use --storage.tsdb.retention.time.' : 'Leave it out.'
 
+/** The names in the value of --enable-feature. */
 export const featuresOf = (flags: PrometheusFacts['flags']): string[] => flags['enable-feature']?.match(/[\w-]+/g) ?? []
 
 /** The problems that Promhive finds in the configuration of Prometheus. Files that it names count as empty. */
 export function settingObstacles({ configYaml, flags }: PrometheusFacts): Remark[] {
   const features = configFeatures(readFeatures(featuresOf(flags)).features)
-  const { problems } = parseConfig(configYaml, 'status/config', {
+  const nameInMessages = 'status/config'
+  const { problems } = parseConfig(configYaml, nameInMessages, {
     readFile: () => new Uint8Array(),
     glob: () => [],
     env: () => '',
@@ -60,8 +64,11 @@ export function settingObstacles({ configYaml, flags }: PrometheusFacts): Remark
 
 /** `missing` says what of a dashboard or panel is not applied or drawn; '' if nothing. */
 export function dashboardObstacles({ title, missing, panels }: DashboardData): Remark[] {
-  const ofPanels = panels.map((panel) => ({ name: `${title} › ${panel.title || panel.path}`, detail: panel.missing }))
-  return [{ name: title, detail: missing }, ...ofPanels].filter(({ detail }) => detail !== '')
+  const panelRemarks = panels.map((panel) => ({
+    name: `${title} › ${panel.title || panel.path}`,
+    detail: panel.missing,
+  }))
+  return [{ name: title, detail: missing }, ...panelRemarks].filter(({ detail }) => detail !== '')
 }
 
 /**

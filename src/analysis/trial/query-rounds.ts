@@ -49,6 +49,9 @@ export type ComparedQuery = Query & Readonly<{ key: string; subject: 'rule' | 'p
 
 /** The number of steps over which a panel's range query is compared. */
 const panelSteps = 60
+const panelStepMsMax = 60_000
+/** Queries end up to this far in the past, because scrapes and rules write their samples after their timestamps. */
+const delayMsMax = 60_000
 /** A verdict replaces an earlier one unless that weighs more. */
 const weights: Readonly<Record<Verdict, number>> = { unknown: 0, equal: 0, version: 1, different: 2 }
 const queued = notCompared('Waits for its turn.')
@@ -61,7 +64,7 @@ export class QueryRounds {
   #outcomes = new Map<string, Outcome>()
   #shortRanges = new Map<string, readonly ShortRange[]>()
 
-  /** @param amend may replace the verdict on the engines, with what else is known of the query. */
+  /** @param amend gets the outcome of comparing the engines, and may correct it by other findings about the query. */
   list(amend: (query: ComparedQuery, outcome: Outcome) => Outcome): Comparison[] {
     return this.queries.map((query) => ({
       subject: query.subject,
@@ -81,14 +84,16 @@ export class QueryRounds {
   async run(groups: readonly RuleGroupStatus[], deps: RoundDependencies): Promise<void> {
     const { prometheus, pace, clock } = deps
     const { scrapeIntervalMs, evaluationIntervalMs } = deps.reloads.facts
-    // Queries end a little in the past, because scrapes and rules write their samples after their timestamps
-    const timeMs = (await prometheus.nowMs()) - Math.min(60_000, scrapeIntervalMs + evaluationIntervalMs)
-    const ofRules = await readRules(groups, timeMs, deps)
+    const delayMs = Math.min(delayMsMax, scrapeIntervalMs + evaluationIntervalMs)
+    const timeMs = (await prometheus.nowMs()) - delayMs
+    const panelStepMs = Math.min(panelStepMsMax, 4 * scrapeIntervalMs)
+
+    const rules = await readRules(groups, timeMs, deps)
     const intervals = await readIntervals(groups, deps.reloads.facts, prometheus)
-    const panels = await readPanels(timeMs, Math.min(60_000, 4 * scrapeIntervalMs), deps)
+    const panels = await readPanels(timeMs, panelStepMs, deps)
 
     this.obstacles = panels.obstacles
-    this.queries = [...keyed('rule', ofRules), ...keyed('panel', panels.queries)]
+    this.queries = [...withKeys('rule', rules), ...withKeys('panel', panels.queries)]
     this.#outcomes = new Map(this.queries.map(({ key }) => [key, this.#outcomes.get(key) ?? queued]))
     this.#shortRanges = new Map(this.queries.map(({ key }) => [key, this.#shortRanges.get(key) ?? []]))
 
@@ -102,7 +107,8 @@ export class QueryRounds {
         }
 
         const outcome = await compareQuery(query, this.#shortRanges.get(query.key)!, deps)
-        if (weights[outcome.verdict] >= weights[this.#outcomes.get(query.key)!.verdict])
+        const previous = this.#outcomes.get(query.key)!
+        if (weights[outcome.verdict] >= weights[previous.verdict])
           this.#outcomes.set(query.key, { ...outcome, atMs: Math.floor(clock.nowMs()) })
       })
     }
@@ -161,25 +167,25 @@ async function compareQuery(
  * Gives each query a key that identifies it across rounds; queries with the same name are numbered. A rule's key
  * includes its text, so that an edit resets its verdict. A panel's does not, because its text changes with variables.
  */
-function keyed(subject: 'rule' | 'panel', queries: readonly Query[]) {
+function withKeys(subject: 'rule' | 'panel', queries: readonly Query[]) {
   const groups = Map.groupBy(queries, ({ name, query }) => `${subject} ${name} ${subject === 'rule' ? query : ''}`)
-  return [...groups].flatMap(([key, alike]) => alike.map((one, i) => ({ ...one, subject, key: `${key} ${i}` })))
+  return [...groups].flatMap(([key, alike]) => alike.map((query, i) => ({ ...query, subject, key: `${key} ${i}` })))
 }
 
 async function readPanels(timeMs: number, stepMs: number, { dashboards, prometheus }: RoundDependencies) {
   // Grafana aligns its steps too
   const endMs = timeMs - (timeMs % stepMs)
-  // [] lists all dashboards. Those with `isOwn` come with Promhive, and are not compared.
-  const listed = await dashboards.list([])
+  const range = { startMs: endMs - panelSteps * stepMs, endMs, stepMs }
+
+  const noMetricFilter: string[] = []
+  const listed = await dashboards.list(noMetricFilter)
   const obstacles: Remark[] = listed.problems.map(({ file, problem }) => ({ name: file, detail: problem }))
   const queries: NamedQuery[] = []
+  // The dashboards that come with Promhive (`isOwn`) are not compared
   for (const { uid } of listed.dashboards.filter(({ isOwn }) => !isOwn)) {
     const dashboard = await dashboards.open(uid)
     appendAll(obstacles, dashboardObstacles(dashboard))
-    appendAll(
-      queries,
-      await panelQueries(dashboard, { startMs: endMs - panelSteps * stepMs, endMs, stepMs }, prometheus),
-    )
+    appendAll(queries, await panelQueries(dashboard, range, prometheus))
   }
   return { queries, obstacles }
 }

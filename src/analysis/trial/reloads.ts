@@ -44,10 +44,12 @@ export class Reloads {
       const { prometheus, clock } = this.#deps
       // Prometheus gives '' if the time is unknown, which counts as unchanged
       const loadedAt = (await prometheus.loadedAt()) || this.#loadedAt
+      // The first rules that a caller passes are no change, and neither is a call without rules
       this.#theirRules ??= theirRules
       const rules = theirRules ?? this.#theirRules
       const isRetryDue = this.failure !== null && clock.monotonicMs() - this.failure.atMs >= retryMs
-      if (loadedAt === this.#loadedAt && rules === this.#theirRules && !isRetryDue) return
+      const hasChanged = loadedAt !== this.#loadedAt || rules !== this.#theirRules
+      if (!hasChanged && !isRetryDue) return
 
       await this.readFacts()
       await this.reload()

@@ -1,7 +1,7 @@
 // A trial runs Promhive beside a Prometheus, and compares them. This is its advice for a difference of unknown cause.
 import type { Comparison, Subject } from '../../../protocols/http/trial.ts'
 
-const ofResults =
+const remedyForResults =
   'Open both results. If no late samples or remote_read of Prometheus explain them, report this as a bug of Promhive.'
 
 /**
@@ -9,8 +9,8 @@ const ofResults =
  * series in a target's scrape. `stored`: the label sets in the storages.
  */
 export const remedies: Readonly<Record<Subject, string>> = {
-  rule: ofResults,
-  panel: ofResults,
+  rule: remedyForResults,
+  panel: remedyForResults,
   definition: 'Give both servers the same rule files, and reload Prometheus.',
   target: 'Give the trial the same configuration, files, credentials and network as Prometheus.',
   series: 'The entry of this target under "Stored series" shows which series differ.',

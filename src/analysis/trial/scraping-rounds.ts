@@ -78,19 +78,19 @@ export class ScrapingRounds {
   }
 
   /** An alerting rule differs if it keeps firing on only one server, even if its query shows no difference. */
-  amended(ruleName: string, ofQuery: Outcome): Outcome {
-    const ofAlerts = this.#alerts.outcomeOfRule(ruleName)
-    if (ofAlerts === null || isDifference(ofQuery)) return ofQuery
+  amended(ruleName: string, queryOutcome: Outcome): Outcome {
+    const alertOutcome = this.#alerts.outcomeOfRule(ruleName)
+    if (alertOutcome === null || isDifference(queryOutcome)) return queryOutcome
     const remedy = 'Compare its definition and its targets, and check whether its value is near the threshold.'
-    return { ...ofQuery, ...ofAlerts, remedy }
+    return { ...queryOutcome, ...alertOutcome, remedy }
   }
 
   /** A message for the report if some rules are without past. */
   problems(): string[] {
     const [failed, ...others] = rulesWithoutPast(this.state)
-    return failed === undefined
-      ? []
-      : [`Cannot evaluate ${failed.name}${others.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`]
+    if (failed === undefined) return []
+    const andOthers = others.length > 0 ? ' and other rules' : ''
+    return [`Cannot evaluate ${failed.name}${andOthers}: ${failed.lastError}`]
   }
 
   /**
@@ -104,18 +104,17 @@ export class ScrapingRounds {
     const { facts } = this.#reloads
     const groups = await backend.rules.groups()
 
-    const { skipped = [], scraped = [] } = Object.groupBy(await readTargets(prometheus), ({ scrapePool }) =>
+    const theirTargets = await readTargets(prometheus)
+    const { skipped = [], scraped = [] } = Object.groupBy(theirTargets, ({ scrapePool }) =>
       skippedJobs.includes(scrapePool) ? 'skipped' : 'scraped',
     )
     const theirs = { targets: scraped, counts: pointsOf(await prometheus.get('query', { query: seriesCountMetric })) }
     const ours = { targets: await ownTargets(), counts: await this.#ownCounts() }
 
     const atMs = Math.floor(clock.nowMs())
-    const ofTargets = this.#targets.check(ours, theirs, facts.version, clock.monotonicMs())
-    this.#comparisons = [...compareDefinitions(groups, theirGroups, features), ...ofTargets].map((one) => ({
-      ...one,
-      atMs,
-    }))
+    const targetComparisons = this.#targets.check(ours, theirs, facts.version, clock.monotonicMs())
+    const definitionComparisons = compareDefinitions(groups, theirGroups, features)
+    this.#comparisons = [...definitionComparisons, ...targetComparisons].map((comparison) => ({ ...comparison, atMs }))
 
     const recording = [...groups, ...theirGroups].flatMap(({ rules }) =>
       rules.filter(({ kind }) => kind === 'recording'),
@@ -157,10 +156,10 @@ export class ScrapingRounds {
   async #noteCost(): Promise<void> {
     const { prometheus, samples, usage, clock } = this.#deps
     const equalTargets = withVerdict(this.#comparisons, 'equal').filter(({ subject }) => subject === 'target').length
-    const isSameWork =
-      rulesWithoutPast(this.state).length === 0 &&
-      withVerdict(this.#comparisons, 'different').length === 0 &&
-      equalTargets > equalTargetsShareMin * (this.state.targets.length + this.state.skipped.length)
+    const targetCount = this.state.targets.length + this.state.skipped.length
+    const runsAllRules = rulesWithoutPast(this.state).length === 0
+    const hasDifferences = withVerdict(this.#comparisons, 'different').length > 0
+    const isSameWork = runsAllRules && !hasDifferences && equalTargets > equalTargetsShareMin * targetCount
 
     this.cost.note(
       isSameWork
@@ -183,6 +182,7 @@ export class ScrapingRounds {
       nowMs,
       this.#signal,
     )
-    return new Map(labels.map((one, i) => [printSeries(one), new Map([[nowMs, values[i]]])]))
+    const valueByTime = (value: number | undefined) => new Map([[nowMs, value]])
+    return new Map(labels.map((series, i) => [printSeries(series), valueByTime(values[i])]))
   }
 }

@@ -39,6 +39,8 @@ const measuredForMs = 3_600_000
 const rangesMeasuredMin = 4
 /** It also covers two of the longest scrape intervals, up to this time. */
 const slowScrapesMsMax = 600_000
+/** Stands for the series without the label `job`. */
+const noJob = ''
 
 export async function readIntervals(
   groups: readonly RuleGroupStatus[],
@@ -50,8 +52,10 @@ export async function readIntervals(
     for (const { kind, name } of rules)
       if (kind === 'recording') recordedMs.set(name, [...(recordedMs.get(name) ?? []), intervalMs])
 
-  const ofTargets = (await readTargets(prometheus)).map(({ scrapeInterval }) => parseDuration(scrapeInterval).ms)
-  const longestScrapeMs = Math.max(facts.scrapeIntervalMs, largest(ofTargets))
+  const scrapeIntervalsMs = (await readTargets(prometheus)).map(
+    ({ scrapeInterval }) => parseDuration(scrapeInterval).ms,
+  )
+  const longestScrapeMs = Math.max(facts.scrapeIntervalMs, largest(scrapeIntervalsMs))
   return { recordedMs, longestScrapeMs, evaluationMs: facts.evaluationIntervalMs }
 }
 
@@ -83,40 +87,45 @@ export class ShortRanges {
   async #slowSeries({ selector, range }: MatrixSelector, intervals: Intervals): Promise<string | null> {
     const rangeMs = msOf(range)
     const name = exactName(selector.matchers)
-    const possibleMs = intervals.recordedMs.get(name)
-    if (possibleMs !== undefined && rangeMs <= smallest(possibleMs))
-      return `recorded every ${printDuration(smallest(possibleMs))}`
+    const recordingIntervalsMs = intervals.recordedMs.get(name)
+    if (recordingIntervalsMs !== undefined && rangeMs <= smallest(recordingIntervalsMs))
+      return `recorded every ${printDuration(smallest(recordingIntervalsMs))}`
 
     // No measurement is needed for a range that is longer than any possible interval, or for metrics such as ALERTS
-    const longestMs = largest(possibleMs ?? [intervals.longestScrapeMs])
+    const longestMs = largest(recordingIntervalsMs ?? [intervals.longestScrapeMs])
     if (rangeMs > longestMs || usuallyEmpty.has(name)) return null
+
     const [job, ...others] = await this.#slowJobs(selectorText(selector.matchers), rangeMs, longestMs)
     if (job === undefined) return null
-    return job === '' ? 'measured' : `measured in the job ${quote(job)}${others.length > 0 ? ' and others' : ''}`
+    if (job === noJob) return 'measured'
+    return `measured in the job ${quote(job)}${others.length > 0 ? ' and others' : ''}`
   }
 
-  /**
-   * The jobs in which no series of the selector has more than one sample for each length of the range. '' stands for
-   * series without a job.
-   */
+  /** The jobs in which no series of the selector has more than one sample for each length of the range. */
   async #slowJobs(selector: string, rangeMs: number, longestMs: number): Promise<readonly string[]> {
     const key = `${selector}[${rangeMs}ms]`
     const nowMs = this.#clock.monotonicMs()
-    const known = this.#measured.get(key)
-    if (known !== undefined && nowMs - known.atMs < measuredForMs) return known.slowJobs
+    const measurement = this.#measured.get(key)
+    if (measurement !== undefined && nowMs - measurement.atMs < measuredForMs) return measurement.slowJobs
 
-    const ranges = Math.max(rangesMeasuredMin, Math.ceil(Math.min(2 * longestMs, slowScrapesMsMax) / rangeMs))
+    // The window of the measurement is a whole number of ranges long
+    const slowScrapesMs = Math.min(2 * longestMs, slowScrapesMsMax)
+    const rangeCount = Math.max(rangesMeasuredMin, Math.ceil(slowScrapesMs / rangeMs))
     // A millisecond less, because Prometheus 2 includes both ends
-    const window = `${ranges * rangeMs - 1}ms`
-    // A series that begins or ends within the window has few samples at any interval
+    const window = `${rangeCount * rangeMs - 1}ms`
+    // Count only series that exist both before the window and now. One that begins or ends within the window has few
+    // samples at any interval.
     const existed = `count_over_time(${selector}[${window}] offset ${window})`
     const exists = `(${selector} or count_over_time(${key}))`
     const query = `max by (job) (count_over_time(${selector}[${window}]) and ${existed} and ${exists})`
     const { result } = await this.#prometheus.get<Counts>('query', { query })
 
-    const slowJobs = result.filter(({ value }) => Number(value[1]) <= ranges).map(({ metric }) => metric.job ?? '')
+    const slowJobs = result
+      .filter(({ value: [, sampleCount] }) => Number(sampleCount) <= rangeCount)
+      .map(({ metric }) => metric.job ?? noJob)
+      .sort()
     // Series that are too new are measured in the next round
-    if (result.length > 0) this.#measured.set(key, { slowJobs: slowJobs.sort(), atMs: nowMs })
+    if (result.length > 0) this.#measured.set(key, { slowJobs, atMs: nowMs })
     return slowJobs
   }
 }

@@ -1,4 +1,4 @@
-// A trial runs Promhive (`ours`, `own`) beside a Prometheus (`theirs`, `other`). This compares the series that they
+// A trial runs Promhive (`ours`) beside a Prometheus (`theirs`). This compares the series that they
 // have stored: for each instance, and for each selector of a rule or panel. Comparing the engines on the samples of
 // Prometheus is not enough, because a target may expose different metric names to each server.
 //
@@ -46,6 +46,8 @@ type Entry = Selection & {
 
 /** The longest regular interval between two checks of an entry. */
 const everyMsMax = 600_000
+/** Up to that limit, the regular interval is this many scrape intervals. */
+const scrapesBetweenChecks = 20
 /** After this many checks without a verdict, an entry waits at least the regular interval. */
 const quickAttemptsMax = 8
 /** Labels whose values exist all the time, unlike `code="500"`, which may appear only during an outage. */
@@ -75,11 +77,11 @@ export class StoredRounds {
   }
 
   /** Combines the engines' verdict on a query with the verdicts on its selectors. */
-  amended(query: string, ofEngines: Outcome): Outcome {
-    const ofSelectors = this.#byQuery
+  amended(query: string, engineOutcome: Outcome): Outcome {
+    const selectorOutcomes = this.#byQuery
       .get(query)
       ?.map((matchers) => outcomeOf(this.#selectors.get(matchersKey(matchers))!))
-    return combinedOutcome(ofEngines, ofSelectors ?? [waiting])
+    return combinedOutcome(engineOutcome, selectorOutcomes ?? [waiting])
   }
 
   /**
@@ -94,14 +96,14 @@ export class StoredRounds {
 
   /** Runs the checks that are due. Instances come first, because they find the causes of what selectors miss. */
   async run(queries: readonly Readonly<{ query: string }>[], state: ScrapingState): Promise<void> {
-    this.#instances = entriesOf(await instancesOf(state, this.#deps), this.#instances)
+    this.#instances = updateEntries(await listInstances(state, this.#deps), this.#instances)
     if (queries !== this.#queries) this.#updateSelectors(queries, state)
 
-    const everyMs = Math.min(everyMsMax, 20 * state.facts.scrapeIntervalMs)
+    const everyMs = Math.min(everyMsMax, scrapesBetweenChecks * state.facts.scrapeIntervalMs)
     const context = seriesContext(state, (key) => this.#instances.get(key)?.changes)
     // Instances are compared without the metrics that the servers write themselves, such as ALERTS and recorded ones
-    const ofRules = new Set([...usuallyEmpty, ...state.recordedNames])
-    const isScraped = ({ labels }: CurrentSeries): boolean => !ofRules.has(metricName(labels))
+    const unscrapedNames = new Set([...usuallyEmpty, ...state.recordedNames])
+    const isScraped = ({ labels }: CurrentSeries): boolean => !unscrapedNames.has(metricName(labels))
 
     await this.#checkDue(this.#instances, context, everyMs, async (entry) => {
       const { ours, theirs } = await this.#read(entry.matchers, state)
@@ -120,9 +122,9 @@ export class StoredRounds {
       queries.map(({ query }) => query),
       state.groups,
     )
-    const all = [...this.#byQuery.values()].flat()
-    const selections = new Map(all.map((matchers) => [matchersKey(matchers), { name: '', matchers }]))
-    this.#selectors = entriesOf(selections, this.#selectors)
+    const selectors = [...this.#byQuery.values()].flat()
+    const selections = new Map(selectors.map((matchers) => [matchersKey(matchers), { name: '', matchers }]))
+    this.#selectors = updateEntries(selections, this.#selectors)
   }
 
   async #matchSelector(matchers: Selector, state: ScrapingState): Promise<SeriesMatch> {
@@ -130,10 +132,10 @@ export class StoredRounds {
 
     // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will
     // find
-    const ofMetric = matchers.filter(({ name }) => lastingLabels.includes(name))
-    const isEmpty = found.ours.length + found.theirs.length === 0
-    if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length)
-      found = await this.#read(ofMetric, state)
+    const lastingMatchers = matchers.filter(({ name }) => lastingLabels.includes(name))
+    const isEmpty = found.ours.length === 0 && found.theirs.length === 0
+    const canWiden = exactName(matchers) !== '' && lastingMatchers.length < matchers.length
+    if (isEmpty && canWiden) found = await this.#read(lastingMatchers, state)
 
     // Treats le="1" and le="1.0" as equal. If a selector depends on the spelling, it has already found different series
     return matchSeries(found, withFloatBounds)
@@ -146,9 +148,9 @@ export class StoredRounds {
     match: (entry: Entry) => Promise<SeriesMatch>,
   ): Promise<void> {
     const { clock, pace } = this.#deps
-    const due = [...entries.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs())
+    const dueEntries = [...entries.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs())
 
-    for (const entry of due)
+    for (const entry of dueEntries)
       await pace.run(async () => {
         const atMs = Math.floor(clock.nowMs())
         // The wait that the check asks for; null after a verdict or a failure
@@ -161,7 +163,8 @@ export class StoredRounds {
         }
 
         entry.attempts = settleMs === null ? 0 : entry.attempts + 1
-        const waitMs = Math.max(settleMs ?? everyMs, entry.attempts > quickAttemptsMax ? everyMs : 0)
+        const waitMsMin = entry.attempts > quickAttemptsMax ? everyMs : 0
+        const waitMs = Math.max(settleMs ?? everyMs, waitMsMin)
         entry.dueMs = clock.monotonicMs() + waitMs
       })
   }
@@ -184,34 +187,38 @@ function outcomeOf({ matchers, check: { outcome } }: Entry): Outcome {
 }
 
 /** An entry for each selection: its previous one, or a new one that is due at once. */
-function entriesOf(selections: ReadonlyMap<string, Selection>, before: ReadonlyMap<string, Entry>): Map<string, Entry> {
+function updateEntries(
+  selections: ReadonlyMap<string, Selection>,
+  previous: ReadonlyMap<string, Entry>,
+): Map<string, Entry> {
   const create = (selection: Selection): Entry => ({
     ...selection,
     check: new SeriesCheck(),
     dueMs: -Infinity,
     attempts: 0,
   })
-  return new Map(selections.entries().map(([key, selection]) => [key, before.get(key) ?? create(selection)]))
+  return new Map(selections.entries().map(([key, selection]) => [key, previous.get(key) ?? create(selection)]))
 }
 
 /**
  * The instances to compare: the targets that are up in Prometheus and not down in the trial, and the instances that
  * occur only in the trial's series, as with `honor_labels`.
  */
-async function instancesOf(
+async function listInstances(
   { targets, facts }: ScrapingState,
   { ownSeries, clock, signal }: SeriesSources,
 ): Promise<Map<string, Selection>> {
   const found = new Map<string, Selection>()
-  for (const { name, own: target, other } of targets)
-    if (other?.health === 'up' && target?.health !== 'down')
-      found.set(instanceKey(other.labels), { name, matchers: instanceMatchers(other.labels) })
+  for (const { name, ours, theirs } of targets)
+    if (theirs?.health === 'up' && ours?.health !== 'down')
+      found.set(instanceKey(theirs.labels), { name, matchers: instanceMatchers(theirs.labels) })
 
-  const ofTargets = new Set(targets.map((pair) => instanceKey((pair.own ?? pair.other)!.labels)))
+  const targetKeys = new Set(targets.map((pair) => instanceKey((pair.ours ?? pair.theirs)!.labels)))
   // An empty `owner` reads the series of all tenants
   const options = { nowMs: Math.floor(clock.nowMs()), lookbackMs: facts.lookbackMs, owner: [], nativeAsClassic: false }
   const stored = new StoredSeries(selectorReads(ownSeries(), signal), options)
-  for (const job of await stored.values('job', [])) {
+  const allSeries: Selector = []
+  for (const job of await stored.values('job', allSeries)) {
     const instances = await stored.values('instance', [equals('job', job)])
     // '' stands for the job's series without an instance
     if (await stored.isCurrent([equals('job', job), equals('instance', '')])) instances.push('')
@@ -219,7 +226,7 @@ async function instancesOf(
     for (const instance of instances) {
       const labels = labelsFromObject({ job, instance })
       const name = `${job} › ${instance || 'no instance'}`
-      if (!ofTargets.has(instanceKey(labels)))
+      if (!targetKeys.has(instanceKey(labels)))
         found.set(instanceKey(labels), { name, matchers: instanceMatchers(labels) })
     }
   }
@@ -230,8 +237,6 @@ async function instancesOf(
 function instanceMatchers(labels: Labels): Selector {
   const instance = labelValue(withoutDefaultPort(labels), 'instance')
   const withAnyDefaultPort = { name: 'instance', kind: '=~', value: `${literalPattern(instance)}(:80|:443)?` } as const
-  return [
-    equals('job', labelValue(labels, 'job')),
-    /:\d+$/.test(instance) ? equals('instance', instance) : withAnyDefaultPort,
-  ]
+  const hasOtherPort = /:\d+$/.test(instance)
+  return [equals('job', labelValue(labels, 'job')), hasOtherPort ? equals('instance', instance) : withAnyDefaultPort]
 }

@@ -8,7 +8,7 @@ import type { Clock } from '../../core/ports/clock.ts'
 type TaskDependencies = Readonly<{ clock: Clock; random: Pick<Rng, 'next'>; signal: Cancellation }>
 
 /** The wait after the first failure in a row, and the longest wait. */
-const retries = { firstMs: 30_000, maxMs: 3_600_000, quietMs: 0 }
+const retries = { firstMs: 30_000, maxMs: 3_600_000 }
 /** The pause between two runs of a task is at least this many times its duration, up to `restMsMax`. */
 const restFactor = 4
 const restMsMax = 900_000
@@ -29,23 +29,24 @@ export class Tasks {
   /**
    * Runs `task` repeatedly, with backoff after failures. Resolves after the first run.
    * @param everyMs Infinity: only until the task succeeds.
-   * @param what names the task, and completes the message "Cannot …".
+   * @param name of the task, which also completes the message "Cannot …".
    * @param failures the number of failures in a row so far.
    */
-  async repeat(what: string, everyMs: number, task: () => Promise<unknown>, failures = 0): Promise<void> {
+  async repeat(name: string, everyMs: number, task: () => Promise<unknown>, failures = 0): Promise<void> {
     const { clock, random, signal } = this.#deps
     if (signal.aborted) return
 
     const startMs = clock.monotonicMs()
     await task().then(
-      () => this.#problems.delete(what),
-      (thrown: unknown) => this.#problems.set(what, `Cannot ${what}: ${messageOf(thrown)}`),
+      () => this.#problems.delete(name),
+      (thrown: unknown) => this.#problems.set(name, `Cannot ${name}: ${messageOf(thrown)}`),
     )
 
-    const hasFailed = this.#problems.has(what)
+    const hasFailed = this.#problems.has(name)
     const restMs = Math.min(restMsMax, restFactor * (clock.monotonicMs() - startMs))
-    const waitMs = Math.max(restMs, hasFailed ? Math.min(everyMs, backOffMs(retries, failures, random)) : everyMs)
-    if (waitMs < Infinity)
-      clock.after(waitMs, () => void this.repeat(what, everyMs, task, hasFailed ? failures + 1 : 0))
+    const intervalMs = hasFailed ? Math.min(everyMs, backOffMs(retries, failures, random)) : everyMs
+    const waitMs = Math.max(restMs, intervalMs)
+    const failuresInRow = hasFailed ? failures + 1 : 0
+    if (waitMs < Infinity) clock.after(waitMs, () => void this.repeat(name, everyMs, task, failuresInRow))
   }
 }

@@ -52,6 +52,13 @@ export type TrialDependencies = ScrapingDependencies &
 const findingsEveryMs = 3_600_000
 /** The longest time that the first report waits for the first scrapes of slow jobs. */
 const firstScrapesMsMax = 90_000
+const firstScrapesPollMs = 1_000
+/** The longest interval of each task. It is shorter if Prometheus scrapes or evaluates often. */
+const everyMsMax = { reloads: 10_000, targets: 30_000, alerts: 5_000, queries: 300_000, storedSeries: 15_000 }
+/** As the interval of a task, this repeats it only after a failure. */
+const untilSuccess = Infinity
+/** The report's `progress` once the first report is complete. */
+const complete = ''
 
 export class Trial {
   readonly #deps: TrialDependencies
@@ -66,7 +73,7 @@ export class Trial {
   readonly #scraping: ScrapingRounds
   readonly #stored: StoredRounds
   #theirSeries: Queryable | null = null
-  /** The current step towards the first report; '' once that is complete. */
+  /** The current step towards the first report, or `complete`. */
   #progress = 'Reading rules and targets'
   #grafanaObstacles: readonly Remark[] = []
   #configObstacles: readonly Remark[] = []
@@ -91,34 +98,33 @@ export class Trial {
     const { scrapeIntervalMs, evaluationIntervalMs } = this.#reloads.facts
     const tasks = this.#tasks
 
-    // `repeat` resolves after a task's first run. With an interval of Infinity, the task is repeated only until it
-    // succeeds
-    await tasks.repeat('follow a reload', Math.min(10_000, 2 * evaluationIntervalMs), () => this.#reloads.follow())
-    if (scrapes) {
-      await tasks.repeat('compare targets', Math.min(30_000, 2 * scrapeIntervalMs), () =>
-        this.#scraping.compareTargets(),
-      )
-      await tasks.repeat('compare alerts', Math.min(5_000, evaluationIntervalMs), () => this.#scraping.compareAlerts())
+    const everyMs = {
+      reloads: Math.min(everyMsMax.reloads, 2 * evaluationIntervalMs),
+      targets: Math.min(everyMsMax.targets, 2 * scrapeIntervalMs),
+      alerts: Math.min(everyMsMax.alerts, evaluationIntervalMs),
+      queries: Math.min(everyMsMax.queries, 20 * evaluationIntervalMs),
     }
 
-    await tasks.repeat(
-      'read Grafana',
-      Infinity,
-      async () => (this.#grafanaObstacles = await importGrafana(this.#onProgress)),
-    )
-    const roundMs = Math.min(300_000, 20 * evaluationIntervalMs)
-    await tasks.repeat('compare queries', roundMs, () => this.#compareQueries(roundMs))
+    // `repeat` resolves after a task's first run
+    await tasks.repeat('follow a reload', everyMs.reloads, () => this.#reloads.follow())
+    if (scrapes) {
+      await tasks.repeat('compare targets', everyMs.targets, () => this.#scraping.compareTargets())
+      await tasks.repeat('compare alerts', everyMs.alerts, () => this.#scraping.compareAlerts())
+    }
+
+    await tasks.repeat('read Grafana', untilSuccess, async () => {
+      this.#grafanaObstacles = await importGrafana(this.#onProgress)
+    })
+    await tasks.repeat('compare queries', everyMs.queries, () => this.#compareQueries(everyMs.queries))
 
     this.#onProgress('Looking for rules that cannot fire, and for noisy ones')
     await tasks.repeat('check selectors', findingsEveryMs, () => this.#checkSelectors())
-    await tasks.repeat(
-      'count incidents',
-      Infinity,
-      async () => (this.#noisiest = await noisiestRules(backend.incidents, clock.nowMs())),
-    )
+    await tasks.repeat('count incidents', untilSuccess, async () => {
+      this.#noisiest = await noisiestRules(backend.incidents, clock.nowMs())
+    })
 
     if (scrapes) await this.#startStoredRounds()
-    this.#progress = ''
+    this.#progress = complete
   }
 
   /** Reloads the trial's configuration. A failure is shown in the report. */
@@ -133,9 +139,9 @@ export class Trial {
   report(): TrialReport {
     const { prometheus, samples, scrapes, notifications, switchedOff } = this.#deps
     // Removes the credentials that names and errors may quote
-    const cleaned = <T extends Remark>(all: readonly T[]): T[] =>
-      all.map((one) => ({ ...one, name: withoutSecrets(one.name), detail: withoutSecrets(one.detail) }))
-    const ofQueries = this.#queries.list((query, outcome) => (scrapes ? this.#amended(query, outcome) : outcome))
+    const withoutTextSecrets = <T extends Remark>(remarks: readonly T[]): T[] =>
+      remarks.map((remark) => ({ ...remark, name: withoutSecrets(remark.name), detail: withoutSecrets(remark.detail) }))
+    const queryComparisons = this.#queries.list((query, outcome) => (scrapes ? this.#amended(query, outcome) : outcome))
 
     return {
       prometheus: { url: prometheus.url, version: this.#reloads.facts.version },
@@ -144,15 +150,15 @@ export class Trial {
       problems: this.#problems().map(withoutSecrets),
       samplesRead: samples.count,
       samplesMax: samples.max === Infinity ? null : samples.max,
-      comparisons: cleaned(
-        [...ofQueries, ...this.#scraping.list(), ...this.#stored.list()].map(withRemedy).map(withoutSecretLinks),
+      comparisons: withoutTextSecrets(
+        [...queryComparisons, ...this.#scraping.list(), ...this.#stored.list()].map(withRemedy).map(withoutSecretLinks),
       ),
-      obstacles: cleaned([...this.#configObstacles, ...this.#grafanaObstacles, ...this.#queries.obstacles]),
+      obstacles: withoutTextSecrets([...this.#configObstacles, ...this.#grafanaObstacles, ...this.#queries.obstacles]),
       cost: this.#scraping.cost.result(),
-      cannotFire: cleaned(
+      cannotFire: withoutTextSecrets(
         this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message })),
       ),
-      shortRanges: cleaned(this.#queries.rulesWithShortRanges()),
+      shortRanges: withoutTextSecrets(this.#queries.rulesWithShortRanges()),
       noisiest: this.#noisiest,
       notified: notifications.list(),
       switchedOff: switchedOff(),
@@ -169,8 +175,8 @@ export class Trial {
   }
 
   /** If the trial scrapes, the verdict on a query also depends on the series that it finds, and on its alerts. */
-  #amended({ query, rule }: ComparedQuery, ofEngines: Outcome): Outcome {
-    const outcome = this.#stored.amended(query, ofEngines)
+  #amended({ query, rule }: ComparedQuery, engineOutcome: Outcome): Outcome {
+    const outcome = this.#stored.amended(query, engineOutcome)
     return rule?.kind === 'alerting' ? this.#scraping.amended(rule.name, outcome) : outcome
   }
 
@@ -196,7 +202,7 @@ export class Trial {
   }
 
   readonly #onProgress = (text: string): void => {
-    if (this.#progress !== '') this.#progress = text
+    if (this.#progress !== complete) this.#progress = text
   }
 
   async #compareQueries(everyMs: number): Promise<void> {
@@ -238,20 +244,17 @@ export class Trial {
   /** Starts comparing the stored series, and waits a limited time for their first verdicts. */
   async #startStoredRounds(): Promise<void> {
     const { clock } = this.#deps
-    const everyMs = Math.min(15_000, this.#reloads.facts.scrapeIntervalMs)
+    const everyMs = Math.min(everyMsMax.storedSeries, this.#reloads.facts.scrapeIntervalMs)
     const deadlineMs = clock.monotonicMs() + firstScrapesMsMax
 
     this.#onProgress('Comparing the series of the first scrapes')
     await this.#tasks.repeat('compare stored series', everyMs, () =>
       this.#stored.run(this.#queries.queries, this.#scraping.state),
     )
-    while (
-      this.#stored.isWaiting &&
-      !this.#pace.isExhausted &&
-      !this.#signal.aborted &&
-      clock.monotonicMs() < deadlineMs
-    )
-      await pause(clock, 1_000, this.#signal)
+    while (this.#stored.isWaiting && clock.monotonicMs() < deadlineMs) {
+      if (this.#pace.isExhausted || this.#signal.aborted) return
+      await pause(clock, firstScrapesPollMs, this.#signal)
+    }
   }
 
   async #checkSelectors(): Promise<void> {
@@ -265,7 +268,8 @@ export class Trial {
       nativeAsClassic: false,
       storageName: 'Prometheus',
     }
-    const stored = new StoredSeries(selectorReads((this.#theirSeries ??= theirSeries()), this.#signal), options)
+    this.#theirSeries ??= theirSeries()
+    const stored = new StoredSeries(selectorReads(this.#theirSeries, this.#signal), options)
     this.#cannotFire = await rulesThatCannotFire(await readGroups(prometheus), stored, features)
   }
 }

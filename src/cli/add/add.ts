@@ -47,44 +47,55 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const job = files.jobOf(kind)
   // In a hive, a target on loopback means this node's machine, on which it is checked. Null for all other targets
   const nodeName = isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  // Without --name, such an exporter is named after the node
+  const exporterFlags = nodeName === null ? flags : { name: nodeName, ...flags }
   const checked =
     kind === 'sites'
-      ? [await checkedSite(addressOf(argument), job, flags)]
-      : await checkedExporters(argument, nodeName === null ? flags : { name: nodeName, ...flags }, io)
-  const targets: readonly CheckedTarget[] =
-    nodeName === null
-      ? checked
-      : checked.map((one) => ({ ...one, labels: { ...one.labels, [nodeLabelName]: nodeName } }))
+      ? [await checkSiteTarget(addressOf(argument), job, flags)]
+      : await findExporters(argument, exporterFlags, io)
+  const targets = nodeName === null ? checked : checked.map((target) => withNodeLabel(target, nodeName))
 
   const listed = files.list()
   for (const target of targets) {
     // The path is '' for a target that uses its job's metrics path, both here and in `listed`
     const { instance, __metrics_path__: path = '' } = target.labels
-    // Another node's target is no duplicate. Targets that releases up to 0.9 have added lack the node label, so only an
-    // exporter's name shows which node it belongs to
+    // Another node's target is no duplicate
     const isOfOtherNode = (other: ListedTarget): boolean => {
       if (nodeName === null) return false
       if (other.node !== null) return !files.isOwnNode(other.node)
-      // So an exporter that `promhive add` wrote is another node's if its name is neither the new name nor its address
-      return kind === 'machines' && files.isAdded(other) && ![instance, other.address].includes(other.instance)
+      // Releases up to 0.9 wrote no node label, but named an added exporter after its node. So such an exporter is
+      // another node's if it has a name of its own, and that is not the name of the new target.
+      const hasOtherName = other.instance !== other.address && other.instance !== instance
+      return kind === 'machines' && files.isAdded(other) && hasOtherName
     }
     const existing = listed
       .filter((other) => !isOfOtherNode(other))
       .find(({ address, metricsPath }) => address === target.address && metricsPath === path)
-    const namesake = listed.find((other) => other.instance === instance)
+    const sameNamed = listed.find((other) => other.instance === instance)
 
-    if (existing !== undefined) reportExisting(existing, target, flags, io)
-    else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
-    else
-      throw new PromhiveError(
-        'BAD_REQUEST',
-        `cannot add ${instance}: it is the name of ${namesake.address}${namesake.node === null ? '' : ` on ${namesake.node}`} in ${namesake.file}. If this is another target, give another --name`,
-      )
+    if (existing !== undefined) {
+      reportExisting(existing, target, flags, io)
+    } else if (sameNamed !== undefined) {
+      throw nameIsTaken(sameNamed)
+    } else {
+      const file = files.write(kind, target)
+      io.print(`Added ${instance} (${target.detail}) in ${file}`)
+    }
 
     for (const line of describeDisks(existing?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
 
   if (kind === 'sites') await warnOfExporter(argument.url, io)
+}
+
+function withNodeLabel(target: CheckedTarget, nodeName: string): CheckedTarget {
+  return { ...target, labels: { ...target.labels, [nodeLabelName]: nodeName } }
+}
+
+function nameIsTaken({ instance, address, node, file }: ListedTarget): Error {
+  const onNode = node === null ? '' : ` on ${node}`
+  const problem = `cannot add ${instance}: it is the name of ${address}${onNode} in ${file}`
+  return new PromhiveError('BAD_REQUEST', `${problem}. If this is another target, give another --name`)
 }
 
 /** Says that the target is listed already, and which of the flags therefore have no effect. */
@@ -96,7 +107,9 @@ function reportExisting(existing: ListedTarget, { labels }: NewTarget, flags: Ad
     io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
 
   const nodeName = labels[nodeLabelName]
-  if (nodeName !== undefined && existing.node === null && !existing.instance.startsWith(`${nodeName}:`))
+  if (nodeName === undefined) return
+  const namesNoNode = existing.node === null && !existing.instance.startsWith(`${nodeName}:`)
+  if (namesNoNode)
     io.printError(
       `${existing.instance} may mean another machine of the hive. To choose this one, give it the label ${nodeLabelName}: ${JSON.stringify(nodeName)}`,
     )
@@ -109,7 +122,9 @@ function reportExisting(existing: ListedTarget, { labels }: NewTarget, flags: Ad
 async function warnOfExporter(site: URL, io: ToolIo): Promise<void> {
   if (site.port === '' || site.pathname !== '/') return
   const url = new URL('/metrics', site)
-  if ('job' in (await identifyExporter(url, toolPorts.http)))
+  const identity = await identifyExporter(url, toolPorts.http)
+  const isExporter = 'job' in identity
+  if (isExporter)
     io.printError(
       `Warning: a web site is only checked for being up. To collect the metrics that it serves, add ${url.href}`,
     )
@@ -118,20 +133,21 @@ async function warnOfExporter(site: URL, io: ToolIo): Promise<void> {
 const failedCheck = (address: string, why: string): Error =>
   new PromhiveError('UNAVAILABLE', `cannot add ${address}: ${why}\nTo add it anyway, give --force.`)
 
-async function checkedSite(address: string, job: ScrapeJob, flags: AddFlags): Promise<CheckedTarget> {
+async function checkSiteTarget(address: string, job: ScrapeJob, flags: AddFlags): Promise<CheckedTarget> {
   const { isUp, detail } = await checkSite(address, job, toolPorts.http)
   if (!isUp && !flags.force) throw failedCheck(address, detail)
   return { address, labels: { instance: flags.name ?? address }, detail: isUp ? detail : 'down' }
 }
 
 /** Finds the exporter at an address, or those on the usual ports of a machine. */
-async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo): Promise<CheckedTarget[]> {
+async function findExporters(argument: Argument, flags: AddFlags, io: ToolIo): Promise<CheckedTarget[]> {
   const isMachine = argument.kind === 'machine'
   const urls = isMachine
     ? Array.from(new Set(flags.ports), (port) => new URL(`http://${argument.url.host}:${port}/metrics`))
     : [argument.url]
   if (urls.length === 0) throw new PromhiveError('BAD_REQUEST', '--ports names no port')
 
+  // Each result has either the `job` for the exporter that has responded, or a `problem`
   const results = await Promise.all(
     urls.map(async (url) => ({ url, ...(await identifyExporter(url, toolPorts.http)) })),
   )
@@ -140,15 +156,14 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
 
   if (found.length === 0) {
     const failures = results.filter((result) => 'problem' in result)
-    const { url, problem } = failures.find((one) => Number(one.url.port) === nodeExporterPort) ?? failures[0]!
+    const { url, problem } = failures.find((failure) => Number(failure.url.port) === nodeExporterPort) ?? failures[0]!
+    const machineAdvice = isMachine ? `${advice} ` : ''
     if (!flags.force)
-      throw failedCheck(
-        addressOf(argument),
-        `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`,
-      )
+      throw failedCheck(addressOf(argument), `${problem}\n${machineAdvice}For a web site, give its URL.`)
 
     // With --force, the exporter is added although it is down, and its job is guessed from the port
-    const job = flags.job ?? knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
+    const usualExporter = knownExporters.find(({ port }) => port === Number(url.port))
+    const job = flags.job ?? usualExporter?.job ?? `port-${portOf(url)}`
     return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
   }
 
@@ -181,47 +196,60 @@ function exporterTarget(url: URL, job: string, name: string | undefined): NewTar
   return { address: addressOf({ kind: 'exporter', url }), labels }
 }
 
-/** @param text the address or name of a target, or a machine, which stands for all its exporters. */
-export function remove(text: string, directory: string | undefined, io: ToolIo): void {
-  // Null if the text can only be the name of a machine: ubuntu-24.04, for example, is no valid host
-  const argument = isName(text) && !URL.canParse(`http://${text}`) ? null : parseArgument(text)
+/**
+ * Returns a test for the targets that the argument of `remove` selects, by their address or their name. A machine
+ * matches on all ports, and the URL of an exporter only with its path.
+ * @param argument the parsed `text`; null if that is only the name of a machine.
+ */
+function targetFilter(text: string, argument: Argument | null): (target: ListedTarget) => boolean {
   const names = argument === null ? [text] : [text, addressOf(argument)]
   const isMachine = argument === null || argument.kind === 'machine'
   const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
-  // A target matches by its address or its name. A machine matches on all ports, and a URL only with its path.
-  const isMatching = ({ address, instance, metricsPath }: ListedTarget): boolean =>
-    [address, instance].some((name) => names.includes(isMachine ? name.replace(/:\d+$/, '') : name)) &&
-    (path === null || path === (metricsPath || '/metrics'))
+  const withoutPort = (name: string): string => name.replace(/:\d+$/, '')
+
+  return ({ address, instance, metricsPath }) => {
+    if (path !== null && path !== (metricsPath || '/metrics')) return false
+    return [address, instance].some((name) => names.includes(isMachine ? withoutPort(name) : name))
+  }
+}
+
+/** @param text the address or name of a target, or a machine, which stands for all its exporters. */
+export function remove(text: string, directory: string | undefined, io: ToolIo): void {
+  // The name of a machine need not be a valid host, as with ubuntu-24.04
+  const isOnlyAName = isName(text) && !URL.canParse(`http://${text}`)
+  const argument = isOnlyAName ? null : parseArgument(text)
+  const isMatching = targetFilter(text, argument)
 
   const files = new TargetFiles(directory, io)
   const listed = files.list()
-  // In a hive, several nodes may have a target at the same loopback address. The address then selects this node's
-  // target. If this node has none, it selects a target without a name of its own, whose `instance` is that address
+
+  // In a hive, several nodes may have a target at the same loopback address, which then selects this node's target
   const nodeName = argument !== null && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const onAllNodes = listed.filter(isMatching)
   const hasOwnTarget = onAllNodes.some(({ node }) => files.isOwnNode(node))
-  // A target without the node label counts if it is a site, has no name of its own, or is named after this node
   const isOfThisNode = ({ address, instance, node }: ListedTarget): boolean => {
     if (nodeName === null) return true
-    if (node !== null) return files.isOwnNode(node) || (instance === address && !hasOwnTarget)
-    return argument?.kind === 'site' || instance === address || instance.startsWith(`${nodeName}:`)
+    const isUnnamed = instance === address
+    // If this node has no such target, the address selects another node's unnamed target, which has no other name
+    if (node !== null) return files.isOwnNode(node) || (isUnnamed && !hasOwnTarget)
+    // A target without the node label counts if it is a site, is unnamed, or is named after this node
+    return argument?.kind === 'site' || isUnnamed || instance.startsWith(`${nodeName}:`)
   }
 
   if (onAllNodes.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
 
   const matching = onAllNodes.filter(isOfThisNode)
-  if (matching.length === 0)
-    throw new PromhiveError(
-      'NOT_FOUND',
-      `cannot remove ${text}: ${nodeName} has no such target. To remove that of another node, give its name: ${onAllNodes.map(({ instance }) => instance).join(', ')}`,
-    )
+  if (matching.length === 0) {
+    const otherNames = onAllNodes.map(({ instance }) => instance).join(', ')
+    const advice = `To remove that of another node, give its name: ${otherNames}`
+    throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${nodeName} has no such target. ${advice}`)
+  }
 
   // Whole files are removed, so each must come from `promhive add` and have no other targets
-  const unremovable = matching.find(
-    (target) =>
-      !files.isAdded(target) || listed.some((other) => other.file === target.file && !matching.includes(other)),
-  )
+  const sharesFile = ({ file }: ListedTarget): boolean =>
+    listed.some((other) => other.file === file && !matching.includes(other))
+  const unremovable = matching.find((target) => !files.isAdded(target) || sharesFile(target))
   if (unremovable !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',

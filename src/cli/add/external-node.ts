@@ -1,5 +1,6 @@
-// Finds this machine's node name for `promhive add`, in a hive with external NATS servers. Such a node shares no target
-// files, and so writes no marker file with its name beside them. The name is taken from the server's flags instead.
+// Finds this machine's node name for `promhive add`, in a hive with external NATS servers. Other nodes write their name
+// to a marker file beside the target files that they share. A node with external NATS shares no files and writes no
+// marker, so its name is taken from the server's flags.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -16,11 +17,14 @@ import type { ToolIo } from '../tool/tool-io.ts'
  * which the label `__promhive_node__` accepts too.
  */
 export function externalNodeName(directory: string, io: ToolIo): string | null {
-  const words =
-    directory === serviceDirectory
-      ? splitWords(serviceEnvironment(io).variables.get('ARGS') ?? '')
-      : flagsIn(unlessAbsent(() => readFileSync(join(directory, startFile), 'utf8')) ?? '')
+  const flags = readServerFlags(directory, io)
+  if (!findFlagValue(flags, 'cluster.nats')) return null
+  return findFlagValue(flags, 'cluster.name') || hostname()
+}
 
-  if (!findFlagValue(words, 'cluster.nats')) return null
-  return findFlagValue(words, 'cluster.name') || hostname()
+/** The systemd service has its flags in the variable ARGS. `promhive start` reads them from a file in its directory. */
+function readServerFlags(directory: string, io: ToolIo): readonly string[] {
+  if (directory === serviceDirectory) return splitWords(serviceEnvironment(io).variables.get('ARGS') ?? '')
+  const text = unlessAbsent(() => readFileSync(join(directory, startFile), 'utf8'))
+  return flagsIn(text ?? '')
 }

@@ -9,6 +9,12 @@ import { defaultBlackboxAddress } from '../init/setup.ts'
 
 export type SiteCheck = Readonly<{ isUp: boolean; detail: string }>
 
+/** The request waits this much longer than the probe may take, so that the exporter can report a timeout. */
+const timeoutMarginMs = 5_000
+const quotedCharactersMax = 100
+/** Matches the quoted `err` of an error line in the log of a probe. */
+const loggedError = /level=error .*?\berr="((?:[^"\\]|\\.)*)"/i
+
 export async function checkSite(site: string, { options }: ScrapeJob, http: Http): Promise<SiteCheck> {
   const { relabelRules, scheme, metricsPath, params, timeoutMs } = options
   // The job's last rule that sets `__address__` names the blackbox exporter
@@ -16,44 +22,50 @@ export async function checkSite(site: string, { options }: ScrapeJob, http: Http
     relabelRules.findLast(({ targetLabel }) => targetLabel === '__address__')?.replacement ?? defaultBlackboxAddress
   // With `debug`, the log of the probe precedes its metrics
   const query = new URLSearchParams({ module: params['module']?.[0] ?? 'http_2xx', target: site, debug: 'true' })
+
   const client = http.client(options.http)
   try {
     const { status, body } = await client.request({
       method: 'GET',
       url: `${scheme}://${exporter}${metricsPath}?${query.toString()}`,
       headers: { 'X-Prometheus-Scrape-Timeout-Seconds': String(timeoutMs / 1000) },
-      timeoutMs: timeoutMs + 5_000,
+      timeoutMs: timeoutMs + timeoutMarginMs,
       bodyBytesMax: 1 << 20,
     })
     const text = decodeJsonText(body)
-    if (/^probe_success /m.test(text)) return resultOf(text)
-    return {
-      isUp: false,
-      detail: `${exporter} has made no probe: HTTP status ${status}, ${JSON.stringify(text.trim().slice(0, 100))}`,
-    }
+    if (/^probe_success /m.test(text)) return summarizeProbe(text)
+    const excerpt = JSON.stringify(text.trim().slice(0, quotedCharactersMax))
+    return { isUp: false, detail: `${exporter} has made no probe: HTTP status ${status}, ${excerpt}` }
   } catch (thrown) {
     const advice = 'On Debian or Ubuntu: sudo apt-get install prometheus-blackbox-exporter'
-    return {
-      isUp: false,
-      detail: `the blackbox exporter at ${exporter}, which probes web sites, does not respond: ${messageOf(thrown)}\n${advice}`,
-    }
+    const problem = `the blackbox exporter at ${exporter}, which probes web sites, does not respond`
+    return { isUp: false, detail: `${problem}: ${messageOf(thrown)}\n${advice}` }
   } finally {
     await client.close()
   }
 }
 
 /** Summarizes the exporter's response. A missing metric counts as 0: no HTTP response, or no certificate. */
-function resultOf(text: string): SiteCheck {
-  const valueOf = (metric: string): number => Number(new RegExp(`^${metric} (.+)$`, 'm').exec(text)?.[1] ?? 0)
+function summarizeProbe(text: string): SiteCheck {
+  const valueOf = (metric: string): number => {
+    const [, value] = new RegExp(`^${metric} (.+)$`, 'm').exec(text) ?? []
+    return Number(value ?? 0)
+  }
   const status = valueOf('probe_http_status_code')
   const expirySeconds = valueOf('probe_ssl_earliest_cert_expiry')
-  const certificate =
-    expirySeconds === 0 ? '' : `, certificate valid until ${new Date(expirySeconds * 1000).toISOString().slice(0, 10)}`
+  const certificate = expirySeconds === 0 ? '' : `, certificate valid until ${printDay(expirySeconds)}`
   if (valueOf('probe_success') === 1) return { isUp: true, detail: `HTTP status ${status}${certificate}` }
-  const error = /level=error .*?\berr="((?:[^"\\]|\\.)*)"/i.exec(text)?.[1]?.replaceAll('\\"', '"')
+
+  const hasResponded = status !== 0
+  const [, escapedError] = loggedError.exec(text) ?? []
+  const error = escapedError?.replaceAll('\\"', '"')
+  const response = hasResponded ? `HTTP status ${status}` : 'no response'
   const hint =
-    status === 0 && valueOf('probe_ip_protocol') === 6
+    !hasResponded && valueOf('probe_ip_protocol') === 6
       ? '\nThe probe used IPv6. For IPv4, set `preferred_ip_protocol: ip4` in its module.'
       : ''
-  return { isUp: false, detail: `${error ?? (status === 0 ? 'no response' : `HTTP status ${status}`)}${hint}` }
+  return { isUp: false, detail: `${error ?? response}${hint}` }
 }
+
+const printDay = (unixSeconds: number): string =>
+  new Date(unixSeconds * 1000).toISOString().slice(0, 'yyyy-mm-dd'.length)

@@ -53,6 +53,10 @@ export type ListedTarget = Readonly<{
   file: string
 }>
 
+/** The lengths of the two parts of a target file's name. */
+const readableNameLengthMax = 80
+const hashLength = 6
+
 export class TargetFiles {
   readonly #directory: string
   readonly #io: ToolIo
@@ -93,7 +97,7 @@ export class TargetFiles {
   jobOf(kind: Kind): ScrapeJob {
     const pattern = join(this.#directory, targetDirectories[kind], '*.yml')
     const job = this.#jobs.find(({ discovery }) =>
-      discovery.some((one) => one.kind === 'file' && one.files.includes(pattern)),
+      discovery.some((section) => section.kind === 'file' && section.files.includes(pattern)),
     )
     if (job !== undefined) return job
     throw new PromhiveError(
@@ -104,23 +108,27 @@ export class TargetFiles {
 
   /** The static targets of the configuration, and those in the files that it reads. */
   list(): ListedTarget[] {
-    const ofConfig: ListedTarget[] = []
+    const staticTargets: ListedTarget[] = []
     const jobsByFile = new Map<string, string>()
     for (const { discovery, options } of this.#jobs) {
       for (const section of discovery) {
-        if (section.kind === 'static') appendAll(ofConfig, targetsOf(section.groups, this.configFile, options.jobName))
+        if (section.kind === 'static')
+          appendAll(staticTargets, targetsOf(section.groups, this.configFile, options.jobName))
         if (section.kind !== 'file') continue
         for (const file of section.files.flatMap((pattern) => this.#io.glob(pattern)))
           if (!jobsByFile.has(file)) jobsByFile.set(file, options.jobName)
       }
     }
-    return [...ofConfig, ...[...jobsByFile].flatMap(([file, job]) => targetsOf(this.#read(file), file, job))]
+    const fileTargets = [...jobsByFile].flatMap(([file, job]) => targetsOf(this.#read(file), file, job))
+    return [...staticTargets, ...fileTargets]
   }
 
-  /** Parses a file of file_sd_configs. `String` gives each group a source name, which is not used here. */
+  /** Parses a file of file_sd_configs. */
   #read(file: string): TargetGroup[] {
+    const format = /\.json$/i.test(file) ? 'json' : 'yaml'
+    const groupName = (index: number): string => String(index)
     try {
-      return parseTargetGroups(this.#io.readFile(file), /\.json$/i.test(file) ? 'json' : 'yaml', String)
+      return parseTargetGroups(this.#io.readFile(file), format, groupName)
     } catch (thrown) {
       throw new PromhiveError('CONFIG_INVALID', `cannot read ${file}: ${messageOf(thrown)}`)
     }
@@ -134,12 +142,7 @@ export class TargetFiles {
   /** Creates the target's file atomically, so that the server never reads half of it. Returns its path. */
   write(kind: Kind, { address, labels }: NewTarget): string {
     const directory = join(this.#directory, targetDirectories[kind])
-    // The hash keeps instances apart whose letters and digits are the same
-    const nameParts = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
-    const path = join(
-      directory,
-      `${nameParts.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`,
-    )
+    const path = join(directory, fileNameFor(labels.instance))
     if (existsSync(path))
       throw new PromhiveError(
         'BAD_REQUEST',
@@ -150,13 +153,14 @@ export class TargetFiles {
     // the same `instance`, and the samples of both would be mixed.
     const writtenLabels = Object.entries(labels).filter(([name, value]) => name !== 'instance' || value !== address)
     const pairs = writtenLabels.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+    const labelsText = pairs.length === 0 ? '' : `  labels:\n${pairs.join('')}`
+    const text = `- targets: [${JSON.stringify(address)}]\n${labelsText}`
 
     const draft = `${path}.${process.pid}`
     mkdirSync(directory, { recursive: true })
     // 'wx' follows no symbolic link. That protects root in a hive, where the service may write to this directory
     const file = openSync(draft, 'wx')
     try {
-      const text = `- targets: [${JSON.stringify(address)}]\n${pairs.length === 0 ? '' : '  labels:\n'}${pairs.join('')}`
       writeFileSync(file, text, { flush: true })
       // The service must be able to read it, whatever root's umask is
       fchmodSync(file, 0o644)
@@ -190,7 +194,9 @@ export class TargetFiles {
   /** Whether a value of `__promhive_node__` means the node that reads this directory, which may have been renamed. */
   isOwnNode(name: string | null): boolean {
     if (name === null) return false
-    return name === this.nodeName || (this.#readMarker(formerNamesMarker)?.split('\n').includes(name) ?? false)
+    if (name === this.nodeName) return true
+    const formerNames = this.#readMarker(formerNamesMarker)?.split('\n') ?? []
+    return formerNames.includes(name)
   }
 
   /** The name of the node that shares these targets with its hive; null if they are not shared. */
@@ -210,6 +216,13 @@ export class TargetFiles {
       closeSync(file)
     }
   }
+}
+
+/** The letters and digits of the instance, and a hash, which keeps instances apart that differ only otherwise. */
+function fileNameFor(instance: string): string {
+  const words = instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
+  const readableName = words.join('-').slice(0, readableNameLengthMax)
+  return `${readableName}-${hash('sha256', instance).slice(0, hashLength)}.yml`
 }
 
 function targetsOf(groups: readonly TargetGroup[], file: string, scrapeJob: string): ListedTarget[] {
@@ -235,8 +248,8 @@ function targetsOf(groups: readonly TargetGroup[], file: string, scrapeJob: stri
  * without. If both fail, returns the problems of the first attempt.
  */
 function loadServerConfig(file: string, io: ToolIo): LoadResult {
-  const ofService = serviceEnvironment(io).variables
-  const options = { ...io, env: (name: string) => processEnvironment(name) ?? ofService.get(name) }
+  const serviceVariables = serviceEnvironment(io).variables
+  const options = { ...io, env: (name: string) => processEnvironment(name) ?? serviceVariables.get(name) }
 
   const expanded = loadConfig(file, { ...options, expandsEnv: true })
   if (expanded.config !== null) return expanded

@@ -34,19 +34,23 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     console.log(parsed.text)
     return 0
   }
+
   const { flags, features } = parsed
   loadMachineZones()
   const logFormat = flags['log.format'] as LogFormat
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: logFormat })
+
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null
   try {
-    // GOMEMLIMIT, or else all (a share of 1) of the memory of the container or machine
-    const limitBytes = memoryLimit(1)
+    // GOMEMLIMIT, or else this share of the memory of the container or machine
+    const memoryShare = 1
+    const limitBytes = memoryLimit(memoryShare)
     // This global limits the memory for compiling one regular expression
     compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
-    // By default, alerts may take up to half of the memory
-    server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
+    const defaultAlertBytesMax = limitBytes / 2
+    server = new AlertmanagerServer(alertmanagerSettings(flags, features, defaultAlertBytesMax, limitBytes), logger)
+
     logger.info(
       { version: buildInfo.version, node: process.version, config: flags['config.file'] },
       'Starting Alertmanager',
@@ -54,23 +58,28 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     warnOfTemporaryStorage(flags['storage.path'], logger)
     // These are the given flags that are accepted only for compatibility with the original Alertmanager
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
+
     onShutdownSignal((signal) => {
       logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
       ended.resolve()
     })
     process.on('SIGHUP', () => void server?.reload().catch(() => {}))
+
     const timeoutMs = flags['process.stall-timeout']
     const watchStalls = timeoutMs > 0 ? await startWatcher(logger) : null
     await server.start()
     watchStalls?.({ timeoutMs, recordPath: stallRecordPath(flags['storage.path']), logFormat })
+
     await ended.promise
     await server.stop()
     return 0
   } catch (thrown) {
     // Expected failures and failed system calls are logged without a stack
-    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '')
+    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '') {
       for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
-    else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
+    } else {
+      logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
+    }
     await server?.stop().catch(() => {})
     return 1
   }

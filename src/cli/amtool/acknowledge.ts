@@ -9,7 +9,7 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject, printLabels } from '../../core/model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type ListedAlert } from './client.ts'
-import { filtersOf } from './matchers.ts'
+import { filterParameters } from './matchers.ts'
 import type { Session } from './session.ts'
 
 export type AcknowledgeFlags = Readonly<{ author: string; comment: string; duration: string; withdraw: boolean }>
@@ -24,7 +24,7 @@ export async function acknowledge(
   json: boolean,
   session: Session,
 ): Promise<boolean> {
-  const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
+  const filters = filterParameters(words, session.mode)
   if (filters.length === 0) throw new PromhiveError('BAD_REQUEST', 'no matchers specified')
 
   const { io } = session

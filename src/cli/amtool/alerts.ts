@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import { parseMoment } from '../../core/model/moment.ts'
 import type { ListedAlert } from './client.ts'
-import { filtersOf, pairsOf } from './matchers.ts'
+import { filterParameters, matcherTexts, parsePairs } from './matchers.ts'
 import type { Session } from './session.ts'
 
 /** The states of the alerts to list. `receiver` is a regular expression, or '' for all receivers. */
@@ -16,17 +16,16 @@ export type AlertQuery = Readonly<{
 
 export async function queryAlerts(words: readonly string[], query: AlertQuery, session: Session): Promise<void> {
   const { inhibited, silenced, unprocessed } = query
-  const active = query.active || !(inhibited || silenced || unprocessed)
+  const asksForOtherState = inhibited || silenced || unprocessed
+  const active = query.active || !asksForOtherState
   const states = Object.entries({ active, inhibited, silenced, unprocessed }).map(
     ([name, wanted]) => [name, String(wanted)] as const,
   )
-  const alerts = await session
-    .client()
-    .get<ListedAlert[]>('/api/v2/alerts', [
-      ...states,
-      ...(query.receiver === '' ? [] : [['receiver', query.receiver] as const]),
-      ...filtersOf(words, session.mode).map((filter) => ['filter', filter] as const),
-    ])
+  const receiver = query.receiver === '' ? [] : [['receiver', query.receiver] as const]
+
+  const client = session.client()
+  const parameters = [...states, ...receiver, ...filterParameters(words, session.mode)]
+  const alerts = await client.get<ListedAlert[]>('/api/v2/alerts', parameters)
   session.io.write(session.printer.alerts(alerts))
 }
 
@@ -39,8 +38,8 @@ export async function addAlert(
   session: Session,
 ): Promise<void> {
   const alert = {
-    labels: pairsOf(filtersOf(words, session.mode), session.mode, 'labels'),
-    annotations: pairsOf(annotation, session.mode, 'annotations'),
+    labels: parsePairs(matcherTexts(words, session.mode), session.mode, 'labels'),
+    annotations: parsePairs(annotation, session.mode, 'annotations'),
     generatorURL: generatorUrl,
     ...(start !== '' && { startsAt: readTime(start) }),
     ...(end !== '' && { endsAt: readTime(end) }),

@@ -8,7 +8,7 @@ import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-c
 import { explainProblem } from '../../core/schema/problem.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { Session } from './session.ts'
-import { sampleNotification, templatesOf } from './templates.ts'
+import { sampleNotification, loadTemplates } from './templates.ts'
 
 /** @returns the number of failed checks. */
 export function checkConfigs(files: readonly string[], { mode, envOf, io }: Session, clock: Clock): number {
@@ -26,21 +26,24 @@ export function checkConfigs(files: readonly string[], { mode, envOf, io }: Sess
       failed++
       continue
     }
+
     io.print(`Checking '${file}'  SUCCESS`)
     io.print(`Found:\n - global config\n - route`)
     io.print(` - ${config.inhibitRules.length} inhibit rules`)
     io.print(` - ${config.receivers.length} receivers`)
     io.print(` - ${config.templates.length} templates`)
-    const opened = templatesOf(config.templates, io, clock)
+
+    const opened = loadTemplates(config.templates, io, clock)
     if (opened.kind === 'failed') {
       io.print(`  FAILED: ${opened.path}: ${opened.message}`)
       failed++
-    } else if (config.templates.length > 0) io.print('  SUCCESS')
-    const warnings = [
-      ...config.warnings,
-      ...(opened.kind === 'ok' ? [...opened.warnings, ...templateMistakes(config, opened.templates, clock)] : []),
-    ]
-    for (const warning of warnings) io.print(`  WARNING: ${warning}`)
+    } else if (config.templates.length > 0) {
+      io.print('  SUCCESS')
+    }
+
+    const templateWarnings =
+      opened.kind === 'ok' ? [...opened.warnings, ...templateMistakes(config, opened.templates, clock)] : []
+    for (const warning of [...config.warnings, ...templateWarnings]) io.print(`  WARNING: ${warning}`)
     io.print('')
   }
   return failed
@@ -59,10 +62,10 @@ function templateMistakes({ receivers }: AlertmanagerConfig, templates: Template
       if (!value.includes('{{')) return
       const result = templates.text(value, data)
       if (result.kind === 'failed' && result.isInvalid) found.push(`${path}: ${result.message}`)
-    } else if (Array.isArray(value)) value.forEach((item, i) => visit(item, `${path}[${i}]`))
-    else if (typeof value === 'object' && value !== null) {
-      for (const [key, inner] of Object.entries(value))
-        if (key !== 'http_config') visit(inner, path === '' ? key : `${path}.${key}`)
+    } else if (Array.isArray(value)) {
+      value.forEach((item, i) => visit(item, `${path}[${i}]`))
+    } else if (typeof value === 'object' && value !== null) {
+      for (const [key, inner] of Object.entries(value)) if (key !== 'http_config') visit(inner, `${path}.${key}`)
     }
   }
   receivers.forEach((receiver, i) => visit(receiver, `receivers[${i}]`))

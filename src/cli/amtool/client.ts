@@ -47,29 +47,40 @@ export interface Client {
   delete<T>(path: string): Promise<T | null>
 }
 
-const anyObject = (value: unknown, path: string): unknown =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? value : fail(path, 'not an object')
-const state = object({ state: text })
-const silence = object({
+// A shape is a function that returns its value, or throws if the value lacks a part
+function anyObject(value: unknown, path: string): unknown {
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isObject ? value : fail(path, 'not an object')
+}
+const statusShape = object({ state: text })
+const silenceShape = object({
   id: text,
   matchers: list(object({ name: text, value: text })),
   startsAt: text,
   endsAt: text,
-  status: state,
+  status: statusShape,
 })
 /** The parts of responses that the commands need. Servers of other kinds or versions may respond differently. */
 const responseShapes: Readonly<Record<string, Shape<unknown>>> = {
   '/api/v2/alerts': list(
-    object({ labels: anyObject, annotations: anyObject, startsAt: text, endsAt: text, status: state }),
+    object({ labels: anyObject, annotations: anyObject, startsAt: text, endsAt: text, status: statusShape }),
   ),
-  '/api/v2/silences': list(silence),
-  '/api/v2/silence': silence,
+  '/api/v2/silences': list(silenceShape),
+  '/api/v2/silence': silenceShape,
   '/api/v2/status': object({
     cluster: object({ status: text }),
     config: object({ original: text }),
     versionInfo: anyObject,
   }),
   '/api/promhive/decisions': object({ groups: list(object({ decisions: list(anyObject) })) }),
+}
+
+/** Throws if the response to a GET request lacks a part that the commands need. */
+function checkShape(path: string, response: unknown): void {
+  const pathWithoutSilenceId = path.replace(/(?<=\/silence)\/.*/, '')
+  const shape = responseShapes[pathWithoutSilenceId]
+  const wholeDocument = ''
+  shape?.(response, wholeDocument)
 }
 
 /** An error response of the server, with its status. */
@@ -100,7 +111,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
   const send = async (
     method: 'GET' | 'POST' | 'DELETE',
     path: string,
-    parameters: Parameters,
+    parameters: Parameters = [],
     body?: unknown,
   ): Promise<unknown> => {
     const query = new URLSearchParams(parameters.map(([name, value]): [string, string] => [name, value])).toString()
@@ -134,7 +145,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
 
   // The flags of `promhive serve`; empty for a separate Alertmanager, which lacks this path
   const serverFlags = onFirstUse(async () => {
-    const response = await send('GET', '/api/v1/status/flags', []).catch(() => null)
+    const response = await send('GET', '/api/v1/status/flags').catch(() => null)
     return (response as Readonly<{ data?: Readonly<Record<string, string>> }> | null)?.data ?? {}
   })
 
@@ -142,30 +153,35 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
    * Like `send`, but the URL may also be that of `promhive serve`. If the path is unknown, and the server's flags show
    * an embedded Alertmanager, the request is repeated below /alertmanager.
    */
-  const request: typeof send = async (method, path, ...rest) => {
+  const request: typeof send = async (method, path, ...otherArguments) => {
     try {
-      return await send(method, path, ...rest)
+      return await send(method, path, ...otherArguments)
     } catch (thrown) {
-      const flags =
-        thrown instanceof Refusal && thrown.message.endsWith('404 page not found') ? await serverFlags() : {}
-      if ((flags['alertmanager.config.file'] ?? '') === '') throw thrown
+      const isUnknownPath = thrown instanceof Refusal && thrown.message.endsWith('404 page not found')
+      if (!isUnknownPath) throw thrown
+
+      const flags = await serverFlags()
+      const hasEmbeddedAlertmanager = (flags['alertmanager.config.file'] ?? '') !== ''
+      if (!hasEmbeddedAlertmanager) throw thrown
+
       // The server offers /alertmanager only if the Alertmanager has no separate web configuration
-      if (!['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']))
+      const webConfigFile = flags['alertmanager.web.config.file']
+      if (webConfigFile !== '' && webConfigFile !== flags['web.config.file'])
         throw new PromhiveError(
           'FORBIDDEN',
           'the Alertmanager of this server has its own users: give its address as --alertmanager.url',
         )
-      return send(method, `/alertmanager${path}`, ...rest)
+      return send(method, `/alertmanager${path}`, ...otherArguments)
     }
   }
 
   /** Compares the versions. A server that does not report its version is used without a warning. */
   const compareVersions = onFirstUse(async () => {
-    const status = await request('GET', '/api/v2/status', []).catch(() => null)
-    const theirs = (status as Status | null)?.versionInfo?.['version'] ?? ''
-    if (theirs !== '' && minorOf(theirs) !== minorOf(alertmanagerVersion)) {
+    const status = await request('GET', '/api/v2/status').catch(() => null)
+    const serverVersion = (status as Status | null)?.versionInfo?.['version'] ?? ''
+    if (serverVersion !== '' && minorOf(serverVersion) !== minorOf(alertmanagerVersion)) {
       io.printError(
-        `Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${theirs}) are different.`,
+        `Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${serverVersion}) are different.`,
       )
     }
   })
@@ -174,12 +190,12 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     if (server.checksVersion) await compareVersions()
     return request(...args)
   }
+
   return {
     async get<T>(path: string, parameters: Parameters = []) {
       const response = await checkedRequest('GET', path, parameters)
       try {
-        // Throws if the response lacks a needed part. /api/v2/silence/<id> is looked up without the id
-        responseShapes[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
+        checkShape(path, response)
       } catch (thrown) {
         throw new PromhiveError(
           'UNAVAILABLE',
@@ -190,11 +206,14 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     },
     post: <T>(path: string, body: unknown, parameters: Parameters = []) =>
       checkedRequest('POST', path, parameters, body) as Promise<T>,
-    delete: <T>(path: string) => checkedRequest('DELETE', path, []) as Promise<T | null>,
+    delete: <T>(path: string) => checkedRequest('DELETE', path) as Promise<T | null>,
   }
 }
 
+/** `0.28.1` gives `0.28`. */
 const minorOf = (version: string): string => version.split('.').slice(0, 2).join('.')
+
+const errorCharactersMax = 1_000
 
 /** The text of an error response, which is plain text or an object with a text. */
 function errorMessageOf(text: string): string {
@@ -202,6 +221,6 @@ function errorMessageOf(text: string): string {
     const content = JSON.parse(text) as string | { message?: string }
     return typeof content === 'string' ? content : (content.message ?? text)
   } catch {
-    return text.trim().slice(0, 1_000)
+    return text.trim().slice(0, errorCharactersMax)
   }
 }

@@ -3,28 +3,41 @@
 // column.
 import { largest } from '../../core/base/extremes.ts'
 
+/** `width` is that of the cell's column. It stays 0 for the text after the last tab, which is not padded. */
+type Cell = { readonly text: string; width: number }
+
 const padding = 2
 
 export function layOutColumns(text: string): string {
-  const lines = text.split('\n').map((line) => line.split('\t').map((cell) => ({ cell, width: 0 })))
-  // Sets the widths of one column in the lines from `from` up to `to`, and then those of the columns to its right. Each
-  // run of consecutive lines that have the column gets its own width
-  const widen = (from: number, to: number, column: number): void => {
-    for (let start = from; start < to; start++) {
-      let end = start
-      while (end < to && column < lines[end]!.length - 1) end++
-      if (end === start) continue
-      const block = lines.slice(start, end).map((line) => line[column]!)
-      const width = largest(block.map(({ cell }) => Array.from(cell).length)) + padding
-      for (const cell of block) cell.width = width
-      widen(start, end, column + 1)
-      start = end
-    }
-  }
-  widen(0, lines.length, 0)
-  return lines
-    .map((line) =>
-      line.map(({ cell, width }) => cell + ' '.repeat(Math.max(0, width - Array.from(cell).length))).join(''),
-    )
-    .join('\n')
+  const lines = text.split('\n').map((line) => line.split('\t').map((cell): Cell => ({ text: cell, width: 0 })))
+  setWidths(lines)
+  return lines.map((cells) => cells.map(padded).join('')).join('\n')
 }
+
+/**
+ * Sets the widths of one column, and then those of the columns to its right. Each run of consecutive lines that have
+ * the column gets its own width.
+ */
+function setWidths(lines: readonly Cell[][], column = 0): void {
+  const hasColumn = (cells: readonly Cell[]): boolean => column < cells.length - 1
+
+  let start = 0
+  while (start < lines.length) {
+    let end = start
+    while (end < lines.length && hasColumn(lines[end]!)) end++
+
+    const run = lines.slice(start, end)
+    if (run.length > 0) {
+      const columnCells = run.map((cells) => cells[column]!)
+      const width = largest(columnCells.map(({ text }) => characterCount(text))) + padding
+      for (const cell of columnCells) cell.width = width
+      setWidths(run, column + 1)
+    }
+    // The line at `end` lacks the column
+    start = end + 1
+  }
+}
+
+const characterCount = (text: string): number => Array.from(text).length
+
+const padded = ({ text, width }: Cell): string => text + ' '.repeat(Math.max(0, width - characterCount(text)))

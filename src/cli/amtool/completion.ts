@@ -6,16 +6,16 @@ import { completionScript, treeOfCommand } from '../completion/script.ts'
 const names = { command: 'amtool', function: '_promhive_amtool' }
 
 /** For each flag that only prints a text, the function that makes this text. */
-const asked: Readonly<Record<string, (program: Command) => string>> = {
+const generatorsByFlag: Readonly<Record<string, (program: Command) => string>> = {
   '--completion-script-bash': (program) => completionScript('bash', names, treeOfCommand(program)),
   '--completion-script-zsh': (program) => completionScript('zsh', names, treeOfCommand(program)),
   '--help-man': manPage,
 }
 
 /** The completion script or man page that the command line asks for; null if it asks for neither. */
-export function generated(program: Command, argv: readonly string[]): string | null {
-  const wanted = argv.find((word) => Object.hasOwn(asked, word))
-  return wanted === undefined ? null : asked[wanted]!(program)
+export function generatedText(program: Command, argv: readonly string[]): string | null {
+  const flag = argv.find((word) => Object.hasOwn(generatorsByFlag, word))
+  return flag === undefined ? null : generatorsByFlag[flag]!(program)
 }
 
 function manPage(program: Command): string {
@@ -25,5 +25,6 @@ function manPage(program: Command): string {
     .join('\n')
     .replaceAll('\\', '\\e')
     .replace(/^([.'])/gm, '\\&$1')
-  return `.TH amtool 1\n.SH NAME\namtool \\- ${program.description().split('\n')[0]!}\n.SH USAGE\n.nf\n${text}.fi\n`
+  const [summary] = program.description().split('\n')
+  return `.TH amtool 1\n.SH NAME\namtool \\- ${summary!}\n.SH USAGE\n.nf\n${text}.fi\n`
 }

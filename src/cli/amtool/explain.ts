@@ -5,33 +5,30 @@ import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject, labelPairs } from '../../core/model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal } from './client.ts'
-import { filtersOf } from './matchers.ts'
+import { filterParameters } from './matchers.ts'
 import type { Session } from './session.ts'
 
 /** `words` are matchers for alerts. `group` is the key of an alert group, or '' for any group. */
 export async function explain(words: readonly string[], group: string, json: boolean, session: Session): Promise<void> {
-  const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
+  const filters = filterParameters(words, session.mode)
   if (filters.length === 0 && group === '')
     throw new PromhiveError('BAD_REQUEST', 'which alert? Give matchers, or --group with its key')
 
-  let found: DecisionsResponse
+  const parameters = group === '' ? filters : [...filters, ['group', group] as const]
+  let response: DecisionsResponse
   try {
-    found = await session
-      .client()
-      .get<DecisionsResponse>('/api/promhive/decisions', [
-        ...filters,
-        ...(group === '' ? [] : [['group', group] as const]),
-      ])
+    response = await session.client().get<DecisionsResponse>('/api/promhive/decisions', parameters)
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
     throw new PromhiveError('NOT_FOUND', 'this Alertmanager does not keep its decisions: explain needs one of Promhive')
   }
 
-  if (json) return session.io.print(JSON.stringify(found))
-  if (found.groups.length === 0)
+  if (json) return session.io.print(JSON.stringify(response))
+  if (response.groups.length === 0)
     return session.io.print('There are no decisions about such an alert: it never arrived, or they have been deleted.')
-  session.io.print(found.groups.map(groupText).join('\n'))
-  if (found.groupsLeftOut > 0) session.io.print(`\n… and ${found.groupsLeftOut} more groups: use narrower matchers`)
+  session.io.print(response.groups.map(groupText).join('\n'))
+  if (response.groupsLeftOut > 0)
+    session.io.print(`\n… and ${response.groupsLeftOut} more groups: use narrower matchers`)
 }
 
 /** `nextLookAt` is when the alert group next decides whether to notify; null if the group no longer exists. */
@@ -44,7 +41,7 @@ function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse
 }
 
 /** How many alerts are listed below one decision. */
-const namesMax = 3
+const listedAlertsMax = 3
 
 /** One line for the decision, followed by a line for each of its first alerts. */
 function decisionText({
@@ -58,15 +55,17 @@ function decisionText({
   alertsLeftOut = 0,
 }: DecisionResponse): string {
   const repetitions = times === undefined ? '' : ` (${times} times, last ${lastAt ?? ''})`
-  const names = alerts
-    .slice(0, namesMax)
-    .map(
-      ({ labels }) =>
-        `{${Array.from(labelPairs(labelsFromObject(labels)), ([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ')}}`,
-    )
-  const more = alerts.length - names.length + alertsLeftOut
-  const alertLines = [...names, ...(more > 0 ? [`… and ${more} more`] : [])]
-    .map((line) => `\n      ${oneLine(line)}`)
-    .join('')
-  return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${oneLine(why)}`}${repetitions}${alertLines}`
+  const toReceiver = receiver === undefined ? '' : ` ${receiver}`
+  const reason = why === undefined ? '' : `: ${oneLine(why)}`
+  const headline = `  ${at}  ${decision}${toReceiver}${reason}${repetitions}`
+
+  const alertLines = alerts.slice(0, listedAlertsMax).map(({ labels }) => labelsText(labels))
+  const unlistedCount = alerts.length - alertLines.length + alertsLeftOut
+  if (unlistedCount > 0) alertLines.push(`… and ${unlistedCount} more`)
+  return [headline, ...alertLines.map((line) => `      ${oneLine(line)}`)].join('\n')
+}
+
+function labelsText(labels: Readonly<Record<string, string>>): string {
+  const pairs = Array.from(labelPairs(labelsFromObject(labels)), ([name, value]) => `${name}=${JSON.stringify(value)}`)
+  return `{${pairs.join(', ')}}`
 }

@@ -24,14 +24,14 @@ export function printerOf(format: Format, dateFormat: string): Printer & Readonl
   const date = (text: string): string => {
     const moment = parseMoment(text)
     if (moment === null) return text
-    // `formatTime` takes nanoseconds. The time keeps the offset from UTC with which the server wrote it
-    return formatTime(
-      BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos),
-      dateFormat,
-      fixedZone(moment.offsetMinutes),
-    )
+    const timeNs = BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos)
+    // The time keeps the offset from UTC with which the server wrote it
+    return formatTime(timeNs, dateFormat, fixedZone(moment.offsetMinutes))
   }
-  return { ...(format === 'json' ? json : format === 'simple' ? simple(date) : extended(date)), date }
+
+  if (format === 'json') return { ...json, date }
+  if (format === 'simple') return { ...simple(date), date }
+  return { ...extended(date), date }
 }
 
 const encode = (value: unknown): string => `${escapeJson(JSON.stringify(value))}\n`
@@ -41,14 +41,15 @@ export const table = (head: readonly string[], rows: readonly (readonly string[]
   layOutColumns([head, ...rows].map((row) => `${row.map(oneLine).join('\t')}\t\n`).join(''))
 
 export function toLabelMatcher({ name, value, isRegex, isEqual = true }: Matcher): LabelMatcher {
-  return { name, value, kind: isRegex ? (isEqual ? '=~' : '!~') : isEqual ? '=' : '!=' }
+  if (isRegex) return { name, value, kind: isEqual ? '=~' : '!~' }
+  return { name, value, kind: isEqual ? '=' : '!=' }
 }
 
-const timeOf = (text: string): number => parseMoment(text)?.ms ?? 0
+const timeMsOf = (text: string): number => parseMoment(text)?.ms ?? 0
 const byEnd = (silences: readonly Silence[]): Silence[] =>
-  [...silences].sort((a, b) => timeOf(a.endsAt) - timeOf(b.endsAt))
+  [...silences].sort((a, b) => timeMsOf(a.endsAt) - timeMsOf(b.endsAt))
 const byStart = (alerts: readonly ListedAlert[]): ListedAlert[] =>
-  [...alerts].sort((a, b) => timeOf(a.startsAt) - timeOf(b.startsAt))
+  [...alerts].sort((a, b) => timeMsOf(a.startsAt) - timeMsOf(b.startsAt))
 
 function simple(date: (text: string) => string): Printer {
   return {
@@ -78,7 +79,7 @@ function simple(date: (text: string) => string): Printer {
   }
 }
 
-const pairs = (set: Readonly<Record<string, string>>): string =>
+const printPairs = (set: Readonly<Record<string, string>>): string =>
   Object.entries(set)
     .map(([name, value]) => `${name}="${value}"`)
     .sort((a, b) => (a < b ? -1 : 1))
@@ -103,32 +104,25 @@ function extended(date: (text: string) => string): Printer {
       table(
         ['Labels', 'Annotations', 'Starts At', 'Ends At', 'Generator URL', 'State'],
         byStart(alerts).map(({ labels, annotations, startsAt, endsAt, generatorURL = '', status }) => [
-          pairs(labels),
-          pairs(annotations),
+          printPairs(labels),
+          printPairs(annotations),
           date(startsAt),
           date(endsAt),
           generatorURL,
           status.state,
         ]),
       ),
-    config: ({ config, versionInfo, uptime }) =>
-      [
-        config.original,
-        ...['buildUser', 'goVersion', 'revision', 'version', 'branch', 'buildDate'].map(
-          (key) => `${key} ${versionInfo[key] ?? ''}`,
-        ),
-        `uptime ${uptime}`,
-        '',
-      ].join('\n'),
-    cluster: ({ status, name = '', peers = [] }) =>
-      layOutColumns(
-        [
-          `Cluster Status:\t${status}\nNode Name:\t${name}\n\nAddress\tName\n`,
-          ...[...peers]
-            .sort((a, b) => compareAddresses(a.address, b.address))
-            .map((peer) => `${peer.address}\t${peer.name}\t\n`),
-        ].join(''),
-      ),
+    config: ({ config, versionInfo, uptime }) => {
+      const versionKeys = ['buildUser', 'goVersion', 'revision', 'version', 'branch', 'buildDate']
+      const versionLines = versionKeys.map((key) => `${key} ${versionInfo[key] ?? ''}\n`)
+      return `${config.original}\n${versionLines.join('')}uptime ${uptime}\n`
+    },
+    cluster: ({ status, name = '', peers = [] }) => {
+      const head = `Cluster Status:\t${status}\nNode Name:\t${name}\n\nAddress\tName\n`
+      const sortedPeers = [...peers].sort((a, b) => compareAddresses(a.address, b.address))
+      const peerLines = sortedPeers.map((peer) => `${peer.address}\t${peer.name}\t\n`)
+      return layOutColumns(head + peerLines.join(''))
+    },
   }
 }
 

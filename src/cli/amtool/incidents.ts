@@ -15,7 +15,7 @@ import { labelsFromObject, printLabels, quote, withLabel } from '../../core/mode
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type Parameters } from './client.ts'
 import { layOutColumns } from './columns.ts'
-import { matchersOf } from './matchers.ts'
+import { parseMatchers } from './matchers.ts'
 import type { Session } from './session.ts'
 
 export type IncidentFlags = Readonly<{
@@ -30,7 +30,7 @@ export type IncidentFlags = Readonly<{
 }>
 
 /** Gets a path below that of the incidents, and prints the response's warnings. Parameters that are '' are left out. */
-async function request<T>(session: Session, path: string, parameters: Parameters): Promise<T> {
+async function request<T>(session: Session, path: string, parameters: Parameters = []): Promise<T> {
   try {
     const given = parameters.filter(([, value]) => value !== '')
     const { data, warnings = [] } = await session
@@ -41,8 +41,9 @@ async function request<T>(session: Session, path: string, parameters: Parameters
     for (const warning of warnings) session.io.printError(`Warning: ${oneLine(warning)}`)
     return data
   } catch (thrown) {
-    if (!(thrown instanceof Refusal) || thrown.status !== 404 || thrown.message.includes('there is no incident'))
-      throw thrown
+    if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
+    // Status 404 means either an unknown incident, or a server that lacks the whole API
+    if (thrown.message.includes('there is no incident')) throw thrown
     throw new PromhiveError(
       'NOT_FOUND',
       'this Alertmanager has no record of incidents: give the URL of `promhive serve`',
@@ -50,24 +51,24 @@ async function request<T>(session: Session, path: string, parameters: Parameters
   }
 }
 
-function filterOf(
+function incidentParameters(
   words: readonly string[],
   { since, until, receiver, state, undelivered }: IncidentFlags,
   session: Session,
 ): Parameters {
   // A duration such as 12h means that long ago. Any other text is passed on for the server to parse as a time
-  const timeOf = (text: string): string => {
+  const timeParameter = (text: string): string => {
     const { ms, problem } = parseDuration(text)
     return problem === null ? String((session.nowMs() - ms) / 1000) : text
   }
-  const matchers = matchersOf(words, session.mode).map(
+  const matchers = parseMatchers(words, session.mode).map(
     ({ name, kind, value }) => `${quote(name)}${kind}${quote(value)}`,
   )
   const selector = matchers.length === 0 ? '' : `{${matchers.join(',')}}`
-  const states = state.map((one) => ['state', one] as const)
+  const states = state.map((value) => ['state', value] as const)
   return [
-    ['start', timeOf(since)],
-    ['end', timeOf(until)],
+    ['start', timeParameter(since)],
+    ['end', timeParameter(until)],
     ['match[]', selector],
     ['receiver', receiver],
     ['undelivered', undelivered ? 'true' : ''],
@@ -77,8 +78,29 @@ function filterOf(
 
 const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string =>
   timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
-const table = (rows: readonly (readonly (string | number)[])[]): string =>
-  layOutColumns(rows.map((row) => row.map((cell) => oneLine(String(cell))).join('\t')).join('\n'))
+
+function table(rows: readonly (readonly (string | number)[])[]): string {
+  const lines = rows.map((row) => row.map((cell) => oneLine(String(cell))).join('\t'))
+  return layOutColumns(lines.join('\n'))
+}
+
+function incidentRow(incident: ListedIncident, session: Session): string[] {
+  const { id, labels, state, startMs, firedMs, endMs, dataEnd, receivers, failedReceivers = [] } = incident
+  // `firedMs` is null if the alert has only been pending
+  const sinceMs = firedMs ?? startMs
+  const untilMs = endMs ?? session.nowMs()
+  const otherLabels = withLabel(labelsFromObject(labels), 'alertname', '')
+  return [
+    id,
+    labels['alertname'] ?? '',
+    // `dataEnd` is set if the alert was resolved because its data stopped, and not by a recovery
+    dataEnd === undefined ? state : 'data-ended',
+    session.printer.date(new Date(sinceMs).toISOString()),
+    roundedDuration(Math.max(0, untilMs - sinceMs)),
+    [...receivers, ...failedReceivers.map((name) => `FAILED:${name}`)].join(','),
+    printLabels(otherLabels),
+  ]
+}
 
 function warnOfUndelivered(count: number, { io }: Session): void {
   if (count === 0) return
@@ -96,32 +118,13 @@ export async function queryIncidents(
     ['limit', flags.limit],
     ['after', flags.after],
   ] as const
-  const list = await request<IncidentList>(session, '', [...filterOf(words, flags, session), ...page])
+  const listPath = ''
+  const list = await request<IncidentList>(session, listPath, [...incidentParameters(words, flags, session), ...page])
   if (json) return session.io.print(JSON.stringify(list))
-  // `firedMs` is null if the alert has only been pending. `dataEnd` is set if the alert resolved because its data
-  // stopped, and not by a recovery. Setting `alertname` to '' removes that label from the last column
-  const rowOf = ({
-    id,
-    labels,
-    state,
-    startMs,
-    firedMs,
-    endMs,
-    dataEnd,
-    receivers,
-    failedReceivers = [],
-  }: ListedIncident): string[] => [
-    id,
-    labels['alertname'] ?? '',
-    dataEnd === undefined ? state : 'data-ended',
-    session.printer.date(new Date(firedMs ?? startMs).toISOString()),
-    roundedDuration(Math.max(0, (endMs ?? session.nowMs()) - (firedMs ?? startMs))),
-    [...receivers, ...failedReceivers.map((name) => `FAILED:${name}`)].join(','),
-    printLabels(withLabel(labelsFromObject(labels), 'alertname', '')),
-  ]
-  session.io.print(
-    table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...list.incidents.map(rowOf)]),
-  )
+
+  const rows = list.incidents.map((incident) => incidentRow(incident, session))
+  session.io.print(table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...rows]))
+
   for (const { id, dataEnd } of list.incidents)
     if (dataEnd !== undefined) session.io.printError(oneLine(`The data of ${id} ended: ${dataEndText(dataEnd)}`))
   warnOfUndelivered(list.incidents.filter(({ failedReceivers }) => failedReceivers !== undefined).length, session)
@@ -135,17 +138,18 @@ export async function summarizeIncidents(
   session: Session,
 ): Promise<void> {
   const summary = await request<IncidentSummary>(session, '/summary', [
-    ...filterOf(words, flags, session),
+    ...incidentParameters(words, flags, session),
     ['timezone', zoneOf(flags)],
   ])
   if (json) return session.io.print(JSON.stringify(summary))
-  const rows = [...summary.rules, { ...summary.total, name: 'Total' }].map((one) => [
-    one.name,
-    one.incidents,
-    one.paged,
-    one.atNight,
-    one.short,
-    roundedDuration(one.firingMs),
+
+  const rows = [...summary.rules, { ...summary.total, name: 'Total' }].map((counts) => [
+    counts.name,
+    counts.incidents,
+    counts.paged,
+    counts.atNight,
+    counts.short,
+    roundedDuration(counts.firingMs),
   ])
   session.io.print(table([['Alertname', 'Incidents', 'Paged', 'At night', 'Under 5m', 'Fired for'], ...rows]))
   warnOfUndelivered(summary.total.undelivered ?? 0, session)
@@ -161,6 +165,6 @@ export async function showIncident(
   // `summary` and `notifications` are other endpoints below the same path
   if (!/^[\w-]+$/.test(id) || ['summary', 'notifications'].includes(id))
     throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
-  if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`, [])))
+  if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`)))
   session.io.write(await request<string>(session, `/${id}/markdown`, [['timezone', zoneOf(flags)]]))
 }

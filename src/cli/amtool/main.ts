@@ -2,7 +2,7 @@
 // `receiver test`.
 //
 // This file only declares the command line. Each command runs with a `Session`, which has the client, the printer and
-// the values of the global flags.
+// the values of the global flags. The last argument of commander's `option` is the default of the flag.
 import { homedir, userInfo } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option, type CommandOptions } from 'commander'
 import type { MatcherMode } from '../../alerting/alertmanager/matching/matchers.ts'
@@ -18,7 +18,7 @@ import type { AlertQuery, AlertToAdd } from './alerts.ts'
 import { checkConfigs } from './check-config.ts'
 import { connect } from './client.ts'
 import type { Client, Status } from './client.ts'
-import { generated } from './completion.ts'
+import { generatedText } from './completion.ts'
 import { explain } from './explain.ts'
 import { formats, printerOf } from './format.ts'
 import type { Format } from './format.ts'
@@ -36,11 +36,17 @@ import {
 import type { Session } from './session.ts'
 import { applySettings, readSettings, settingsFiles } from './settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from './silences.ts'
-import type { SilenceChange, SilenceToAdd } from './silences.ts'
+import type { SilenceChange, SilenceQuery, SilenceToAdd } from './silences.ts'
 import { renderTemplate } from './templates.ts'
 import { localUrl } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from '../tool/expand-env-option.ts'
 import { readableDefaults } from '../tool/readable-defaults.ts'
+
+/** The default of a text flag that has no value unless it is given. */
+const notGiven = ''
+const defaultTimeoutMs = 30_000
+const defaultImportWorkers = 8
+const noTimeLimit = 0
 
 const userAgent = `amtool/${buildInfo.version}`
 const http = nodeHttp({ environment: process.env, userAgent })
@@ -49,14 +55,18 @@ const http = nodeHttp({ environment: process.env, userAgent })
 export async function amtool(argv: readonly string[]): Promise<number> {
   const io = toolIo()
   let hasSucceeded = true
-  const program = commands(io, (isSuccess) => (hasSucceeded = isSuccess))
+  const program = buildProgram(io, (isSuccess) => {
+    hasSucceeded = isSuccess
+  })
+
   // Some flags only print a completion script or the man page
-  const text = generated(program, argv)
+  const text = generatedText(program, argv)
   if (text !== null) {
     io.write(text)
     io.flush()
     return 0
   }
+
   try {
     // amtool's config.yml sets the defaults of flags
     applySettings(program, readSettings(settingsFiles(homedir(), process.env), io))
@@ -65,7 +75,8 @@ export async function amtool(argv: readonly string[]): Promise<number> {
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
     // Expected failures and failed system calls get a short message. Anything else is a bug, and keeps its stack
-    if (!(thrown instanceof PromhiveError) && !(thrown instanceof Error && 'syscall' in thrown)) throw thrown
+    const isSystemError = thrown instanceof Error && 'syscall' in thrown
+    if (!(thrown instanceof PromhiveError) && !isSystemError) throw thrown
     io.printError(`amtool: error: ${messageOf(thrown)}`)
     return 1
   } finally {
@@ -74,7 +85,7 @@ export async function amtool(argv: readonly string[]): Promise<number> {
 }
 
 /** For `promhive completion`. */
-export const commandLine = (): Command => commands(toolIo(), () => {})
+export const commandLine = (): Command => buildProgram(toolIo(), () => {})
 
 /** `timeout` is in milliseconds. A text flag that is not given and has no default is ''. */
 type GlobalFlags = Readonly<{
@@ -89,7 +100,7 @@ type GlobalFlags = Readonly<{
 }>
 
 /** Without a URL, a command uses the server of `promhive init`, unless it reads a configuration file instead. */
-function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
+function openSession(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
   const serviceUrl = readsFile ? null : localUrl('alertmanager', io)
   const url = flags['alertmanager.url'] || (serviceUrl ?? '')
   const client = (): Client => {
@@ -110,8 +121,10 @@ function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: T
 
 /** Chooses the parser for matchers. `fallback` accepts both the UTF-8 and the classic syntax. */
 function modeOf(features: string): MatcherMode {
-  const named = features.split(',')
-  return named.includes('classic-mode') ? 'classic' : named.includes('utf8-strict-mode') ? 'utf8-strict' : 'fallback'
+  const featureNames = features.split(',')
+  if (featureNames.includes('classic-mode')) return 'classic'
+  if (featureNames.includes('utf8-strict-mode')) return 'utf8-strict'
+  return 'fallback'
 }
 
 /**
@@ -120,7 +133,14 @@ function modeOf(features: string): MatcherMode {
  */
 type Run = (session: Session, words: readonly string[], flags: never) => Promise<boolean | void> | boolean | void
 
-function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
+/** Adds a command that runs something. With `isDefault`, it runs if its parent is given no subcommand. */
+type AddCommand = (parent: Command, usage: string, about: string, run: Run, options?: CommandOptions) => Command
+
+/** Adds a command that only has subcommands. */
+const addGroup = (parent: Command, name: string, about: string): Command =>
+  parent.command(name).description(about).helpCommand(false)
+
+function buildProgram(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
   const program = new Command('promhive amtool')
     .description(
       `The commands of amtool: view and change the state of an Alertmanager.\n\nDefaults for all flags can be set in ~/.config/amtool/config.yml or /etc/amtool/config.yml, such as \`alertmanager.url: http://localhost:9093\`.`,
@@ -131,39 +151,39 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
     .showSuggestionAfterError(true)
     .option('--date.format <layout>', "format of printed dates, as in Go's time package", '2006-01-02 15:04:05 MST')
     .option('-v, --verbose', 'print requests to standard error', false)
-    .option('--alertmanager.url <url>', "URL of the Alertmanager; if empty, that of this machine's service", '')
+    .option('--alertmanager.url <url>', "URL of the Alertmanager; if empty, that of this machine's service", notGiven)
     .addOption(new Option('-o, --output <format>', 'output format').choices(formats).default('simple'))
-    .option('--timeout <duration>', 'how long to wait for an answer', readDuration, 30_000)
+    .option('--timeout <duration>', 'how long to wait for an answer', readDuration, defaultTimeoutMs)
     .option(
       '--http.config.file <file>',
       'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)',
-      '',
+      notGiven,
     )
     .option('--version-check', 'warn if the Alertmanager has another version; the default', true)
     .option('--no-version-check', 'do not check the version')
-    .option('--enable-feature <names>', 'parser for matchers: classic-mode or utf8-strict-mode', '')
+    .option('--enable-feature <names>', 'parser for matchers: classic-mode or utf8-strict-mode', notGiven)
     .addOption(expandEnvOption())
   program.configureHelp({ ...readableDefaults, showGlobalOptions: true })
 
-  // `verb` adds a command that runs something, and `group` one that only has subcommands
-  const verb = (parent: Command, usage: string, about: string, run: Run, options: CommandOptions = {}): Command =>
+  const addCommand: AddCommand = (parent, usage, about, run, options = {}) =>
     parent
       .command(usage, options)
       .description(about)
-      .action(async (...given: unknown[]) => {
+      .action(async (...actionArguments: unknown[]) => {
         // Commander passes the positional arguments if the command declares any, then the flags, then the command
-        // So only a command with positional arguments gets more than two values
-        const [words, flags] = given.length > 2 ? [given[0], given.at(-2)] : [[], given[0]]
-        const readsFile = Boolean((given.at(-1) as Command).optsWithGlobals()['config.file'])
-        const session = sessionOf(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)
-        onResult((await run(session, words as string[], flags as never)) !== false)
-      })
-  const group = (parent: Command, name: string, about: string): Command =>
-    parent.command(name).description(about).helpCommand(false)
+        const command = actionArguments.pop() as Command
+        const flags = actionArguments.pop()
+        const words = actionArguments.length > 0 ? actionArguments[0] : []
 
-  alertCommands(group(program, 'alert', 'Adds or queries alerts.'), verb)
-  silenceCommands(group(program, 'silence', 'Adds, changes, expires or queries silences.'), verb, group)
-  verb(
+        const readsFile = Boolean(command.optsWithGlobals()['config.file'])
+        const session = openSession(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)
+        const result = await run(session, words as string[], flags as never)
+        onResult(result !== false)
+      })
+
+  alertCommands(addGroup(program, 'alert', 'Adds or queries alerts.'), addCommand)
+  silenceCommands(addGroup(program, 'silence', 'Adds, changes, expires or queries silences.'), addCommand)
+  addCommand(
     program,
     'check-config [files...]',
     'Checks configuration files and their templates, or standard input if no file is given.',
@@ -172,28 +192,26 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
       if (failed > 0) throw new PromhiveError('CONFIG_INVALID', `failed to validate ${failed} file(s)`)
     },
   )
-  const cluster = group(program, 'cluster', 'Shows the state of the cluster and its peers.')
-  const showCluster: Run = async (session) => io.write(session.printer.cluster((await statusOf(session)).cluster))
-  verb(cluster, 'show', 'Shows the state of the cluster and its peers.', showCluster, { isDefault: true })
-  configCommands(group(program, 'config', 'Shows the configuration of an Alertmanager.'), verb, group)
-  templateCommands(group(program, 'template', 'Tests templates.'), verb)
-  ownCommands(program, verb, group)
-  incidentCommands(group(program, 'incident', 'Shows the record of incidents of a Promhive server.'), verb)
+
+  const cluster = addGroup(program, 'cluster', 'Shows the state of the cluster and its peers.')
+  const showCluster: Run = async (session) => io.write(session.printer.cluster((await fetchStatus(session)).cluster))
+  addCommand(cluster, 'show', 'Shows the state of the cluster and its peers.', showCluster, { isDefault: true })
+
+  configCommands(addGroup(program, 'config', 'Shows the configuration of an Alertmanager.'), addCommand)
+  templateCommands(addGroup(program, 'template', 'Tests templates.'), addCommand)
+  additionalCommands(program, addCommand)
+  incidentCommands(addGroup(program, 'incident', 'Shows the record of incidents of a Promhive server.'), addCommand)
   return program
 }
 
-/** Adds a command that runs something. The default one runs if its parent is given no subcommand. */
-type Verb = (parent: Command, usage: string, about: string, run: Run, options?: CommandOptions) => Command
-/** Adds a command that only has subcommands. */
-type Group = (parent: Command, name: string, about: string) => Command
+const fetchStatus = (session: Session): Promise<Status> => session.client().get<Status>('/api/v2/status')
 
-const statusOf = (session: Session): Promise<Status> => session.client().get<Status>('/api/v2/status')
 /** Collects the values of a repeated flag. */
-const appendValue = (value: string, before: unknown): string[] => [
-  ...(Array.isArray(before) ? (before as string[]) : []),
-  value,
-]
-const annotation = (): Option =>
+function appendValue(value: string, earlier: unknown): string[] {
+  return Array.isArray(earlier) ? [...(earlier as string[]), value] : [value]
+}
+
+const annotationOption = (): Option =>
   new Option('--annotation <name=value>', 'annotation of the alert or silence; may be repeated')
     .argParser(appendValue)
     .default([], 'none')
@@ -207,8 +225,8 @@ function readDuration(text: string): number {
   return value
 }
 
-function alertCommands(alert: Command, verb: Verb): void {
-  verb(
+function alertCommands(alert: Command, addCommand: AddCommand): void {
+  addCommand(
     alert,
     'query [matchers...]',
     `Lists alerts. ${wordsHelp}`,
@@ -219,86 +237,97 @@ function alertCommands(alert: Command, verb: Verb): void {
     .option('-s, --silenced', 'list silenced alerts', false)
     .option('-a, --active', 'list active alerts; the default', false)
     .option('-u, --unprocessed', 'list alerts that have not reached the routes yet', false)
-    .option('-r, --receiver <regex>', 'list only alerts for matching receivers', '')
-  verb(
+    .option('-r, --receiver <regex>', 'list only alerts for matching receivers', notGiven)
+
+  addCommand(
     alert,
     'add [labels...]',
     'Adds an alert: promhive amtool alert add Down instance=a',
     (session, words, flags: AlertToAdd) => addAlert(words, flags, session),
   )
-    .option('--generator-url <url>', 'URL of the source of the alert', '')
-    .option('--start <time>', timeHelp, '')
-    .option('--end <time>', timeHelp, '')
-    .addOption(annotation())
+    .option('--generator-url <url>', 'URL of the source of the alert', notGiven)
+    .option('--start <time>', timeHelp, notGiven)
+    .option('--end <time>', timeHelp, notGiven)
+    .addOption(annotationOption())
 }
 
-function silenceCommands(silence: Command, verb: Verb, group: Group): void {
-  const times = (command: Command): Command =>
-    command.option('--start <time>', timeHelp, '').option('--end <time>', `${timeHelp}; overrides the duration`, '')
-  times(
-    verb(
-      silence,
-      'add [matchers...]',
-      `Adds a silence. ${wordsHelp}`,
-      (session, words, flags: SilenceToAdd & ScheduleFlags) =>
-        asksForSchedule(flags) ? addSchedule(words, flags, session) : addSilence(words, flags, session),
-    ),
+function silenceCommands(silence: Command, addCommand: AddCommand): void {
+  const withTimeOptions = (command: Command): Command =>
+    command
+      .option('--start <time>', timeHelp, notGiven)
+      .option('--end <time>', `${timeHelp}; overrides the duration`, notGiven)
+
+  const add = addCommand(
+    silence,
+    'add [matchers...]',
+    `Adds a silence. ${wordsHelp}`,
+    (session, words, flags: SilenceToAdd & ScheduleFlags) =>
+      asksForSchedule(flags) ? addSchedule(words, flags, session) : addSilence(words, flags, session),
   )
+  withTimeOptions(add)
     .addOption(new Option('-a, --author <name>', 'author of the silence').default(userName(), 'your user name'))
     .addOption(new Option('--require-comment', 'reject a silence without a comment').default(true).hideHelp())
     .addOption(new Option('--no-require-comment').hideHelp())
     .option('-d, --duration <duration>', 'duration of the silence', '1h')
-    .option('-c, --comment <text>', 'reason for the silence', '')
-    .addOption(annotation())
-    .option('--schedule <cron>', "repeat the silence, starting at these times: '0 2 * * SUN'", '')
+    .option('-c, --comment <text>', 'reason for the silence', notGiven)
+    .addOption(annotationOption())
+    .option('--schedule <cron>', "repeat the silence, starting at these times: '0 2 * * SUN'", notGiven)
     .addOption(
-      new Option('--timezone <name>', 'time zone of the schedule, such as Europe/Berlin').default('', "this machine's"),
+      new Option('--timezone <name>', 'time zone of the schedule, such as Europe/Berlin').default(
+        notGiven,
+        "this machine's",
+      ),
     )
-    .option('--first-day <day>', 'first day of the schedule: 2006-01-02', '')
-    .option('--last-day <day>', 'last day on which a window of the schedule starts', '')
-  scheduleCommands(group(silence, 'schedule', 'Lists, skips or ends the schedules of `silence add --schedule`.'), verb)
-  verb(silence, 'expire [ids...]', 'Ends silences.', (session, ids) => expireSilences(ids, session))
-  verb(
+    .option('--first-day <day>', 'first day of the schedule: 2006-01-02', notGiven)
+    .option('--last-day <day>', 'last day on which a window of the schedule starts', notGiven)
+
+  scheduleCommands(
+    addGroup(silence, 'schedule', 'Lists, skips or ends the schedules of `silence add --schedule`.'),
+    addCommand,
+  )
+
+  addCommand(silence, 'expire [ids...]', 'Ends silences.', (session, ids) => expireSilences(ids, session))
+
+  addCommand(
     silence,
     'import [file]',
     'Adds the silences of a file with the output of `silence query -o json`, or of standard input if no file is given.',
-    (session, file, flags: { force: boolean; worker: number }) =>
-      importSilences((file as unknown as string | undefined) ?? '', flags, session),
+    (session, file: unknown, flags: { force: boolean; worker: number }) =>
+      importSilences((file as string | undefined) ?? notGiven, flags, session),
   )
     .option('-f, --force', 'add silences again even if they exist', false)
-    .option('-w, --worker <count>', 'number of concurrent requests', Number, 8)
-  verb(
+    .option('-w, --worker <count>', 'number of concurrent requests', Number, defaultImportWorkers)
+
+  addCommand(
     silence,
     'query [matchers...]',
     `Lists silences. ${wordsHelp}`,
-    (session, words, flags: Record<string, unknown>) =>
-      querySilences(
-        words,
-        {
-          ...(flags as { expired: boolean; quiet: boolean; createdBy: string; id: string }),
-          withinMs: flags['within'] as number,
-        },
-        session,
-      ),
+    (session, words, flags: Omit<SilenceQuery, 'withinMs'> & { within: number }) =>
+      querySilences(words, { ...flags, withinMs: flags.within }, session),
     { isDefault: true },
   )
     .option('--expired', 'list expired silences', false)
     .option('-q, --quiet', 'print only ids', false)
-    .option('--created-by <name>', 'list only silences of this author', '')
-    .option('--id <id>', 'list only the silence with this id', '')
-    .option('--within <duration>', 'list only silences that expire, or expired, within this time', readDuration, 0)
-  times(
-    verb(silence, 'update [ids...]', 'Changes silences.', (session, ids, flags: SilenceChange) =>
-      updateSilences(ids, flags, session),
-    ),
+    .option('--created-by <name>', 'list only silences of this author', notGiven)
+    .option('--id <id>', 'list only the silence with this id', notGiven)
+    .option(
+      '--within <duration>',
+      'list only silences that expire, or expired, within this time',
+      readDuration,
+      noTimeLimit,
+    )
+
+  const update = addCommand(silence, 'update [ids...]', 'Changes silences.', (session, ids, flags: SilenceChange) =>
+    updateSilences(ids, flags, session),
   )
+  withTimeOptions(update)
     .option('-q, --quiet', 'print only ids', false)
-    .option('-d, --duration <duration>', 'duration, from the start of each silence', '')
-    .option('-c, --comment <text>', 'reason for the silence', '')
+    .option('-d, --duration <duration>', 'duration, from the start of each silence', notGiven)
+    .option('-c, --comment <text>', 'reason for the silence', notGiven)
 }
 
-function scheduleCommands(schedule: Command, verb: Verb): void {
-  verb(
+function scheduleCommands(schedule: Command, addCommand: AddCommand): void {
+  addCommand(
     schedule,
     'list',
     'Lists schedules, each with its current or next window.',
@@ -306,7 +335,8 @@ function scheduleCommands(schedule: Command, verb: Verb): void {
       listSchedules({ quiet, isJson: schedule.optsWithGlobals<GlobalFlags>().output === 'json' }, session),
     { isDefault: true },
   ).option('-q, --quiet', 'print only ids', false)
-  verb(
+
+  addCommand(
     schedule,
     'skip <id>',
     'Skips one window of a schedule: the current one, or else the next.',
@@ -314,9 +344,10 @@ function scheduleCommands(schedule: Command, verb: Verb): void {
   ).option(
     '--start <time>',
     `skip the windows that start on this day (2006-01-02), or the one at this time; ${timeHelp}`,
-    '',
+    notGiven,
   )
-  verb(schedule, 'end <ids...>', 'Ends schedules, and their current windows.', (session, ids) =>
+
+  addCommand(schedule, 'end <ids...>', 'Ends schedules, and their current windows.', (session, ids) =>
     endSchedules(ids, session),
   )
 }
@@ -329,38 +360,38 @@ function userName(): string {
   }
 }
 
-function configCommands(config: Command, verb: Verb, group: Group): void {
-  verb(
+function configCommands(config: Command, addCommand: AddCommand): void {
+  addCommand(
     config,
     'show',
     'Shows the configuration of an Alertmanager.',
-    async (session) => session.io.write(session.printer.config(await statusOf(session))),
+    async (session) => session.io.write(session.printer.config(await fetchStatus(session))),
     { isDefault: true },
   )
-  const routes = group(config, 'routes', 'Shows the routing tree of a file or of an Alertmanager.').option(
+
+  const routes = addGroup(config, 'routes', 'Shows the routing tree of a file or of an Alertmanager.').option(
     '--config.file <file>',
     'read the routes from this file instead of the Alertmanager',
-    '',
+    notGiven,
   )
   const configFile = (): string => routes.opts<Record<string, string>>()['config.file']!
-  verb(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), { isDefault: true })
-  verb(
+  addCommand(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), {
+    isDefault: true,
+  })
+
+  addCommand(
     routes,
     'test [labels...]',
     'Lists the receivers of an alert with these labels.',
-    (session, words, flags: Record<string, unknown>) =>
-      testRoutes(
-        words,
-        { configFile: configFile(), receivers: flags['verify.receivers'] as string, tree: flags['tree'] as boolean },
-        session,
-      ),
+    (session, words, { 'verify.receivers': receivers, tree }: { 'verify.receivers': string; tree: boolean }) =>
+      testRoutes(words, { configFile: configFile(), receivers, tree }, session),
   )
-    .option('--verify.receivers <names>', 'fail if the receivers differ from these, separated by commas', '')
+    .option('--verify.receivers <names>', 'fail if the receivers differ from these, separated by commas', notGiven)
     .option('--tree', 'show the matching routes as a tree', false)
 }
 
-function templateCommands(template: Command, verb: Verb): void {
-  verb(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
+function templateCommands(template: Command, addCommand: AddCommand): void {
+  addCommand(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
     const options = {
       glob: flags['template.glob'] as string[],
       text: flags['template.text'] as string,
@@ -376,31 +407,37 @@ function templateCommands(template: Command, verb: Verb): void {
     )
     .requiredOption('--template.text <text>', 'the template to execute: \'{{ template "slack.default.text" . }}\'')
     .addOption(new Option('--template.type <type>', 'escaping of the output').choices(['text', 'html']).default('text'))
-    .option('--template.data <file>', 'JSON file with alerts, in the format of webhooks; default: example alerts', '')
+    .option(
+      '--template.data <file>',
+      'JSON file with alerts, in the format of webhooks; default: example alerts',
+      notGiven,
+    )
 }
 
 /** Commands that Alertmanager's amtool does not have. */
-function ownCommands(program: Command, verb: Verb, group: Group): void {
-  verb(
+function additionalCommands(program: Command, addCommand: AddCommand): void {
+  const isJson = (): boolean => program.opts<GlobalFlags>().output === 'json'
+
+  addCommand(
     program,
     'acknowledge [matchers...]',
     `Stops the repeats of firing alerts until they are resolved. ${wordsHelp}`,
-    (session, words, flags: AcknowledgeFlags) =>
-      acknowledge(words, flags, program.opts<GlobalFlags>().output === 'json', session),
+    (session, words, flags: AcknowledgeFlags) => acknowledge(words, flags, isJson(), session),
   )
     .addOption(new Option('-a, --author <name>', 'who is working on the alerts').default(userName(), 'your user name'))
-    .option('-c, --comment <text>', 'a note for the others', '')
-    .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', '')
+    .option('-c, --comment <text>', 'a note for the others', notGiven)
+    .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', notGiven)
     .option('--withdraw', 'end the acknowledgements instead', false)
-  verb(
+
+  addCommand(
     program,
     'explain [matchers...]',
     `Explains why notifications about an alert were or were not sent. ${wordsHelp}`,
-    (session, words, flags: Record<string, unknown>) =>
-      explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session),
-  ).option('--group <key>', 'key of a group, from notifications or logs', '')
-  const receiver = group(program, 'receiver', 'Tests receivers.')
-  verb(
+    (session, words, flags: { group: string }) => explain(words, flags.group, isJson(), session),
+  ).option('--group <key>', 'key of a group, from notifications or logs', notGiven)
+
+  const receiver = addGroup(program, 'receiver', 'Tests receivers.')
+  addCommand(
     receiver,
     'test <name...>',
     'Sends a test notification to a receiver, from the server or, with --config.file, from this machine: receiver test team-a severity=page',
@@ -415,59 +452,60 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
         annotation: flags['annotation'] as string[],
         timeoutMs: program.opts<GlobalFlags>().timeout,
       }
-      const parts = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
-      return testReceiver(name, labels, test, session, parts)
+      const ports = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
+      return testReceiver(name, labels, test, session, ports)
     },
   )
-    .option('--config.file <file>', 'configuration file with the receiver', '')
-    .option('--integration <name>', 'test only this integration: slack, or slack[1] for the second one', '')
+    .option('--config.file <file>', 'configuration file with the receiver', notGiven)
+    .option('--integration <name>', 'test only this integration: slack, or slack[1] for the second one', notGiven)
     .option('--resolved', 'send the notification for a resolved alert', false)
     .option('--external-url <url>', 'base URL of links, with --config.file', 'http://localhost:9093')
-    .addOption(annotation())
+    .addOption(annotationOption())
 }
 
-function incidentCommands(incident: Command, verb: Verb): void {
+function incidentCommands(incident: Command, addCommand: AddCommand): void {
   const isJson = (): boolean => incident.optsWithGlobals<GlobalFlags>().output === 'json'
-  const filtered = (command: Command): Command =>
+  const withFilterOptions = (command: Command): Command =>
     command
       .option(
         '--since <time>',
         'only incidents that were active since then: a duration such as 12h, or RFC 3339',
         '24h',
       )
-      .option('--until <time>', 'only incidents that were active until then', '')
-      .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', '')
+      .option('--until <time>', 'only incidents that were active until then', notGiven)
+      .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', notGiven)
       .option('--undelivered', 'only incidents with a receiver that could not be notified', false)
       .addOption(
         new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated')
           .argParser(appendValue)
           .default([], 'all but cleared'),
       )
-  const zone = (): Option =>
-    new Option('--timezone <name>', 'time zone, such as Europe/Berlin').default('', "this machine's")
-  filtered(
-    verb(
-      incident,
-      'query [matchers...]',
-      `Lists incidents, the latest first. ${wordsHelp}`,
-      (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session),
-      { isDefault: true },
-    ),
+  const zoneOption = (): Option =>
+    new Option('--timezone <name>', 'time zone, such as Europe/Berlin').default(notGiven, "this machine's")
+
+  const query = addCommand(
+    incident,
+    'query [matchers...]',
+    `Lists incidents, the latest first. ${wordsHelp}`,
+    (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session),
+    { isDefault: true },
   )
+  withFilterOptions(query)
     .option('--limit <count>', 'number of incidents on a page', '100')
-    .option('--after <id>', 'continue after this incident', '')
-  filtered(
-    verb(
-      incident,
-      'summary [matchers...]',
-      'Counts incidents by rule: how many paged, at night, or for under five minutes.',
-      (session, words, flags: IncidentFlags) => summarizeIncidents(words, flags, isJson(), session),
-    ),
-  ).addOption(zone())
-  verb(
+    .option('--after <id>', 'continue after this incident', notGiven)
+
+  const summary = addCommand(
+    incident,
+    'summary [matchers...]',
+    'Counts incidents by rule: how many paged, at night, or for under five minutes.',
+    (session, words, flags: IncidentFlags) => summarizeIncidents(words, flags, isJson(), session),
+  )
+  withFilterOptions(summary).addOption(zoneOption())
+
+  addCommand(
     incident,
     'show <id>',
     'Prints an incident with its timeline as Markdown.',
     (session, id, flags: IncidentFlags) => showIncident(String(id), flags, isJson(), session),
-  ).addOption(zone())
+  ).addOption(zoneOption())
 }

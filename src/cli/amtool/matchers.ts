@@ -7,37 +7,42 @@ import type { Matcher } from '../../core/model/matcher.ts'
 
 const operator = /=|!~/
 
-/** Converts the words to filters for the API. */
-export function filtersOf(words: readonly string[], mode: MatcherMode): string[] {
+/** Converts the words to the parameters `filter` of the API. */
+export function filterParameters(words: readonly string[], mode: MatcherMode): (readonly [string, string])[] {
+  return matcherTexts(words, mode).map((filter) => ['filter', filter])
+}
+
+/** Returns the words as texts of matchers, with `alertname=` before the name of an alert. */
+export function matcherTexts(words: readonly string[], mode: MatcherMode): string[] {
   const [first, ...others] = words
   if (first === undefined) return []
-  const read = readMatcher(first, mode)
+  const parsed = readMatcher(first, mode)
   // `matchers` is null if the word does not parse as a matcher
-  if (read.matchers !== null) return [first, ...others]
+  if (parsed.matchers !== null) return [first, ...others]
   // An invalid matcher must not be used as a name: a silence for an alert with this name would have no effect
-  if (operator.test(first)) throw new PromhiveError('BAD_REQUEST', read.problem)
+  if (operator.test(first)) throw new PromhiveError('BAD_REQUEST', parsed.problem)
   return [`alertname=${quote(first)}`, ...others]
 }
 
-export function matchersOf(words: readonly string[], mode: MatcherMode): Matcher[] {
-  return filtersOf(words, mode).map((word) => oneMatcher(word, mode))
+export function parseMatchers(words: readonly string[], mode: MatcherMode): Matcher[] {
+  return matcherTexts(words, mode).map((word) => parseMatcher(word, mode))
 }
 
-function oneMatcher(word: string, mode: MatcherMode): Matcher {
-  const read = readMatcher(word, mode)
-  if (read.matchers === null) throw new PromhiveError('BAD_REQUEST', read.problem)
-  return read.matchers[0]!
+function parseMatcher(word: string, mode: MatcherMode): Matcher {
+  const parsed = readMatcher(word, mode)
+  if (parsed.matchers === null) throw new PromhiveError('BAD_REQUEST', parsed.problem)
+  return parsed.matchers[0]!
 }
 
 /**
  * Converts `name=value` words to a label set.
- * @param what name of the set for error messages: `labels`, `annotations`.
+ * @param setName name of the set for error messages: `labels`, `annotations`.
  */
-export function pairsOf(words: readonly string[], mode: MatcherMode, what: string): Record<string, string> {
+export function parsePairs(words: readonly string[], mode: MatcherMode, setName: string): Record<string, string> {
   return Object.fromEntries(
     words.map((word) => {
-      const { name, value, kind } = oneMatcher(word, mode)
-      if (kind !== '=') throw new PromhiveError('BAD_REQUEST', `${what} must be specified as key=value pairs`)
+      const { name, value, kind } = parseMatcher(word, mode)
+      if (kind !== '=') throw new PromhiveError('BAD_REQUEST', `${setName} must be specified as key=value pairs`)
       return [name, value]
     }),
   )

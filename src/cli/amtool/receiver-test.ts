@@ -11,15 +11,15 @@ import {
   type TestAlert,
 } from '../../alerting/alertmanager/receivers/test-notification.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import { silentLogger } from '../../core/base/logger.ts'
+import { silentLogger, type Logger } from '../../core/base/logger.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type Parameters } from './client.ts'
-import { configurationOf } from './configuration.ts'
-import { pairsOf } from './matchers.ts'
+import { readConfiguration } from './configuration.ts'
+import { parsePairs } from './matchers.ts'
 import { receiverNamed } from './routes.ts'
 import type { Session } from './session.ts'
-import { templatesOf } from './templates.ts'
+import { loadTemplates } from './templates.ts'
 
 export type ReceiverTest = Readonly<{
   /** '' lets the server send the test. */
@@ -45,7 +45,7 @@ export async function testReceiver(
 ): Promise<boolean> {
   if (test.configFile === '') return testByServer(name, words, test, session)
   // `hasServer: false` avoids the warning that the file overrides the server's URL
-  const config = await configurationOf(test.configFile, { ...session, hasServer: false })
+  const config = await readConfiguration(test.configFile, { ...session, hasServer: false })
   return sendTest(config, name, words, test, session, deps)
 }
 
@@ -62,19 +62,20 @@ async function testByServer(
     )
 
   const { labels, annotations, isResolved } = alertOf(words, test, session)
-  const pairs = (parameter: string, values: TestAlert['labels']): Parameters =>
+  const pairParameters = (parameter: string, values: TestAlert['labels']): Parameters =>
     Object.entries(values).map(([key, value]) => [parameter, `${key}=${value}`])
   const parameters: Parameters = [
     ['receiver', name],
     ['integration', test.integration],
     ['resolved', String(isResolved)],
-    ...pairs('label', labels),
-    ...pairs('annotation', annotations),
+    ...pairParameters('label', labels),
+    ...pairParameters('annotation', annotations),
   ]
 
   try {
-    const { results } = await session.client().post<ReceiverTestResponse>(`/${receiverTestPath}`, undefined, parameters)
-    for (const result of results) print(result, session)
+    const noBody = undefined
+    const { results } = await session.client().post<ReceiverTestResponse>(`/${receiverTestPath}`, noBody, parameters)
+    for (const result of results) printResult(result, session)
     return results.every(({ error }) => error === null)
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || !thrown.message.endsWith('404 page not found')) throw thrown
@@ -91,42 +92,40 @@ export async function sendTest(
   session: TestSession,
   deps: Omit<ReceiverDependencies, 'templates' | 'logger'>,
 ): Promise<boolean> {
-  const opened = templatesOf(config.templates, session.io, deps.clock)
+  const opened = loadTemplates(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
-  // This has one entry for each integration. Of their log, only errors are printed
-  const receivers = openReceivers(options, {
-    ...deps,
-    templates: opened.templates,
-    logger: {
-      ...silentLogger,
-      child: () => ({
-        ...silentLogger,
-        error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`),
-      }),
-    },
-  })
-  const chosen = integrationsToTest(name, receivers, test.integration || null)
+
+  // Each integration logs to a child logger, of which only the errors are printed
+  const errorPrinter: Logger = {
+    ...silentLogger,
+    error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`),
+  }
+  const logger: Logger = { ...silentLogger, child: () => errorPrinter }
+  const integrations = openReceivers(options, { ...deps, templates: opened.templates, logger })
+
+  const chosen = integrationsToTest(name, integrations, test.integration || null)
   const notification = testNotification(name, alertOf(words, test, session), test.externalUrl, session.nowMs())
   const results = await Promise.all(
     chosen.map(async (receiver) => {
-      const error = testProblem(await sendWithin(receiver, notification, test.timeoutMs, deps.clock))
+      const result = await sendWithin(receiver, notification, test.timeoutMs, deps.clock)
+      const error = testProblem(result)
       await receiver.close()
-      print({ integration: `${receiver.integration}[${receiver.index}]`, error }, session)
+      printResult({ integration: `${receiver.integration}[${receiver.index}]`, error }, session)
       return error === null
     }),
   )
   return results.every(Boolean)
 }
 
-function print({ integration, error }: TestResult, { io }: TestSession): void {
+function printResult({ integration, error }: TestResult, { io }: TestSession): void {
   io.print(oneLine(error === null ? `${integration}: sent` : `${integration}: FAILED: ${error}`))
 }
 
 function alertOf(words: readonly string[], test: Omit<ReceiverTest, 'configFile'>, { mode }: TestSession): TestAlert {
   return {
-    labels: pairsOf(words, mode, 'labels'),
-    annotations: pairsOf(test.annotation, mode, 'annotations'),
+    labels: parsePairs(words, mode, 'labels'),
+    annotations: parsePairs(test.annotation, mode, 'annotations'),
     isResolved: test.resolved,
   }
 }

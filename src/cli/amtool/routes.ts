@@ -4,8 +4,8 @@ import { Route } from '../../alerting/alertmanager/routing/route.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { labelsFromObject } from '../../core/model/labels.ts'
 import type { Labels } from '../../core/model/labels.ts'
-import { configurationOf } from './configuration.ts'
-import { pairsOf } from './matchers.ts'
+import { readConfiguration } from './configuration.ts'
+import { parsePairs } from './matchers.ts'
 import type { Session } from './session.ts'
 
 type Branch = { text: string; branches: Branch[] }
@@ -30,19 +30,20 @@ function matchingTree(route: Route, labels: Labels): Branch {
 
 function drawTree(root: Branch): string {
   const lines = ['.']
-  const draw = (siblings: readonly Branch[], indent: string): void => {
+  const draw = (siblings: readonly Branch[], indent = ''): void => {
     for (const [i, { text, branches }] of siblings.entries()) {
       const isLast = i === siblings.length - 1
       lines.push(`${indent}${isLast ? '└── ' : '├── '}${text}`)
+      // Like amtool, this follows the vertical line with two no-break spaces
       draw(branches, `${indent}${isLast ? '    ' : '│\u00a0\u00a0 '}`)
     }
   }
-  draw([root], '')
+  draw([root])
   return `${lines.join('\n')}\n`
 }
 
 export async function showRoutes(configFile: string, session: Session): Promise<void> {
-  const { route } = await configurationOf(configFile, session)
+  const { route } = await readConfiguration(configFile, session)
   session.io.print(`Routing tree:\n${drawTree(wholeTree(new Route(route)))}`)
 }
 
@@ -52,18 +53,20 @@ export type RouteTest = Readonly<{ configFile: string; receivers: string; tree: 
 /** Prints the receivers of an alert with these labels. @returns whether they are the expected ones. */
 export async function testRoutes(
   words: readonly string[],
-  { configFile, receivers, tree }: RouteTest,
+  { configFile, receivers: expectedReceivers, tree }: RouteTest,
   session: Session,
 ): Promise<boolean> {
-  const root = new Route((await configurationOf(configFile, session)).route)
-  const labels = labelsFromObject(pairsOf(words, session.mode, 'Labels'))
+  const { route } = await readConfiguration(configFile, session)
+  const root = new Route(route)
+  const labels = labelsFromObject(parsePairs(words, session.mode, 'Labels'))
   if (tree) session.io.print(`Matching routes:\n${drawTree(matchingTree(root, labels))}\n`)
+
   const found = root
     .match(labels)
     .map(({ receiver }) => receiver)
     .join(',')
   session.io.print(found)
-  if (receivers === '' || receivers === found) return true
+  if (expectedReceivers === '' || expectedReceivers === found) return true
   session.io.print('WARNING: Expected receivers did not match resolved receivers.')
   return false
 }

@@ -18,7 +18,7 @@ import { localOffsetMinutes, timeZone, utc } from '../../core/base/time-zone.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import { table, toLabelMatcher } from './format.ts'
-import { matchersOf, pairsOf } from './matchers.ts'
+import { parseMatchers, parsePairs } from './matchers.ts'
 import type { Session } from './session.ts'
 import { printWarnings, toApiMatcher, type SilenceToAdd } from './silences.ts'
 
@@ -31,8 +31,8 @@ function refuse(message: string): never {
 
 /** Whether `silence add` is to add a schedule. */
 export function asksForSchedule({ schedule, timezone, firstDay, lastDay }: ScheduleFlags): boolean {
-  if (schedule === '' && `${timezone}${firstDay}${lastDay}` !== '')
-    refuse('--timezone, --first-day and --last-day need --schedule')
+  const hasDependentFlags = timezone !== '' || firstDay !== '' || lastDay !== ''
+  if (schedule === '' && hasDependentFlags) refuse('--timezone, --first-day and --last-day need --schedule')
   return schedule !== ''
 }
 
@@ -42,7 +42,7 @@ export async function addSchedule(
   flags: SilenceToAdd & ScheduleFlags,
   session: Session,
 ): Promise<void> {
-  const matchers = matchersOf(words, session.mode)
+  const matchers = parseMatchers(words, session.mode)
   if (matchers.length === 0) refuse('no matchers specified')
   if (flags.start !== '' || flags.end !== '')
     refuse('--schedule takes --first-day and --last-day instead of --start and --end')
@@ -57,9 +57,9 @@ export async function addSchedule(
     ...(flags.lastDay !== '' && { lastDay: flags.lastDay }),
     createdBy: flags.author,
     comment: flags.comment,
-    ...(flags.annotation.length > 0 && { annotations: pairsOf(flags.annotation, session.mode, 'annotations') }),
+    ...(flags.annotation.length > 0 && { annotations: parsePairs(flags.annotation, session.mode, 'annotations') }),
   }
-  const added = await supported(session.client().post<ScheduleResponse>(`/${schedulesPath}`, request))
+  const added = await explainIfUnsupported(session.client().post<ScheduleResponse>(`/${schedulesPath}`, request))
   session.io.write(`${added.id}\n`)
   for (const window of added.next) session.io.printError(`Mutes ${windowText(window, added.timezone)}`)
   printWarnings(added, session)
@@ -77,11 +77,13 @@ export async function listSchedules(
   const rows = schedules.map((schedule) => {
     const { id, matchers, cron, duration, timezone, lastDay, next, createdBy, comment } = schedule
     const startText = (window: WindowResponse): string => timeText(window.startsAt, timezone)
+    const until = lastDay === undefined ? '' : `, until ${lastDay}`
+    const [upcoming] = next
     return [
       id,
       matchers.map((matcher) => printMatcher(toLabelMatcher(matcher))).join(' '),
-      `${cron} for ${duration}, ${timezone}${lastDay === undefined ? '' : `, until ${lastDay}`}`,
-      next[0] === undefined ? '' : `${startText(next[0])} (${next[0].state}${stillMutedText(next[0])})`,
+      `${cron} for ${duration}, ${timezone}${until}`,
+      upcoming === undefined ? '' : `${startText(upcoming)} (${upcoming.state}${stillMutedText(upcoming)})`,
       createdBy,
       comment,
       ...(hasLaterSkips ? [laterSkips(schedule).map(startText).join(', ')] : []),
@@ -102,9 +104,14 @@ const stillMutedText = ({ stillMutedBy }: WindowResponse): string =>
 
 /** @param start a time or a day; '' for the current window, or else the next one. */
 export async function skipWindow(id: string, start: string, session: Session): Promise<void> {
-  const request: SkipRequest = start === '' ? {} : { startsAt: isDay(start) ? start : readTime(start) }
-  const { timezone, skipped = [] } =
-    (await allSchedules(session)).find((one) => one.id === id) ?? refuse(noSchedule(id))
+  const readDayOrTime = (text: string): string => (isDay(text) ? text : readTime(text))
+  const request: SkipRequest = start === '' ? {} : { startsAt: readDayOrTime(start) }
+
+  const schedules = await allSchedules(session)
+  const schedule = schedules.find((candidate) => candidate.id === id)
+  if (schedule === undefined) refuse(noSchedule(id))
+  const { timezone, skipped = [] } = schedule
+
   const response = await session.client().post<SkipResponse>(`/${scheduleSkipPath(id)}`, request)
   for (const window of [response, ...(response.alsoSkipped ?? [])])
     session.io.write(`Skipped ${windowText(window, timezone)}${stillMutedText(window)}\n`)
@@ -114,18 +121,19 @@ export async function skipWindow(id: string, start: string, session: Session): P
 }
 
 export async function endSchedules(ids: readonly string[], session: Session): Promise<void> {
-  const known = new Set((await allSchedules(session)).map(({ id }) => id))
-  for (const id of ids) if (!known.has(id)) refuse(noSchedule(id))
+  const schedules = await allSchedules(session)
+  const existingIds = new Set(schedules.map(({ id }) => id))
+  for (const id of ids) if (!existingIds.has(id)) refuse(noSchedule(id))
   for (const id of new Set(ids)) printWarnings(await session.client().delete(`/${schedulePath(id)}`), session)
 }
 
 const noSchedule = (id: string): string => `there is no schedule ${id}: see \`silence schedule list\``
 
 const allSchedules = (session: Session): Promise<ScheduleResponse[]> =>
-  supported(session.client().get<ScheduleResponse[]>(`/${schedulesPath}`))
+  explainIfUnsupported(session.client().get<ScheduleResponse[]>(`/${schedulesPath}`))
 
 /** Explains the response of an Alertmanager that lacks the path. */
-async function supported<T>(response: Promise<T>): Promise<T> {
+async function explainIfUnsupported<T>(response: Promise<T>): Promise<T> {
   try {
     return await response
   } catch (thrown) {
@@ -142,13 +150,16 @@ function machineZoneName(): string {
   // The runtime has no name for a zone that it does not know
   const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone
   const zone = name === undefined ? null : timeZone(name)
-  const weeksMs = Array.from({ length: 53 }, (_, week) => Date.now() + week * 7 * 86_400_000)
-  if (zone !== null && weeksMs.every((ms) => zone(ms).seconds === localOffsetMinutes(ms) * 60)) return name
+  const weekMs = 7 * 86_400_000
+  const weeksPerYear = 53
+  const weeklyTimesMs = Array.from({ length: weeksPerYear }, (_, week) => Date.now() + week * weekMs)
+  if (zone !== null && weeklyTimesMs.every((ms) => zone(ms).seconds === localOffsetMinutes(ms) * 60)) return name
   return refuse('cannot tell the time zone of this machine: give --timezone, such as --timezone=Europe/Berlin')
 }
 
 function timeText(time: string, timezone: string): string {
-  return formatTime(BigInt(Date.parse(time)) * 1_000_000n, 'Mon 2006-01-02 15:04 MST', timeZone(timezone) ?? utc)
+  const timeNs = BigInt(Date.parse(time)) * 1_000_000n
+  return formatTime(timeNs, 'Mon 2006-01-02 15:04 MST', timeZone(timezone) ?? utc)
 }
 
 const windowText = ({ startsAt, endsAt }: WindowResponse, timezone: string): string =>

@@ -1,6 +1,6 @@
 // Reads the defaults of amtool's flags from its YAML files, with lines such as `output: extended` or
 // `alertmanager.url: http://am:9093`. Source: alertmanager cli/config.
-import type { Command } from 'commander'
+import type { Command, Option } from 'commander'
 import { PromhiveError, messageOf } from '../../core/base/errors.ts'
 import { decodeText } from '../../core/base/text-file.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
@@ -14,8 +14,8 @@ export function settingsFiles(
   const windows = [APPDATA, ProgramData]
     .filter((folder) => folder !== '')
     .map((folder) => `${folder}/amtool/config.yml`)
-  const own = home === '' ? [] : [`${home}/.config/amtool/config.yml`, `${home}/.config/prometheus/amtool.yml`]
-  return [...own, ...windows, '/etc/amtool/config.yml', '/etc/prometheus/amtool.yml']
+  const homeFiles = home === '' ? [] : [`${home}/.config/amtool/config.yml`, `${home}/.config/prometheus/amtool.yml`]
+  return [...homeFiles, ...windows, '/etc/amtool/config.yml', '/etc/prometheus/amtool.yml']
 }
 
 /** Earlier names of flags. */
@@ -29,12 +29,14 @@ export function readSettings(
   const settings = new Map<string, string>()
   for (const file of files) {
     if (!io.exists(file)) continue
+
     let text: string
     try {
       text = decodeText(io.readFile(file))
     } catch (thrown) {
       throw new PromhiveError('CONFIG_INVALID', `could not load config file: ${file}: ${messageOf(thrown)}`)
     }
+
     const { root, problems } = parseYaml(text, file)
     const [problem] = problems
     if (problem !== undefined)
@@ -49,11 +51,12 @@ export function readSettings(
         'CONFIG_INVALID',
         `could not load config file: ${file}: it is not a list of flags and values`,
       )
-    const written = new Set(root.pairs.map(({ key }) => key.text))
+
+    const writtenNames = new Set(root.pairs.map(({ key }) => key.text))
     for (const { key, value } of root.pairs) {
       const name = oldNames[key.text] ?? key.text
       // If a file has both the earlier and the current name, the current one counts
-      if (name !== key.text && written.has(name)) continue
+      if (name !== key.text && writtenNames.has(name)) continue
       if (value.kind === 'scalar' && !settings.has(name)) settings.set(name, value.text)
     }
   }
@@ -63,11 +66,11 @@ export function readSettings(
 /** Changes the defaults of flags. The command line overrides them. */
 export function applySettings(command: Command, settings: ReadonlyMap<string, string>): void {
   for (const option of command.options) {
-    const value = settings.get(option.long?.replace(/^--(?:no-)?/, '') ?? '')
+    const flagName = option.long?.replace(/^--(?:no-)?/, '') ?? ''
+    const value = settings.get(flagName)
     if (value === undefined || value === '') continue
     try {
-      const read = option.isBoolean() || option.negate ? truthOf(value) : (option.parseArg?.(value, undefined) ?? value)
-      command.setOptionValueWithSource(option.attributeName(), read, 'config')
+      command.setOptionValueWithSource(option.attributeName(), parseValue(option, value), 'config')
     } catch (thrown) {
       throw new PromhiveError(
         'CONFIG_INVALID',
@@ -78,8 +81,14 @@ export function applySettings(command: Command, settings: ReadonlyMap<string, st
   for (const child of command.commands) applySettings(child, settings)
 }
 
+function parseValue(option: Option, text: string): unknown {
+  if (option.isBoolean() || option.negate) return parseBoolean(text)
+  const noEarlierValue = undefined
+  return option.parseArg?.(text, noEarlierValue) ?? text
+}
+
 /** Accepts the spellings of YAML and of Go's flags. */
-function truthOf(text: string): boolean {
+function parseBoolean(text: string): boolean {
   if (/^(true|t|yes|y|on|1)$/i.test(text)) return true
   if (/^(false|f|no|n|off|0)$/i.test(text)) return false
   throw new Error('it is neither true nor false')

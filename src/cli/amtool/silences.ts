@@ -8,14 +8,16 @@ import { momentOf, parseMoment, printMoment } from '../../core/model/moment.ts'
 import { readTime } from './alerts.ts'
 import { Refusal } from './client.ts'
 import type { Client, Matcher, Silence, SilenceToPost } from './client.ts'
-import { filtersOf, matchersOf, pairsOf } from './matchers.ts'
+import { filterParameters, parseMatchers, parsePairs } from './matchers.ts'
 import type { Session } from './session.ts'
+
+const importWorkersMax = 100
 
 const refuse = (message: string): never => {
   throw new PromhiveError('BAD_REQUEST', message)
 }
 const msOf = (time: string): number => parseMoment(time)!.ms
-const timeAt = (ms: number): string => printMoment(momentOf(ms))
+const printTime = (ms: number): string => printMoment(momentOf(ms))
 
 /** The filters `createdBy` and `id` are off if they are '', and `withinMs` if it is 0. `quiet` prints only ids. */
 export type SilenceQuery = Readonly<{
@@ -27,14 +29,16 @@ export type SilenceQuery = Readonly<{
 }>
 
 export async function querySilences(words: readonly string[], query: SilenceQuery, session: Session): Promise<void> {
-  const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
+  const filters = filterParameters(words, session.mode)
   const silences = await session.client().get<Silence[]>('/api/v2/silences', filters)
   const nowMs = session.nowMs()
   const shown = silences.filter(({ id, endsAt, createdBy }) => {
-    /** Time until the end of the silence, or since the end. */
-    const awayMs = query.expired ? nowMs - msOf(endsAt) : msOf(endsAt) - nowMs
-    if (awayMs < 0 || (query.withinMs > 0 && awayMs > query.withinMs)) return false
-    return (query.createdBy === '' || createdBy === query.createdBy) && (query.id === '' || id === query.id)
+    // The time until the end, or with --expired since the end. It is negative for silences of the other kind.
+    const distanceMs = query.expired ? nowMs - msOf(endsAt) : msOf(endsAt) - nowMs
+    if (distanceMs < 0) return false
+    if (query.withinMs > 0 && distanceMs > query.withinMs) return false
+    if (query.createdBy !== '' && createdBy !== query.createdBy) return false
+    return query.id === '' || id === query.id
   })
   printSilences(shown, query.quiet, session)
 }
@@ -54,7 +58,7 @@ function endOf(start: string, duration: string): string {
   const { ms, problem } = parseDuration(duration)
   if (problem !== null) refuse(problem)
   if (ms === 0) refuse('silence duration must be greater than 0')
-  return timeAt(msOf(start) + ms)
+  return printTime(msOf(start) + ms)
 }
 
 export type SilenceToAdd = Readonly<{
@@ -68,23 +72,26 @@ export type SilenceToAdd = Readonly<{
 }>
 
 export async function addSilence(words: readonly string[], flags: SilenceToAdd, session: Session): Promise<void> {
-  const matchers = matchersOf(words, session.mode)
+  const matchers = parseMatchers(words, session.mode)
   if (matchers.length === 0) refuse('no matchers specified')
-  const startsAt = flags.start === '' ? timeAt(session.nowMs()) : readTime(flags.start)
+  const startsAt = flags.start === '' ? printTime(session.nowMs()) : readTime(flags.start)
   const endsAt = flags.end === '' ? endOf(startsAt, flags.duration) : readTime(flags.end)
   if (msOf(startsAt) > msOf(endsAt)) refuse('silence cannot start after it ends')
   if (flags.requireComment && flags.comment === '') refuse('comment required by config')
+
   const silence: SilenceToPost = {
     matchers: matchers.map(toApiMatcher),
     startsAt,
     endsAt,
     createdBy: flags.author,
     comment: flags.comment,
-    ...(flags.annotation.length > 0 && { annotations: pairsOf(flags.annotation, session.mode, 'annotations') }),
+    ...(flags.annotation.length > 0 && { annotations: parsePairs(flags.annotation, session.mode, 'annotations') }),
   }
-  session.io.write(`${await post(session.client(), silence)}\n`)
+  const id = await post(session.client(), silence)
+  session.io.write(`${id}\n`)
 }
 
+/** Returns the id of the silence. */
 async function post(client: Client, silence: SilenceToPost): Promise<string> {
   return (await client.post<{ silenceID: string }>('/api/v2/silences', silence)).silenceID
 }
@@ -97,12 +104,14 @@ export async function updateSilences(ids: readonly string[], flags: SilenceChang
   const client = session.client()
   const changed: Silence[] = []
   for (const id of ids) {
-    const before = await client.get<Silence>(`/api/v2/silence/${encodeURIComponent(id)}`)
-    const startsAt = flags.start === '' ? before.startsAt : readTime(flags.start)
-    const endsAt =
-      flags.end !== '' ? readTime(flags.end) : flags.duration !== '' ? endOf(startsAt, flags.duration) : before.endsAt
+    const stored = await client.get<Silence>(`/api/v2/silence/${encodeURIComponent(id)}`)
+    const startsAt = flags.start === '' ? stored.startsAt : readTime(flags.start)
+    let endsAt = stored.endsAt
+    if (flags.end !== '') endsAt = readTime(flags.end)
+    else if (flags.duration !== '') endsAt = endOf(startsAt, flags.duration)
     if (msOf(startsAt) > msOf(endsAt)) refuse('silence cannot start after it ends')
-    const silence = { ...before, startsAt, endsAt, ...(flags.comment !== '' && { comment: flags.comment }) }
+
+    const silence = { ...stored, startsAt, endsAt, ...(flags.comment !== '' && { comment: flags.comment }) }
     changed.push({ ...silence, id: await post(client, toPost(silence)) })
   }
   printSilences(changed, flags.quiet, session)
@@ -126,6 +135,7 @@ export function printWarnings(response: ScheduleWarnings | null, { io }: Session
 
 /**
  * Adds silences that `silence query -o json` has printed. Invalid entries do not prevent the others from being added.
+ * @param file '' for standard input.
  */
 export async function importSilences(
   file: string,
@@ -136,28 +146,33 @@ export async function importSilences(
   const { io } = session
   const silences = readSilences(file === '' ? await io.readStdin() : io.readFile(file))
   const client = session.client()
-  let next = 0
+
+  let nextIndex = 0
   let failed = 0
   // Several of these loops run at once. Each takes the next silence from the shared list
   const work = async (): Promise<void> => {
-    for (let silence = silences[next++]; silence !== undefined; silence = silences[next++]) {
+    while (nextIndex < silences.length) {
+      const silence = silences[nextIndex]!
+      nextIndex++
       try {
-        session.io.write(`${await importOne(client, silence, flags.force)}\n`)
+        const id = await importOne(client, silence, flags.force)
+        io.write(`${id}\n`)
       } catch (thrown) {
         failed++
         io.printError(`Error adding silence id='${silence.id ?? ''}': ${messageOf(thrown)}`)
       }
     }
   }
-  await Promise.all(Array.from({ length: Math.max(1, Math.min(flags.worker, 100)) }, work))
+  const workerCount = Math.max(1, Math.min(flags.worker, importWorkersMax))
+  await Promise.all(Array.from({ length: workerCount }, work))
   if (failed > 0) refuse(`couldn't import ${failed} out of ${silences.length} silences`)
 }
 
 function readSilences(bytes: Uint8Array): Silence[] {
   try {
     // The encoding must be valid, because a silence with wrong characters would match nothing
-    const read: unknown = JSON.parse(decodeText(bytes))
-    if (Array.isArray(read)) return read as Silence[]
+    const parsed: unknown = JSON.parse(decodeText(bytes))
+    if (Array.isArray(parsed)) return parsed as Silence[]
     throw new Error('it is not a list')
   } catch (thrown) {
     return refuse(`couldn't unmarshal input data, is it JSON?: ${messageOf(thrown)}`)
@@ -165,13 +180,13 @@ function readSilences(bytes: Uint8Array): Silence[] {
 }
 
 async function importOne(client: Client, silence: Silence, force: boolean): Promise<string> {
-  const { id, ...fresh } = toPost(silence)
-  if (force || id === undefined || id === '') return post(client, fresh)
+  const { id, ...withoutId } = toPost(silence)
+  if (force || id === undefined || id === '') return post(client, withoutId)
   try {
-    return await post(client, { id, ...fresh })
+    return await post(client, { id, ...withoutId })
   } catch (thrown) {
     // If the server does not know the id, a new silence is created
-    if (thrown instanceof Refusal && thrown.status === 404) return post(client, fresh)
+    if (thrown instanceof Refusal && thrown.status === 404) return post(client, withoutId)
     throw thrown
   }
 }

@@ -50,8 +50,8 @@ function readAlert(alert: Fields): NotifiedAlert {
 class Fields {
   readonly #values: ReadonlyMap<string, unknown>
 
-  constructor(value: unknown, what: string) {
-    this.#values = new Map(entriesOf(value, what).map(([name, field]) => [name.toLowerCase(), field]))
+  constructor(value: unknown, nameInErrors: string) {
+    this.#values = new Map(entriesOf(value, nameInErrors).map(([name, field]) => [name.toLowerCase(), field]))
   }
 
   text(name: string): string | null {
@@ -89,7 +89,7 @@ class Fields {
   }
 }
 
-function entriesOf(value: unknown, what: string): [string, unknown][] {
-  if (typeof value !== 'object' || Array.isArray(value)) throw new Error(`${what} must be an object`)
+function entriesOf(value: unknown, nameInErrors: string): [string, unknown][] {
+  if (typeof value !== 'object' || Array.isArray(value)) throw new Error(`${nameInErrors} must be an object`)
   return Object.entries(value ?? {})
 }

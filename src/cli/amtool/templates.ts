@@ -14,7 +14,7 @@ import type { Session } from './session.ts'
 import { readTemplateData } from './template-data.ts'
 
 /** The templates in the matching files, together with the default ones. */
-export function templatesOf(globs: readonly string[], io: CheckIo, clock: Clock): OpenedTemplates {
+export function loadTemplates(globs: readonly string[], io: CheckIo, clock: Clock): OpenedTemplates {
   const files = []
   for (const path of globs.flatMap((glob) => io.glob(glob))) {
     try {
@@ -30,7 +30,7 @@ export function templatesOf(globs: readonly string[], io: CheckIo, clock: Clock)
 export type Rendering = Readonly<{ glob: readonly string[]; text: string; type: 'text' | 'html'; data: string }>
 
 export function renderTemplate({ glob, text, type, data }: Rendering, session: Session, clock: Clock): void {
-  const opened = templatesOf(glob, session.io, clock)
+  const opened = loadTemplates(glob, session.io, clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   // The value of `.` in the template
   const dot =
@@ -42,20 +42,17 @@ export function renderTemplate({ glob, text, type, data }: Rendering, session: S
   session.io.write(result.text)
 }
 
+type SampleAlert = Readonly<{ status: NotifiedAlert['status']; host: string; severity: string; ageMinutes: number }>
+
 /** An example for testing templates, with a firing and a resolved alert. */
 export function sampleNotification(nowMs: number): TemplateInput {
-  const alert = (
-    status: NotifiedAlert['status'],
-    minutes: number,
-    labels: Record<string, string>,
-    annotations: Record<string, string>,
-  ) => ({
+  const alert = ({ status, host, severity, ageMinutes }: SampleAlert) => ({
     status,
-    labels: labelsFromObject({ alertname: 'HostDown', job: 'node', ...labels }),
-    annotations: labelsFromObject({ runbook_url: 'https://example.com/runbook', ...annotations }),
+    labels: labelsFromObject({ alertname: 'HostDown', job: 'node', instance: `${host}:9100`, severity }),
+    annotations: labelsFromObject({ runbook_url: 'https://example.com/runbook', summary: `${host} does not answer` }),
     fingerprint: status === 'firing' ? '0000000000000001' : '0000000000000002',
     generatorUrl: 'https://prometheus.example.com/graph',
-    startsAt: momentOf(nowMs - minutes * 60_000),
+    startsAt: momentOf(nowMs - ageMinutes * 60_000),
     endsAt: momentOf(nowMs),
   })
   return {
@@ -63,18 +60,8 @@ export function sampleNotification(nowMs: number): TemplateInput {
     groupLabels: ['alertname', 'HostDown'],
     routeLabels: [],
     alerts: [
-      alert(
-        'firing',
-        5,
-        { instance: 'a.example.com:9100', severity: 'critical' },
-        { summary: 'a.example.com does not answer' },
-      ),
-      alert(
-        'resolved',
-        10,
-        { instance: 'b.example.com:9100', severity: 'warning' },
-        { summary: 'b.example.com does not answer' },
-      ),
+      alert({ status: 'firing', host: 'a.example.com', severity: 'critical', ageMinutes: 5 }),
+      alert({ status: 'resolved', host: 'b.example.com', severity: 'warning', ageMinutes: 10 }),
     ],
     reason: 'first notification',
     externalUrl: 'https://example.com',

@@ -22,7 +22,7 @@ type Options = Readonly<{
   kill?: true
 }>
 /** The default of --seconds for an installation that the user names with --node. */
-const namedSeconds = 15
+const ownInstallationSeconds = 15
 
 function wholeNumber(text: string): number {
   if (!/^[1-9]\d{0,6}$/.test(text)) throw new InvalidArgumentError('It must be a whole number from 1 to 9999999.')
@@ -35,9 +35,10 @@ function nodeUrl(text: string): string {
   return text
 }
 
+/** Returns a parser for a repeated flag, which appends each value to the earlier ones. */
 const collect =
   <T>(read: (text: string) => T) =>
-  (text: string, before: readonly T[]): T[] => [...before, read(text)]
+  (text: string, earlier: readonly T[]): T[] => [...earlier, read(text)]
 
 export function commandLine(): Command {
   return new Command('promhive chaos')
@@ -72,14 +73,16 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
   for (const name of program.args)
     if (!scenarios.some((scenario) => scenario.name === name))
       program.error(`error: there is no scenario ${JSON.stringify(name)}: see --list`)
+
   const options = program.opts<Options>()
-  const { node, pid } = options
-  if ((node.length === 0) !== (pid.length === 0))
-    program.error('error: testing your own installation requires both --node and --pid')
-  if (options.kill === true && pid.length === 0) program.error('error: --kill requires --pid')
-  if (node.length > 0 && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
+  const hasNodes = options.node.length > 0
+  const hasPids = options.pid.length > 0
+  if (hasNodes !== hasPids) program.error('error: testing your own installation requires both --node and --pid')
+  if (options.kill === true && !hasPids) program.error('error: --kill requires --pid')
+  if (hasNodes && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
   // `refusal` says why a process must not be suspended or killed, or gives null
-  for (const why of pid.map(refusal)) if (why !== null) program.error(`error: ${why}`)
+  for (const reason of options.pid.map(refusal)) if (reason !== null) program.error(`error: ${reason}`)
+
   try {
     // Finds out now whether the report can be written, and not after an hour of scenarios
     if (options.html !== undefined && options.list !== true) writeFileSync(options.html, '')
@@ -90,28 +93,33 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
 }
 
 export async function chaos(argv: readonly string[]): Promise<number> {
-  let given: ReturnType<typeof parse>
+  let parsed: ReturnType<typeof parse>
   try {
-    given = parse(argv)
+    parsed = parse(argv)
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
     throw thrown
   }
-  const { names, options } = given
+  const { names, options } = parsed
+
   if (options.list === true) {
     const width = largest(scenarios.map(({ name }) => name.length))
     for (const { name, about, missing } of scenarios)
       console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
     return 0
   }
+
   // On a signal, `process.exit` runs the test installation's exit handler, which ends all programs that it has started.
   // The listeners stay, so that a second signal, as npm and shells send after the terminal's, cannot interrupt it
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
-  const results: Result[] = []
+
   if (options.node.length > 0) {
-    const { node: nodes, pid: pids, kill: isKilled = false, seconds = namedSeconds } = options
-    return report([await runNamed({ nodes, pids, isKilled, seconds, onLine: (line) => console.log(line) })], options)
+    const { node: nodes, pid: pids, kill: isKilled = false, seconds = ownInstallationSeconds } = options
+    const result = await runNamed({ nodes, pids, isKilled, seconds, onLine: (line) => console.log(line) })
+    return report([result], options)
   }
+
+  const results: Result[] = []
   for (const scenario of scenarios) {
     if (names.length > 0 && !names.includes(scenario.name)) continue
     const missing = scenario.missing?.() ?? ''

@@ -3,8 +3,8 @@ import { cells, titles } from './report.ts'
 import type { Result } from '../../simulation/chaos/scenario.ts'
 import type { TimelineEvent } from '../../simulation/chaos/timeline.ts'
 
-const escaped: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
-const html = (text: string): string => text.replace(/[&<>"]/g, (letter) => escaped[letter]!)
+const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
+const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (letter) => entities[letter]!)
 
 const style = `
 :root { color-scheme: light dark; --line: #8884; --fault: #d9480f; --gap: #f59f00; --note: #1c7ed6; --phase: #8886 }
@@ -21,20 +21,41 @@ svg .grid { stroke: var(--line) }
 const width = 1100
 const laneHeight = 22
 const labelWidth = 60
+/** The distance of a text's baseline from the top of its lane, and of the time axis' baseline from the bottom. */
+const textOffset = 15
+const axisOffset = 6
+const barMargin = 2
+const barWidthMin = 2
+const barTextIndent = 4
+/** An estimate, to decide whether a text fits into its bar. */
+const characterWidth = 6.5
+
+// The distance of the grid lines is the shortest of these steps that gives at most `gridIntervalsMax` intervals
+const gridStepsMs = [5_000, 10_000, 30_000, 60_000, 300_000]
+const gridStepMsMax = 600_000
+const gridIntervalsMax = 16
+
+/** The lane of the whole installation. */
+const overallLane = 'all'
+/** Hosts are named `h1`, `h2` and so on. */
+const isHostLane = (lane: string): boolean => /^h\d/.test(lane)
 
 export function printPage(results: readonly Result[]): string {
-  const head = ['scenario', '', ...titles].map((title) => `<th>${html(title)}</th>`).join('')
+  const head = ['scenario', '', ...titles].map((title) => `<th>${escapeHtml(title)}</th>`).join('')
   const rows = results.map(({ name, broken, figures }) => {
     const row = cells(figures)
-      .map((cell) => `<td>${html(cell)}</td>`)
+      .map((cell) => `<td>${escapeHtml(cell)}</td>`)
       .join('')
     const verdict = broken.length === 0 ? '<td>held</td>' : '<td class="broken">broken</td>'
-    return `<tr><td><a href="#${html(name)}">${html(name)}</a></td>${verdict}${row}</tr>`
+    return `<tr><td><a href="#${escapeHtml(name)}">${escapeHtml(name)}</a></td>${verdict}${row}</tr>`
   })
+  const startTime = new Date(results[0]?.startMs ?? 0).toISOString()
+  const startMinute = startTime.replace('T', ' ').slice(0, 'yyyy-mm-dd hh:mm'.length)
+
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>promhive chaos</title><style>${style}</style></head><body>
 <h1>promhive chaos</h1>
-<p>${new Date(results[0]?.startMs ?? 0).toISOString().replace('T', ' ').slice(0, 16)} UTC</p>
+<p>${startMinute} UTC</p>
 <table><thead><tr>${head}</tr></thead><tbody>
 ${rows.join('\n')}
 </tbody></table>
@@ -48,8 +69,9 @@ function section(result: Result): string {
   const problems =
     broken.length === 0
       ? ''
-      : `<ul class="broken">${broken.map((problem) => `<li>${html(problem)}</li>`).join('')}</ul>`
-  return `<h2 id="${html(name)}">${html(name)}</h2>\n<p>${html(about)}</p>\n${problems}${timeline(result)}`
+      : `<ul class="broken">${broken.map((problem) => `<li>${escapeHtml(problem)}</li>`).join('')}</ul>`
+  const heading = `<h2 id="${escapeHtml(name)}">${escapeHtml(name)}</h2>`
+  return `${heading}\n<p>${escapeHtml(about)}</p>\n${problems}${timeline(result)}`
 }
 
 /**
@@ -57,44 +79,61 @@ function section(result: Result): string {
  * the mouse.
  */
 function timeline({ events, startMs, endMs }: Result): string {
-  const lanes = [...new Set(events.map(({ lane }) => lane))].sort((a, b) => order(a) - order(b) || a.localeCompare(b))
+  const lanes = [...new Set(events.map(({ lane }) => lane))].sort(
+    (a, b) => laneRank(a) - laneRank(b) || a.localeCompare(b),
+  )
   const scale = (width - labelWidth) / Math.max(1, endMs - startMs)
-  const x = (atMs: number): number => labelWidth + Math.max(0, atMs - startMs) * scale
+  const xOf = (atMs: number): number => labelWidth + Math.max(0, atMs - startMs) * scale
   const height = (lanes.length + 1) * laneHeight
-  // The distance of the grid lines is the shortest that gives at most 16 intervals
-  const stepMs = [5_000, 10_000, 30_000, 60_000, 300_000].find((step) => (endMs - startMs) / step <= 16) ?? 600_000
+
+  const stepMs = gridStepsMs.find((step) => (endMs - startMs) / step <= gridIntervalsMax) ?? gridStepMsMax
   const grid: string[] = []
   for (let atMs = 0; atMs <= endMs - startMs; atMs += stepMs) {
-    const at = x(startMs + atMs).toFixed(1)
+    const lineX = xOf(startMs + atMs).toFixed(1)
     grid.push(
-      `<line class="grid" x1="${at}" x2="${at}" y1="0" y2="${height - laneHeight}"/><text x="${at}" y="${height - 6}">${atMs / 1000} s</text>`,
+      `<line class="grid" x1="${lineX}" x2="${lineX}" y1="0" y2="${height - laneHeight}"/>`,
+      `<text x="${lineX}" y="${height - axisOffset}">${atMs / 1000} s</text>`,
     )
   }
-  const labels = lanes.map((lane, i) => `<text x="0" y="${i * laneHeight + 15}">${html(lane)}</text>`)
-  const marks = events.map((event) => mark(event, lanes.indexOf(event.lane) * laneHeight, x, endMs))
-  return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="what happened when">${[...grid, ...labels, ...marks].join('')}</svg>`
+
+  const labels = lanes.map((lane, i) => `<text x="0" y="${i * laneHeight + textOffset}">${escapeHtml(lane)}</text>`)
+  const marks = events.map((event) => drawEvent(event, lanes.indexOf(event.lane) * laneHeight, xOf, endMs))
+  const content = [...grid, ...labels, ...marks].join('')
+  return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="what happened when">${content}</svg>`
 }
 
 /** Draws an event as a dot if it has no duration, or else as a bar. `untilMs` is null if it lasted to the end. */
-function mark(
+function drawEvent(
   { lane, text, atMs, untilMs }: TimelineEvent,
   top: number,
-  x: (atMs: number) => number,
+  xOf: (atMs: number) => number,
   endMs: number,
 ): string {
-  const title = `<title>${html(`${lane} ${text}`)}</title>`
-  const from = x(atMs)
+  const title = `<title>${escapeHtml(`${lane} ${text}`)}</title>`
+  const left = xOf(atMs)
   if (untilMs === atMs)
-    return `<circle cx="${from.toFixed(1)}" cy="${top + 11}" r="5" fill="var(--note)">${title}</circle>`
-  // A bar is a phase of the scenario in the lane `all`, missing data in those of hosts and rules, and else a fault
-  const colour = lane === 'all' ? 'phase' : /^h\d|^rules/.test(lane) ? 'gap' : 'fault'
-  const length = Math.max(2, x(untilMs ?? endMs) - from)
-  // The text is drawn only if it fits into the bar, at about 6.5 units for each character
-  const label =
-    length > text.length * 6.5 ? `<text x="${(from + 4).toFixed(1)}" y="${top + 15}">${html(text)}</text>` : ''
-  return `<g><rect x="${from.toFixed(1)}" y="${top + 2}" width="${length.toFixed(1)}" height="${laneHeight - 4}" rx="3" fill="var(--${colour})" fill-opacity=".6"/>${label}${title}</g>`
+    return `<circle cx="${left.toFixed(1)}" cy="${top + laneHeight / 2}" r="5" fill="var(--note)">${title}</circle>`
+
+  const barWidth = Math.max(barWidthMin, xOf(untilMs ?? endMs) - left)
+  const position = `x="${left.toFixed(1)}" y="${top + barMargin}"`
+  const size = `width="${barWidth.toFixed(1)}" height="${laneHeight - 2 * barMargin}"`
+  const bar = `<rect ${position} ${size} rx="3" fill="var(--${barColour(lane)})" fill-opacity=".6"/>`
+
+  const label = `<text x="${(left + barTextIndent).toFixed(1)}" y="${top + textOffset}">${escapeHtml(text)}</text>`
+  const fitsLabel = barWidth > text.length * characterWidth
+  return `<g>${bar}${fitsLabel ? label : ''}${title}</g>`
 }
 
-/** The order of lanes: the whole installation (`all`), programs, hosts (such as `h1`), then `pager` and `rules`. */
-const order = (lane: string): number =>
-  lane === 'all' ? 0 : /^h\d/.test(lane) ? 2 : lane === 'pager' || lane === 'rules' ? 3 : 1
+/** The CSS variable for what a bar means in its lane: a phase of the scenario, a gap in the data, or a fault. */
+function barColour(lane: string): 'phase' | 'gap' | 'fault' {
+  if (lane === overallLane) return 'phase'
+  return isHostLane(lane) || lane.startsWith('rules') ? 'gap' : 'fault'
+}
+
+/** The order of lanes: the whole installation, programs, hosts, then `pager` and `rules`. */
+function laneRank(lane: string): number {
+  if (lane === overallLane) return 0
+  if (isHostLane(lane)) return 2
+  if (lane === 'pager' || lane === 'rules') return 3
+  return 1
+}

@@ -8,7 +8,7 @@ import type { Result } from '../../simulation/chaos/scenario.ts'
  * The figures that the report shows, with their titles. `silent` counts responses that lacked samples without a
  * warning. `pages` are notifications.
  */
-const names: readonly (readonly [name: keyof Figures, title: string])[] = [
+const columns: readonly (readonly [name: keyof Figures, title: string])[] = [
   ['acknowledged', 'acknowledged'],
   ['lost', 'lost'],
   ['wrong', 'wrong'],
@@ -24,12 +24,13 @@ const names: readonly (readonly [name: keyof Figures, title: string])[] = [
   ['catchUpSeconds', 'caught up in'],
 ]
 /** Titles of the columns, here and on the HTML page. */
-export const titles: readonly string[] = names.map(([, title]) => title)
+export const titles: readonly string[] = columns.map(([, title]) => title)
 /** One text for each column. A figure that is missing is shown as a dash. */
 export function cells(figures: Partial<Figures> | null): string[] {
-  return names.map(([name]) => {
+  return columns.map(([name]) => {
     const figure = figures?.[name]
-    return figure === undefined ? '-' : name.endsWith('Seconds') ? `${figure.toFixed(1)} s` : String(figure)
+    if (figure === undefined) return '-'
+    return name.endsWith('Seconds') ? `${figure.toFixed(1)} s` : String(figure)
   })
 }
 
@@ -39,14 +40,17 @@ export function printReport(results: readonly Result[]): string {
     ...results.map(({ name, broken, figures }) => [name, broken.length === 0 ? 'held' : 'BROKEN', ...cells(figures)]),
   ]
   const widths = rows[0]!.map((_, column) => largest(rows.map((row) => row[column]!.length)))
-  const lines = rows.map((row) =>
-    row.map((cell, column) => (column < 2 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!))).join('  '),
-  )
+  // The scenario and its verdict are aligned to the left, and the figures to the right
+  const leftAlignedColumns = 2
+  const pad = (cell: string, column: number): string =>
+    column < leftAlignedColumns ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!)
+  const lines = rows.map((row) => row.map(pad).join('  '))
+
   // `broken` lists the violated guarantees. `kept` is the directory that --keep has preserved, or ''
-  for (const { name, broken, kept } of results) {
+  for (const { name, broken, kept: keptDirectory } of results) {
     if (broken.length === 0) continue
     appendAll(lines, ['', `${name}:`, ...broken.map((problem) => `  ${problem}`)])
-    if (kept !== '') lines.push(`  logs and data: ${kept}`)
+    if (keptDirectory !== '') lines.push(`  logs and data: ${keptDirectory}`)
   }
   return lines.join('\n')
 }

@@ -16,13 +16,16 @@ export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Rec
     .showHelpAfterError('Try --help.')
     .action(async (shell: (typeof shells)[number]) => {
       const serve = treeOfTable(serveFlagTable)
+      const otherTrees = Object.entries(await others()).map(
+        ([name, command]) => [name, treeOfCommand(command)] as const,
+      )
       const commands = {
         serve,
         start: serve,
         try: treeOfTable([...trialFlagTable, ...serveFlagTable]),
         alertmanager: treeOfTable(alertmanagerFlagTable),
         pushgateway: treeOfTable(pushgatewayFlagTable),
-        ...Object.fromEntries(Object.entries(await others()).map(([name, command]) => [name, treeOfCommand(command)])),
+        ...Object.fromEntries(otherTrees),
         completion: {
           flags: [],
           commands: Object.fromEntries(shells.map((name) => [name, { flags: [], commands: {} }])),

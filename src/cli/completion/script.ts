@@ -8,10 +8,10 @@ export type CommandTree = Readonly<{ flags: readonly Flag[]; commands: Readonly<
 
 /** Subcommands also accept the flags of their parents. */
 export function treeOfCommand(command: Command, inherited: readonly Flag[] = []): CommandTree {
-  const own = command.options
+  const commandFlags = command.options
     .filter(({ hidden }) => !hidden)
     .map(({ long, argChoices }) => ({ name: long!, values: argChoices }))
-  const flags = [...inherited, ...own]
+  const flags = [...inherited, ...commandFlags]
   return {
     flags,
     commands: Object.fromEntries(command.commands.map((child) => [child.name(), treeOfCommand(child, flags)])),
@@ -39,15 +39,19 @@ export function completionScript(
   tree: CommandTree,
 ): string {
   const levels = levelsOf(tree)
-  const wordCases = levels.map(
-    ([path, { commands, flags }]) =>
-      `    "${path}") verbs="${Object.keys(commands).join(' ')}" flags="${flags.map((flag) => flag.name).join(' ')}" ;;`,
-  )
+  const [, ...subcommandPaths] = levels.map(([path]) => path)
+  // The branches of two `case` statements: the words that may follow each command, and the values of each flag
+  const wordCases = levels.map(([path, { commands, flags }]) => {
+    const verbs = Object.keys(commands).join(' ')
+    const flagNames = flags.map((flag) => flag.name).join(' ')
+    return `    "${path}") verbs="${verbs}" flags="${flagNames}" ;;`
+  })
   const valueCases = levels.flatMap(([path, { flags }]) =>
     flags.flatMap((flag) =>
       flag.values === undefined ? [] : [`    "${path} ${flag.name}") choices="${flag.values.join(' ')}" ;;`],
     ),
   )
+
   // The function follows the typed words to a command's path (`level`). It then offers the values of the preceding
   // flag, or else the command's flags or subcommands
   const script = `${name.function}() {
@@ -55,10 +59,7 @@ export function completionScript(
   local current="\${COMP_WORDS[COMP_CWORD]}" flag="\${COMP_WORDS[COMP_CWORD-1]}"
   for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
     case "$level/$word" in
-      ${levels
-        .slice(1)
-        .map(([path]) => path)
-        .join('|')}) level="$level/$word" ;;
+      ${subcommandPaths.join('|')}) level="$level/$word" ;;
     esac
   done
   # Bash splits --flag=value into three words, and Zsh does not

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { Command } from 'commander'
 import { expect, it } from 'vitest'
-import { generated } from '../../../src/cli/amtool/completion.ts'
+import { generatedText } from '../../../src/cli/amtool/completion.ts'
 
 const program = new Command('promhive amtool').description('looks at things').option('--output <format>', 'how')
 program.command('silence').command('add').option('--comment <text>', 'why')
@@ -13,12 +13,12 @@ it.each([
   [['silence', '-'], '--output'],
   [['--output', 'json', 'silence', 'add', '--c'], '--comment'],
 ])('bash completes %j', (words, expected) => {
-  const script = `${generated(program, ['--completion-script-bash'])!}
+  const script = `${generatedText(program, ['--completion-script-bash'])!}
 COMP_WORDS=(amtool ${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length}; _promhive_amtool; echo "\${COMPREPLY[@]}"`
   expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim()).toBe(expected)
 })
 
 it('a manual page has every command; other command lines are none of its business', () => {
-  expect(generated(program, ['--help-man'])).toMatch(/^\.TH amtool 1\n[^]*looks at things[^]*--comment/)
-  expect(generated(program, ['alert'])).toBeNull()
+  expect(generatedText(program, ['--help-man'])).toMatch(/^\.TH amtool 1\n[^]*looks at things[^]*--comment/)
+  expect(generatedText(program, ['alert'])).toBeNull()
 })

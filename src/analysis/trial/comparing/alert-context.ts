@@ -1,5 +1,5 @@
 // A trial runs Promhive beside a Prometheus. This file decides how far their alerts may differ although both work
-// correctly: by a tolerance in time, or because the trial lacks samples (a handicap).
+// correctly: by a tolerance in time, or because the trial lacks samples.
 import type { AlertStatus, RuleGroupStatus } from '../../../../protocols/bus/status.ts'
 import { largest } from '../../../core/base/extremes.ts'
 import { parseDuration } from '../../../core/model/duration.ts'
@@ -7,6 +7,7 @@ import { labelPairs, labelValue, withoutLabels } from '../../../core/model/label
 import type { AlertContext } from './alerts.ts'
 import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
 
+/** Matches a template that uses `externalURL` or `pathPrefix`. */
 const showsServerAddress = /\{\{.*\b([eE]xternalURL|pathPrefix)\b/s
 const toleranceMarginMs = 10_000
 
@@ -15,24 +16,32 @@ export function withoutServerAddress(
   alerts: readonly AlertStatus[],
   groups: readonly RuleGroupStatus[],
 ): AlertStatus[] {
-  const byRule = new Map<string, Set<string>>()
-  for (const rule of groups.flatMap(({ rules }) => rules))
-    for (const [name, template] of labelPairs(rule.labels))
-      if (showsServerAddress.test(template)) byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
+  const labelNamesByRule = new Map<string, Set<string>>()
+  for (const rule of groups.flatMap(({ rules }) => rules)) {
+    for (const [name, template] of labelPairs(rule.labels)) {
+      if (!showsServerAddress.test(template)) continue
+      const names = labelNamesByRule.get(rule.name) ?? new Set()
+      names.add(name)
+      labelNamesByRule.set(rule.name, names)
+    }
+  }
 
   return alerts.map((alert) => {
-    const names = byRule.get(labelValue(alert.labels, 'alertname'))
+    const names = labelNamesByRule.get(labelValue(alert.labels, 'alertname'))
     return names === undefined ? alert : { ...alert, labels: withoutLabels(alert.labels, names) }
   })
 }
 
 export function alertContext(state: ScrapingState): AlertContext {
-  // The targets come in pairs, of which `own` is Promhive's. It is missing if only Prometheus has the target.
-  const targets = state.targets.flatMap(({ own }) => own ?? [])
+  // The targets come in pairs, of which `ours` is Promhive's. It is missing if only Prometheus has the target.
+  const targets = state.targets.flatMap(({ ours }) => ours ?? [])
   const intervalsByJob = new Map(
     targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]),
   )
-  return { toleranceMs: toleranceOf(state, intervalsByJob), handicap: handicapOf(state, intervalsByJob) }
+  return {
+    toleranceMs: toleranceOf(state, intervalsByJob),
+    whyLacksSamples: explainMissingSamples(state, intervalsByJob),
+  }
 }
 
 /**
@@ -56,8 +65,11 @@ function toleranceOf(
   }
 }
 
-/** Why the trial may have lacked the samples for an alert; '' if it had them. */
-function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, number>): AlertContext['handicap'] {
+/** Why the trial may have lacked the samples for an alert; null if it had them. */
+function explainMissingSamples(
+  state: ScrapingState,
+  intervalsByJob: ReadonlyMap<string, number>,
+): AlertContext['whyLacksSamples'] {
   // The names of the rules that lack samples from before the trial, and of those that depend on them
   const impaired = impairedRules(state)
   // Why Prometheus may have sources of series that the trial lacks, such as skipped jobs; null if it has none
@@ -69,6 +81,6 @@ function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, nu
 
     const job = labelValue(labels, 'job')
     const isFullyScraped = intervalsByJob.has(job) && !skippedJobs.has(job)
-    return isFullyScraped ? '' : (whyMissing ?? '')
+    return isFullyScraped ? null : whyMissing
   }
 }

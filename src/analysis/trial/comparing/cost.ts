@@ -21,13 +21,16 @@ export class CostComparison {
     const last = this.#last
     this.#last = reading
     // Skip the period if one of its readings is missing, or if samples were read in it
-    if (last === null || reading?.samplesRead !== last.samplesRead) return
+    if (last === null || reading === null) return
+    if (reading.samplesRead !== last.samplesRead) return
 
     const theirs = reading.theirs.cpuSeconds - last.theirs.cpuSeconds
-    // Prometheus has restarted, or does not show its CPU time, which is then NaN
-    if (!(theirs >= 0)) return
+    // Prometheus has restarted, or does not show its CPU time
+    if (theirs < 0 || Number.isNaN(theirs)) return
 
-    this.#periods.push({ ms: reading.atMs - last.atMs, ours: reading.ours.cpuSeconds - last.ours.cpuSeconds, theirs })
+    const ours = reading.ours.cpuSeconds - last.ours.cpuSeconds
+    this.#periods.push({ ms: reading.atMs - last.atMs, ours, theirs })
+    // Drop the oldest periods while the others still cover `measuredMsMax`
     while (this.#sum('ms') - this.#periods[0]!.ms >= measuredMsMax) this.#periods.shift()
   }
 
@@ -38,12 +41,14 @@ export class CostComparison {
   result(): TrialReport['cost'] {
     const last = this.#last
     const ms = this.#sum('ms')
-    const none = (note: string): TrialReport['cost'] => ({ figures: null, note })
-    if (last === null) return none('Measured only while both scrape the same targets and run the same rules.')
-    if (Number.isNaN(last.theirs.cpuSeconds + last.theirs.memoryBytes))
-      return none('Not measured, because /metrics of Prometheus lacks its CPU and memory.')
+    const withoutFigures = (note: string): TrialReport['cost'] => ({ figures: null, note })
+    if (last === null) return withoutFigures('Measured only while both scrape the same targets and run the same rules.')
+    if (Number.isNaN(last.theirs.cpuSeconds) || Number.isNaN(last.theirs.memoryBytes))
+      return withoutFigures('Not measured, because /metrics of Prometheus lacks its CPU and memory.')
     if (ms < measuredMsMin)
-      return none('Not measured yet: that takes a minute in which no page or comparison reads samples from Prometheus.')
+      return withoutFigures(
+        'Not measured yet: that takes a minute in which no page or comparison reads samples from Prometheus.',
+      )
 
     const usageOf = (side: 'ours' | 'theirs') => ({
       cores: (1000 * this.#sum(side)) / ms,

@@ -24,35 +24,37 @@ export type Engines = Readonly<{ ours: Evaluator; theirs: Evaluator; version: st
 export const notCompared = (detail: string): Outcome => ({ verdict: 'unknown', detail })
 
 const noData = notCompared('Neither finds any data.')
-const failed = (thrown: unknown): Outcome => notCompared(`The query failed: ${messageOf(thrown)}`)
+const filterOperators = ['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless']
+const failedOutcome = (thrown: unknown): Outcome => notCompared(`The query failed: ${messageOf(thrown)}`)
 
 /**
  * Compares the results of a query in both engines. Two empty results prove nothing, so for a quiet alert such as
  * `errors > 5` the operands are compared instead. Never rejects.
  */
 export async function compareExpression(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
-  const ofResults = await compare(query, range, engines).catch(failed)
-  if (ofResults !== null) return ofResults
+  const resultOutcome = await compare(query, range, engines).catch(failedOutcome)
+  if (resultOutcome !== null) return resultOutcome
 
-  // Any operand can show a difference. Only the first shows equality, because the others may just limit its series
-  let ofFirst: Outcome | null = null
+  // Any operand can show a difference. Only the first can show equality, because the others may be mere filters.
+  let firstOperandOutcome: Outcome | null = null
   for (const operand of filteredOperands(readExpression(query, engines.features).expr)) {
     const outcome = await compareExpression(printExpr(operand), range, engines)
     if (isDifference(outcome)) return outcome
-    ofFirst ??= outcome
+    firstOperandOutcome ??= outcome
   }
-  if (ofFirst?.verdict !== 'equal') return ofFirst ?? noData
-  return { ...ofFirst, detail: 'Neither has a result, and the values that it filters are equal.' }
+  if (firstOperandOutcome === null) return noData
+  if (firstOperandOutcome.verdict !== 'equal') return firstOperandOutcome
+  return { ...firstOperandOutcome, detail: 'Neither has a result, and the values that it filters are equal.' }
 }
 
 /** Like `compareExpression`, but two empty results count as not compared. */
 export async function compareResults(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
-  return (await compare(query, range, engines).catch(failed)) ?? noData
+  return (await compare(query, range, engines).catch(failedOutcome)) ?? noData
 }
 
 /** Null if both results are empty. */
 async function compare(query: string, range: QueryRange, engines: Engines): Promise<Outcome | null> {
-  // Ours runs first, so that Prometheus does not evaluate what is beyond the bounds of a trial
+  // Promhive's engine runs first. If it refuses a query as too large for a trial, Prometheus is spared that query.
   let ours: Points
   try {
     ours = pointsOf(await engines.ours(query, range))
@@ -73,16 +75,16 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
   if (difference === null) return ours.size === 0 ? null : { verdict: 'equal', detail: '', series: ours.size }
 
   // If a second evaluation differs from the first, the samples have changed
-  if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null)
-    return notCompared('Its samples were still arriving.')
+  const oursAgain = pointsOf(await engines.ours(query, range))
+  if (firstDifference(ours, oursAgain) !== null) return notCompared('Its samples were still arriving.')
 
-  const known =
-    (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
-  const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
+  const rounding = await explainByRounding(expr, range, engines).catch(() => null)
+  const explanation = rounding ?? (await explainByKnownChange(expr, range, engines))
+  const detail = explanation === null ? difference.text : `${explanation.detail} ${difference.text}`
   return {
-    verdict: known?.verdict ?? 'different',
+    verdict: explanation?.verdict ?? 'different',
     detail,
-    ...(known?.remedy !== undefined && { remedy: known.remedy }),
+    ...(explanation?.remedy !== undefined && { remedy: explanation.remedy }),
     series: Math.max(ours.size, theirs.size),
     links: resultLinks(query, difference.timeMs),
   }
@@ -91,7 +93,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
 /** For a comparison or set operation such as `errors > 5`, the operands that read series. */
 function filteredOperands(expr: Expr): Expr[] {
   if (expr.kind === 'paren') return filteredOperands(expr.expr)
-  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op)) return []
+  if (expr.kind !== 'binary' || !filterOperators.includes(expr.op)) return []
   return [expr.left, expr.right].filter((side) => selectorsOf(side).length > 0)
 }
 
@@ -100,19 +102,22 @@ function filteredOperands(expr: Expr): Expr[] {
  * `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the result. So this looks for operands
  * that are almost, but not exactly, equal in both engines.
  */
-async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines): Promise<Outcome | null> {
+async function explainByRounding(expr: Expr, range: QueryRange, engines: Engines): Promise<Outcome | null> {
   const subtractions = (root: Expr) =>
     nodesOf(root).flatMap((node) => (node.kind === 'binary' && node.op === '-' ? [node] : []))
+  // Only the innermost operands, which contain no subtraction themselves
   const operands = subtractions(expr).flatMap(({ left, right }) =>
     [left, right].filter((side) => subtractions(side).length === 0),
   )
 
+  // By default, `firstDifference` ignores the last digits
+  const isExactlyEqual = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
   let isRounded = false
   for (const query of new Set(operands.map((operand) => printExpr(operand)))) {
     const ours = pointsOf(await engines.ours(query, range))
     const theirs = pointsOf(await engines.theirs(query, range))
     if (firstDifference(ours, theirs) !== null) return null
-    isRounded ||= firstDifference(ours, theirs, (a, b) => JSON.stringify(a) === JSON.stringify(b)) !== null
+    isRounded ||= firstDifference(ours, theirs, isExactlyEqual) !== null
   }
   return isRounded ? notCompared('It subtracts values that differ only by rounding, which can magnify that.') : null
 }
@@ -122,17 +127,19 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
  * agree; null if they never do. The rewrites add up, because several changes may affect one expression. Some also move
  * the steps of the query, by `shiftMs`.
  */
-async function knownCause(
+async function explainByKnownChange(
   original: Expr,
   { startMs, endMs, stepMs }: QueryRange,
   engines: Engines,
 ): Promise<Outcome | null> {
   let expr = original
   let shiftMs = 0
-  for (const change of knownChanges.filter(({ since }) => isBefore(engines.version, ...since))) {
-    const before = printExpr(expr)
+  const laterChanges = knownChanges.filter(({ since }) => isBefore(engines.version, ...since))
+  for (const change of laterChanges) {
+    const textBefore = printExpr(expr)
     expr = rewritten(expr, change.avoid)
-    if (printExpr(expr) === before && change.shiftMs === undefined) continue
+    if (printExpr(expr) === textBefore && change.shiftMs === undefined) continue
+
     shiftMs += change.shiftMs ?? 0
     const range = { startMs: startMs + shiftMs, endMs: endMs + shiftMs, stepMs }
     if (await agreeOnValues(expr, range, engines).catch(() => false)) return change
@@ -142,18 +149,24 @@ async function knownCause(
 
 /** Whether both engines return the same series and values. For empty results, the filtered operand decides. */
 async function agreeOnValues(expr: Expr, range: QueryRange, engines: Engines): Promise<boolean> {
-  const ours = pointsOf(await engines.ours(printExpr(expr), range))
-  if (firstDifference(ours, pointsOf(await engines.theirs(printExpr(expr), range))) !== null) return false
+  const query = printExpr(expr)
+  const ours = pointsOf(await engines.ours(query, range))
+  const theirs = pointsOf(await engines.theirs(query, range))
+  if (firstDifference(ours, theirs) !== null) return false
+  if (ours.size > 0) return true
+
   const [operand] = filteredOperands(expr)
-  return ours.size > 0 || (operand !== undefined && agreeOnValues(operand, range, engines))
+  return operand !== undefined && agreeOnValues(operand, range, engines)
 }
 
 /**
- * Links to the API, because the query pages round the time, and that of the trial would read the trial's own samples.
+ * Links to both results in the API. The query pages would not show them: they round the time, and the trial's page
+ * reads the trial's own samples.
  */
 function resultLinks(query: string, timeMs: number): NonNullable<Outcome['links']> {
   const parameters = new URLSearchParams({ query, time: String(timeMs / 1000) }).toString()
-  return { ours: `${trialPath.slice(1)}/query?${parameters}`, theirs: `api/v1/query?${parameters}` }
+  const relativeTrialPath = trialPath.slice(1)
+  return { ours: `${relativeTrialPath}/query?${parameters}`, theirs: `api/v1/query?${parameters}` }
 }
 
 /** Links to the same graph on both servers. */

@@ -3,6 +3,7 @@
 // engines agree on the rewritten expression.
 import type { Outcome } from '../../../../protocols/http/trial.ts'
 import { describeChange, versionChanges, type VersionChangeId } from '../../../config/version-changes/changes.ts'
+import type { Matcher } from '../../../core/model/matcher.ts'
 import type { Expr } from '../../../promql/ast.ts'
 
 type KnownChange = Outcome &
@@ -16,51 +17,57 @@ type KnownChange = Outcome &
   }>
 
 /** The fields for a documented change between versions of Prometheus: its first version, description and remedy. */
-const changed = (id: VersionChangeId) => ({
+const documentedChange = (id: VersionChangeId) => ({
   since: versionChanges[id].since,
   verdict: 'version' as const,
   ...describeChange(id),
 })
 
+/** As a value of `since`, this makes a reason apply to all versions of Prometheus. */
+const noVersionYet = [Infinity, 0] as const
+/**
+ * These arbitrary odd numbers move the starts of ranges away from all samples and steps. The range grows by more than
+ * the steps move, so the samples at both of its edges stay within it.
+ */
+const stepShiftMs = 59
+const rangeGrowthMs = 137
+
+/** Adds the flag `s` to a regular expression, so that `.` matches a line break in all versions. */
+function withDotMatchingAll(matcher: Matcher): Matcher {
+  const isRegex = matcher.kind === '=~' || matcher.kind === '!~'
+  return isRegex ? { ...matcher, value: `(?s:${matcher.value})` } : matcher
+}
+
 export const knownChanges: readonly KnownChange[] = [
   {
-    // Applies to all versions. The rewrite removes the selection, so that all ranked series are compared.
-    since: [Infinity, 0],
+    since: noVersionYet,
     verdict: 'unknown',
     detail: 'Both rank the same values, but select other series. PromQL leaves the choice among equal values open.',
-    avoid: (node) =>
-      node.kind === 'aggregate' && ['topk', 'bottomk', 'limitk'].includes(node.op)
-        ? { kind: 'paren', span: node.span, expr: node.expr }
-        : node,
+    // The rewrite removes the selection, so that all ranked series are compared
+    avoid(node) {
+      if (node.kind !== 'aggregate' || !['topk', 'bottomk', 'limitk'].includes(node.op)) return node
+      return { kind: 'paren', span: node.span, expr: node.expr }
+    },
   },
   {
-    ...changed('openRanges'),
-    // Since Prometheus 3, a range excludes a sample exactly at its start. These arbitrary odd numbers of milliseconds
-    // move the starts away from all samples and steps, and keep the samples at both edges within the range
-    shiftMs: 59,
+    ...documentedChange('openRanges'),
+    // Since Prometheus 3, a range excludes a sample exactly at its start
+    shiftMs: stepShiftMs,
     avoid(node) {
       if ((node.kind !== 'matrix' && node.kind !== 'subquery') || node.range.kind !== 'constant') return node
-      const ms = node.range.ms + 137
+      const ms = node.range.ms + rangeGrowthMs
       return { ...node, range: { ...node.range, ms, seconds: ms / 1000, isDuration: true } }
     },
   },
   {
-    ...changed('lineBreaks'),
-    // Since Prometheus 3, `.` also matches a line break. The flag `s` makes all versions do so
-    avoid: (node) =>
-      node.kind === 'selector'
-        ? {
-            ...node,
-            matchers: node.matchers.map((one) =>
-              one.kind.endsWith('~') ? { ...one, value: `(?s:${one.value})` } : one,
-            ),
-          }
-        : node,
+    ...documentedChange('lineBreaks'),
+    // Since Prometheus 3, `.` also matches a line break.
+    avoid: (node) => (node.kind === 'selector' ? { ...node, matchers: node.matchers.map(withDotMatchingAll) } : node),
   },
   {
-    ...changed('extrapolation'),
-    // Versions differ in how `rate` and `increase` extrapolate to the time at which a counter was 0. `delta` lacks that
-    // step. It ignores resets, so `resets` is added to compare those too
+    ...documentedChange('extrapolation'),
+    // Versions differ in how `rate` and `increase` extrapolate to the time at which a counter was 0. The rewrite uses
+    // `delta`, which lacks that step. `delta` also ignores counter resets, so `resets` is added to compare them too.
     avoid(node) {
       if (node.kind !== 'call' || !['rate', 'increase'].includes(node.func)) return node
       const { span } = node
@@ -77,9 +84,9 @@ export const knownChanges: readonly KnownChange[] = [
 
 /** Applies a change to all nodes, from the leaves up. */
 export function rewritten(node: Expr, change: (node: Expr) => Expr): Expr {
-  const below = (child: Expr): Expr => rewritten(child, change)
-  if (node.kind === 'call') return change({ ...node, args: node.args.map(below) })
-  if (node.kind === 'binary') return change({ ...node, left: below(node.left), right: below(node.right) })
-  if (node.kind === 'matrix') return change({ ...node, selector: below(node.selector) as typeof node.selector })
-  return change('expr' in node ? { ...node, expr: below(node.expr) } : node)
+  const rewriteChild = (child: Expr): Expr => rewritten(child, change)
+  if (node.kind === 'call') return change({ ...node, args: node.args.map(rewriteChild) })
+  if (node.kind === 'binary') return change({ ...node, left: rewriteChild(node.left), right: rewriteChild(node.right) })
+  if (node.kind === 'matrix') return change({ ...node, selector: rewriteChild(node.selector) as typeof node.selector })
+  return change('expr' in node ? { ...node, expr: rewriteChild(node.expr) } : node)
 }

@@ -12,21 +12,25 @@ import type { QueryRange } from './expressions.ts'
 /** `problem` says why there is no query to compare. */
 export type NamedQuery = Readonly<{ name: string; query: string; range: QueryRange; problem?: string }>
 
+/** Matches `label_values(label)` and `label_values(selector, label)`. */
+const labelValuesQuery = /^label_values\((?:(.+),)?\s*(\w+)\s*\)$/s
+
 export async function panelQueries(
   dashboard: DashboardData,
   range: QueryRange,
   prometheus: Pick<Prometheus, 'labelValues'>,
 ): Promise<NamedQuery[]> {
   const values = timeVariables(range, parseDuration(dashboard.scrapeInterval).ms)
-  const filled = (text: string): string =>
+  const fillVariables = (text: string): string =>
     text.replace(
       variableReference,
-      // Each of the three syntaxes for a variable has its name in another group
-      (whole, a?: string, b?: string, _format?: string, c?: string) => values.get((a ?? b ?? c)!) ?? whole,
+      // The groups have the name in `$name`, in `[[name:format]]` and in `${name}`
+      (reference, plainName?: string, bracketedName?: string, _format?: string, bracedName?: string) =>
+        values.get((plainName ?? bracketedName ?? bracedName)!) ?? reference,
     )
 
   for (const variable of dashboard.variables) {
-    const value = await valueOf({ ...variable, query: filled(variable.query) }, range, prometheus)
+    const value = await chooseValue({ ...variable, query: fillVariables(variable.query) }, range, prometheus)
     // The value goes into a PromQL string, so its backslashes are doubled
     if (value !== undefined) values.set(variable.name, value.replaceAll('\\', '\\\\'))
   }
@@ -37,10 +41,10 @@ export async function panelQueries(
     if (queries.length === 0 && missing !== '')
       return [{ name, query: '', range, problem: 'The panel has no query for Prometheus.' }]
     return queries.map(({ ref, expr, isRange }) => {
-      const query = filled(expr)
+      const query = fillVariables(expr)
       // A variable whose reference is still in the query has got no value
-      const unresolved = dashboard.variables.find((one) =>
-        query.matchAll(variableReference).some((found) => found.includes(one.name)),
+      const unresolved = dashboard.variables.find((variable) =>
+        query.matchAll(variableReference).some((groups) => groups.includes(variable.name)),
       )
       return {
         name: queries.length > 1 ? `${name} (${ref})` : name,
@@ -60,31 +64,32 @@ function timeVariables({ startMs, endMs, stepMs }: QueryRange, scrapeIntervalMs:
     __range: endMs - startMs,
   }
   const values = new Map(Object.entries({ __from: String(startMs), __to: String(endMs) }))
-  for (const [name, ms] of Object.entries(lengths))
-    values
-      .set(name, printDuration(ms))
-      .set(`${name}_ms`, String(ms))
-      .set(`${name}_s`, String(ms / 1000))
+  for (const [name, ms] of Object.entries(lengths)) {
+    values.set(name, printDuration(ms))
+    values.set(`${name}_ms`, String(ms))
+    values.set(`${name}_s`, String(ms / 1000))
+  }
   return values
 }
 
 /** Chooses a value for a variable; undefined if none is found. */
-async function valueOf(
+async function chooseValue(
   { kind, query, pattern, current, options, hasAll, allValue }: VariableData,
   { startMs, endMs }: QueryRange,
   prometheus: Pick<Prometheus, 'labelValues'>,
 ): Promise<string | undefined> {
+  // `current` has the values that were selected when the dashboard was saved
   if (kind === 'constant' || kind === 'text') return current[0] || query
 
   // Values such as `$__all` are placeholders of Grafana
   const saved = [...current, ...options.map(({ value }) => value)].find(
     (value) => value !== '' && !value.startsWith('$__'),
   )
-  const all = hasAll ? allValue || '.*' : undefined
+  const valueForAll = hasAll ? allValue || '.*' : undefined
 
   // Only `label_values` queries are run. The saved value is preferred if Prometheus still has it
-  const [, selector, label] = /^label_values\((?:(.+),)?\s*(\w+)\s*\)$/s.exec(query.trim()) ?? []
-  if (label === undefined) return saved ?? all
+  const [, selector, label] = labelValuesQuery.exec(query.trim()) ?? []
+  if (label === undefined) return saved ?? valueForAll
 
   const parameters = {
     start: String(startMs / 1000),
@@ -93,7 +98,7 @@ async function valueOf(
   }
   const found = await prometheus.labelValues(label, parameters).catch(() => null)
   // The variable's filter (`pattern`) is not applied here, so a found value is then the last resort
-  if (found === null || pattern !== '') return saved ?? all ?? found?.[0]
+  if (found === null || pattern !== '') return saved ?? valueForAll ?? found?.[0]
   // Dashboards for several clusters also work without such a label, because the empty value matches
   return found.find((value) => value === saved) ?? found[0] ?? ''
 }

@@ -10,8 +10,8 @@ import type { Selector } from '../../../alerting/rules/selectors/stored-series.t
 
 /**
  * The selectors of each query, preceded by those of the recording rules that it reads. In a trial, such a rule also
- * reads samples that Prometheus stored before the trial began. Its output would thus hide for as long as its range
- * lasts that Promhive lacks one of its inputs.
+ * reads samples that Prometheus stored before the trial began. If Promhive lacked one of its inputs, the rule's output
+ * would not show that until its range had passed.
  */
 export function selectorsByQuery(
   queries: readonly string[],
@@ -25,35 +25,36 @@ export function selectorsByQuery(
     visited.add(query)
 
     const { expr } = parseExpr(query, allFeatures)
-    const own = expr === null ? [] : selectorsOf(expr).map(({ matchers }) => matchers)
-    const inputs = own
+    const selectors = expr === null ? [] : selectorsOf(expr).map(({ matchers }) => matchers)
+    const inputs = selectors
       .flatMap((matchers) => byName.get(exactName(matchers)) ?? [])
       .flatMap((rule) => collect(rule.query, visited))
     // Metrics such as ALERTS are left out, because they have series only while something is wrong
-    return [...inputs, ...own.filter((matchers) => !usuallyEmpty.has(exactName(matchers)))]
+    return [...inputs, ...selectors.filter((matchers) => !usuallyEmpty.has(exactName(matchers)))]
   }
   return new Map(queries.map((query) => [query, collect(query, new Set())]))
 }
 
 /** A query is equal only if the engines agree, and each of its selectors finds the same series. */
-export function combinedOutcome(ofEngines: Outcome, ofSelectors: readonly Outcome[]): Outcome {
+export function combinedOutcome(engineOutcome: Outcome, selectorOutcomes: readonly Outcome[]): Outcome {
   // Both `different` and `version`, which a change between versions of Prometheus explains, are differences
-  const difference = ofSelectors.find(isDifference)
+  const difference = selectorOutcomes.find(isDifference)
   if (difference !== undefined) {
-    if (!isDifference(ofEngines)) return difference
+    if (!isDifference(engineOutcome)) return difference
     return {
-      ...ofEngines,
-      verdict: difference.verdict === 'different' ? 'different' : ofEngines.verdict,
-      detail: `${difference.detail} The engines also differ. ${ofEngines.detail}`,
-      remedy: [difference.remedy, ofEngines.remedy].join(' ').trim(),
+      ...engineOutcome,
+      verdict: difference.verdict === 'different' ? 'different' : engineOutcome.verdict,
+      detail: `${difference.detail} The engines also differ. ${engineOutcome.detail}`,
+      remedy: [difference.remedy, engineOutcome.remedy].join(' ').trim(),
     }
   }
 
-  // A counter of errors may appear only with the first error, and then under another name on each server
-  const lacksMetric = ofSelectors.some(({ series }) => series === 0)
+  // A selector without series proves nothing. A counter of errors may appear only with the first error, and then under
+  // another name on each server.
+  const lacksMetric = selectorOutcomes.some(({ series: seriesCount }) => seriesCount === 0)
   const doubt = lacksMetric
     ? 'It reads a metric that neither server stores at present.'
-    : ofSelectors.find(({ verdict }) => verdict === 'unknown')?.detail
-  if (doubt === undefined || ofEngines.verdict !== 'equal') return ofEngines
-  return { ...ofEngines, verdict: 'unknown', detail: `The engines agree. ${doubt}` }
+    : selectorOutcomes.find(({ verdict }) => verdict === 'unknown')?.detail
+  if (doubt === undefined || engineOutcome.verdict !== 'equal') return engineOutcome
+  return { ...engineOutcome, verdict: 'unknown', detail: `The engines agree. ${doubt}` }
 }

@@ -15,25 +15,27 @@ type SeriesJson = Readonly<{
 export type Points = ReadonlyMap<string, ReadonlyMap<number, unknown>>
 
 /**
- * The order of series and compensated summation change the last digits. A difference of such sums may then be almost 0
- * instead of 0.
+ * The last digits of a sum depend on the order of its series and on the method of summation. A difference of two sums
+ * may then be almost 0 instead of 0, which only an absolute limit covers.
  */
 const relativeErrorMax = 1e-10
 const absoluteErrorMax = 1e-13
+/** Below this size, rounding does not turn one whole number into another. */
+const exactIntegerMax = 1e14
 
 /** Converts the field `data` of a response. */
 export function pointsOf(data: unknown): Points {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
-  const all =
+  const allSeries =
     resultType === 'scalar' || resultType === 'string'
       ? [{ metric: {}, value: result as Point }]
       : ((result ?? []) as SeriesJson[])
 
   return new Map(
-    all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
-      const single = value ?? histogram
-      const points = single === undefined ? values.concat(histograms) : [single]
-      const byTimeMs = new Map(points.map(([seconds, one]) => [Math.round(seconds * 1000), one]))
+    allSeries.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
+      const instantPoint = value ?? histogram
+      const points = instantPoint === undefined ? values.concat(histograms) : [instantPoint]
+      const byTimeMs = new Map(points.map(([seconds, pointValue]) => [Math.round(seconds * 1000), pointValue]))
       return [printSeries(labelsFromObject(metric)), byTimeMs]
     }),
   )
@@ -46,19 +48,20 @@ export function firstDifference(
   isEqual = isSame,
 ): Readonly<{ timeMs: number; text: string }> | null {
   for (const series of new Set([...ours.keys(), ...theirs.keys()])) {
-    const own = ours.get(series)
-    const other = theirs.get(series)
-    for (const timeMs of new Set([...(own?.keys() ?? []), ...(other?.keys() ?? [])])) {
-      const a = own?.get(timeMs)
-      const b = other?.get(timeMs)
+    const ourValues = ours.get(series)
+    const theirValues = theirs.get(series)
+    const timesMs = new Set([...(ourValues?.keys() ?? []), ...(theirValues?.keys() ?? [])])
+    for (const timeMs of timesMs) {
+      const a = ourValues?.get(timeMs)
+      const b = theirValues?.get(timeMs)
       if (!isEqual(a, b))
-        return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
+        return { timeMs, text: `${series} is ${printValue(a)} in Promhive, and ${printValue(b)} in Prometheus.` }
     }
   }
   return null
 }
 
-function shown(value: unknown): string {
+function printValue(value: unknown): string {
   if (value === undefined) return 'missing'
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
@@ -73,7 +76,6 @@ function isSame(a: unknown, b: unknown): boolean {
 
 function isClose(a: number, b: number): boolean {
   const size = Math.max(Math.abs(a), Math.abs(b))
-  // Below this size, rounding does not turn one whole number into another
-  if (Number.isInteger(a) && Number.isInteger(b) && size < 1e14) return a === b
+  if (Number.isInteger(a) && Number.isInteger(b) && size < exactIntegerMax) return a === b
   return Math.abs(a - b) <= Math.max(absoluteErrorMax, relativeErrorMax * size)
 }

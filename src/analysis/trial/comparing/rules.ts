@@ -1,6 +1,6 @@
 // Compares the results of a rule in the engines of Promhive and of the Prometheus beside it, both on the samples of
-// Prometheus. An alerting rule is quiet at almost any instant, also if it can never fire. So its earlier evaluations
-// are compared too, and the contents of ranges in which a single sample makes the difference.
+// Prometheus. An alerting rule has an empty result at almost any instant, so one instant proves little. Its earlier
+// evaluations are therefore compared too. So is the number of samples in each very short range of any rule.
 import { isDifference, type Outcome } from '../../../../protocols/http/trial.ts'
 import { atInstant } from '../engines.ts'
 import { shortRangeText, type ShortRange } from '../short-ranges.ts'
@@ -30,14 +30,18 @@ export async function compareRule(
   if (isDifference(outcome)) return outcome
 
   for (const range of shortRanges) {
-    const ofCounts = await compareResults(`count_over_time(${range.text})`, atInstant(timeMs), engines)
-    if (isDifference(ofCounts))
-      return { ...ofCounts, detail: `${shortRangeText(range)} Its number of samples differs. ${ofCounts.detail}` }
+    const countOutcome = await compareResults(`count_over_time(${range.text})`, atInstant(timeMs), engines)
+    if (isDifference(countOutcome))
+      return {
+        ...countOutcome,
+        detail: `${shortRangeText(range)} Its number of samples differs. ${countOutcome.detail}`,
+      }
   }
 
   const evaluations = Math.min(earlierEvaluationsMax, Math.floor(earlierMs / intervalMs))
   if (kind === 'recording' || evaluations === 0) return outcome
+
   const earlier = { startMs: timeMs - evaluations * intervalMs, endMs: timeMs - intervalMs, stepMs: intervalMs }
-  const ofEarlier = await compareResults(query, earlier, engines)
-  return isDifference(ofEarlier) ? ofEarlier : outcome
+  const earlierOutcome = await compareResults(query, earlier, engines)
+  return isDifference(earlierOutcome) ? earlierOutcome : outcome
 }

@@ -35,7 +35,9 @@ export function impairedRules(state: ScrapingState): Set<string> {
   const impaired = new Set([...waiting, ...rulesWithoutPast(state)].map(({ name }) => name))
 
   // The loop also visits the names that it adds, so it follows chains of recording rules
-  for (const name of impaired) for (const rule of rules) if (rule.query.includes(name)) impaired.add(rule.name)
+  for (const name of impaired) {
+    for (const rule of rules) if (rule.query.includes(name)) impaired.add(rule.name)
+  }
   return impaired
 }
 
@@ -43,9 +45,13 @@ export function impairedRules(state: ScrapingState): Set<string> {
 export function whySeriesAreMissing({ facts, skipped }: ScrapingState): string | null {
   if (skipped.length > 0) return 'The trial lacks the series of the jobs in --skip-job.'
 
-  const receives =
-    ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver'].some((name) => facts.flags[name] === 'true') ||
-    featuresOf(facts.flags).some((name) => name.endsWith('-receiver')) ||
-    /^remote_read:/m.test(facts.configYaml)
-  return receives ? 'Prometheus also gets samples from other servers, which the trial lacks.' : null
+  return getsRemoteSamples(facts) ? 'Prometheus also gets samples from other servers, which the trial lacks.' : null
+}
+
+function getsRemoteSamples({ flags, configYaml }: PrometheusFacts): boolean {
+  const receiverFlags = ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver']
+  if (receiverFlags.some((name) => flags[name] === 'true')) return true
+  // Older versions turn these receivers on by --enable-feature
+  if (featuresOf(flags).some((name) => name.endsWith('-receiver'))) return true
+  return /^remote_read:/m.test(configYaml)
 }

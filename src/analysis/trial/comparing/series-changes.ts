@@ -39,13 +39,14 @@ export function withFloatBounds(labels: Labels): Labels {
   return result
 }
 
+/** Spells the names of the metric and its labels like a server without UTF-8 names. */
 function withUnderscores(labels: Labels): Labels {
   const escaped = (name: string): string => name.replace(/^\d|\W/gu, '_')
-  return labelsFrom(
-    labelPairs(labels).map(
-      ([name, value]) => [escaped(name), name === metricNameLabel ? escaped(value) : value] as const,
-    ),
-  )
+  const pairs = labelPairs(labels).map(([name, value]) => {
+    const isMetricName = name === metricNameLabel
+    return [escaped(name), isMetricName ? escaped(value) : value] as const
+  })
+  return labelsFrom(pairs)
 }
 
 /** Each function removes the effect of its change. */
@@ -57,38 +58,40 @@ const spellings = [
 
 /** Removes the effects of all changes of spelling, except one if it is given. */
 function normalized(labels: Labels, except?: VersionChangeId): Labels {
-  return spellings.reduce((result, { id, normalize }) => (id === except ? result : normalize(result)), labels)
+  let result = labels
+  for (const { id, normalize } of spellings) if (id !== except) result = normalize(result)
+  return result
 }
 
 /** Finds the version changes that explain the given series: those of a target that only one server has. */
 export function changesByMetric({ ours, theirs }: Sides<readonly CurrentSeries[]>): MetricChanges {
   const keyOf = ({ labels }: CurrentSeries): string => labelsKey(normalized(labels))
-  const ownByKey = new Map(ours.map((one) => [keyOf(one), one]))
-  const otherByKey = new Map(theirs.map((one) => [keyOf(one), one]))
+  const oursByKey = new Map(ours.map((series) => [keyOf(series), series]))
+  const theirsByKey = new Map(theirs.map((series) => [keyOf(series), series]))
 
-  // In place of a native histogram, a target sends the series of a classic one
+  // A server that does not ask for native histograms gets the series of classic ones, whose names have these suffixes
   const familyOf = ({ labels }: CurrentSeries): string =>
     metricName(withUnderscores(labels)).replace(/_(bucket|count|sum)$/, '')
   const nativeFamilies = new Set(theirs.filter(({ isHistogram }) => isHistogram).map(familyOf))
 
   const changesOf = (series: CurrentSeries): VersionChangeId[] => {
     const key = keyOf(series)
-    const own = ownByKey.get(key)
-    const other = otherByKey.get(key)
-    if (own === undefined || other === undefined)
+    const ourSeries = oursByKey.get(key)
+    const theirSeries = theirsByKey.get(key)
+    if (ourSeries === undefined || theirSeries === undefined)
       return nativeFamilies.has(familyOf(series)) ? ['nativeHistograms'] : []
     // A change is a cause if the labels still differ when all other changes are undone
     return spellings
       .map(({ id }) => id)
-      .filter((id) => !labelsEqual(normalized(own.labels, id), normalized(other.labels, id)))
+      .filter((id) => !labelsEqual(normalized(ourSeries.labels, id), normalized(theirSeries.labels, id)))
   }
 
   const found = new Map<string, MetricChange>()
   for (const [name, series] of Map.groupBy([...ours, ...theirs], ({ labels }) => metricName(labels))) {
     const changes = series.map(changesOf)
     const unexplained = series.filter((_, i) => changes[i]!.length === 0).map(({ labels }) => labelsKey(labels))
-    if (unexplained.length < series.length)
-      found.set(name, { ids: new Set(changes.flat()), unexplained: new Set(unexplained) })
+    const isAnyExplained = unexplained.length < series.length
+    if (isAnyExplained) found.set(name, { ids: new Set(changes.flat()), unexplained: new Set(unexplained) })
   }
   return found
 }

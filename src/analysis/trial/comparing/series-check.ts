@@ -39,10 +39,13 @@ export function matchSeries(
   normalize = (labels: Labels) => labels,
 ): SeriesMatch {
   const keyOf = ({ labels, isHistogram }: CurrentSeries): string => `${isHistogram} ${labelsKey(normalize(labels))}`
-  const ownKeys = new Set(ours.map(keyOf))
-  const otherKeys = new Set(theirs.map(keyOf))
-  const { common = [], other = [] } = Object.groupBy(theirs, (one) => (ownKeys.has(keyOf(one)) ? 'common' : 'other'))
-  return { common, ours: ours.filter((one) => !otherKeys.has(keyOf(one))), theirs: other }
+  const ourKeys = new Set(ours.map(keyOf))
+  const theirKeys = new Set(theirs.map(keyOf))
+  const { common = [], onlyTheirs = [] } = Object.groupBy(theirs, (series) =>
+    ourKeys.has(keyOf(series)) ? 'common' : 'onlyTheirs',
+  )
+  const onlyOurs = ours.filter((series) => !theirKeys.has(keyOf(series)))
+  return { common, ours: onlyOurs, theirs: onlyTheirs }
 }
 
 export class SeriesCheck {
@@ -58,22 +61,25 @@ export class SeriesCheck {
       ...match.ours.map(({ labels }) => context.doubt(labels, 'ours')),
     ]
     const undoubted = unmatched.filter((_, i) => doubts[i] === null)
-    const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean =>
-      timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
+    const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean => {
+      const previousSampleMs = this.#suspects.get(labelsKey(labels))
+      return previousSampleMs !== undefined && timeMs > previousSampleMs
+    }
     const lasting = undoubted.filter(hasLasted)
 
     // The verdict is put off for new suspects, and while a target or rule is not ready to be compared (`waiting`)
     const isFirstSight = undoubted.length > 0 && this.#suspects.size === 0
-    if (isFirstSight || (lasting.length === 0 && doubts.includes(waiting))) {
-      this.#suspects = suspectsOf(unmatched)
-      return 2 * largest(unmatched.map(({ labels }) => context.intervalMs(labels))) + marginMs
+    const isTooEarly = lasting.length === 0 && doubts.includes(waiting)
+    if (isFirstSight || isTooEarly) {
+      this.#suspects = chooseSuspects(unmatched)
+      const longestIntervalMs = largest(unmatched.map(({ labels }) => context.intervalMs(labels)))
+      return 2 * longestIntervalMs + marginMs
     }
 
-    const outcome =
-      lasting.length > 0
-        ? difference(match, lasting, context)
-        : (doubts.find((one) => one !== null) ?? agreement(match))
-    this.outcome = { ...outcome, atMs, series: match.common.length + Math.max(match.ours.length, match.theirs.length) }
+    const firstDoubt = doubts.find((doubt) => doubt !== null)
+    const outcome = lasting.length > 0 ? difference(match, lasting, context) : (firstDoubt ?? agreement(match))
+    const seriesCount = match.common.length + Math.max(match.ours.length, match.theirs.length)
+    this.outcome = { ...outcome, atMs, series: seriesCount }
     this.#suspects = new Map()
     return null
   }
@@ -83,16 +89,17 @@ export class SeriesCheck {
  * Chooses the suspects to track: the newest series of every metric, so that many ended or harmless series of one metric
  * do not hide another.
  */
-function suspectsOf(all: readonly CurrentSeries[]): Map<string, number> {
-  const byMetric = Map.groupBy(all, ({ labels }) => metricName(labels))
-  const countEach = Math.ceil(suspectsMax / byMetric.size)
+function chooseSuspects(seriesList: readonly CurrentSeries[]): Map<string, number> {
+  const byMetric = Map.groupBy(seriesList, ({ labels }) => metricName(labels))
+  const countPerMetric = Math.ceil(suspectsMax / byMetric.size)
   const chosen = byMetric
     .values()
-    .flatMap((series) => series.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, countEach))
+    .flatMap((series) => series.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, countPerMetric))
   return new Map(chosen.map(({ labels, timeMs }) => [labelsKey(labels), timeMs]))
 }
 
-const namesOf = (all: readonly CurrentSeries[]): Set<string> => new Set(all.map(({ labels }) => metricName(labels)))
+const namesOf = (seriesList: readonly CurrentSeries[]): Set<string> =>
+  new Set(seriesList.map(({ labels }) => metricName(labels)))
 
 /** The outcome if no mismatch has lasted: equal, unless the servers share no series of some metric. */
 function agreement({ common, ours, theirs }: SeriesMatch): Outcome {
@@ -112,22 +119,35 @@ function difference(match: SeriesMatch, lasting: readonly CurrentSeries[], conte
 
   // Most targets differ in the spelling of `le`, which rarely matters, so other series are the better examples
   const renamed = lasting.filter(({ labels }) => context.changes(labels).some((id) => id !== 'bounds'))
-  const examples = new Set([unexplained, renamed, lasting].find(({ length }) => length > 0))
-  const findings = [...sideText('Prometheus', match.theirs, examples), ...sideText('Promhive', match.ours, examples)]
+  const candidatesByPreference = [unexplained, renamed, lasting]
+  const examples = new Set(candidatesByPreference.find((candidates) => candidates.length > 0))
+  const findings = [
+    ...describeSide('Prometheus', match.theirs, examples),
+    ...describeSide('Promhive', match.ours, examples),
+  ]
+  const generalRemedies = unexplained.length > 0 ? [remedies.stored] : []
 
   return {
     verdict: unexplained.length > 0 ? 'different' : 'version',
     detail: [...findings, ...changes.map(({ detail }) => detail)].join(' '),
-    remedy: [...(unexplained.length > 0 ? [remedies.stored] : []), ...changes.map(({ remedy }) => remedy)].join(' '),
+    remedy: [...generalRemedies, ...changes.map(({ remedy }) => remedy)].join(' '),
   }
 }
 
-function sideText(server: string, all: readonly CurrentSeries[], examples: ReadonlySet<CurrentSeries>): string[] {
-  const shown = all.filter((one) => examples.has(one)).toSorted((a, b) => compareLabels(a.labels, b.labels))
+/** A sentence about the series that only this server has; no sentence if none of them is among the examples. */
+function describeSide(
+  server: string,
+  seriesList: readonly CurrentSeries[],
+  examples: ReadonlySet<CurrentSeries>,
+): string[] {
+  const shown = seriesList
+    .filter((series) => examples.has(series))
+    .toSorted((a, b) => compareLabels(a.labels, b.labels))
   if (shown.length === 0) return []
 
   const first = printSeries(shown[0]!.labels)
   const otherNames = [...namesOf(shown)].slice(1, namesMax)
-  const series = all.length === 1 ? first : `${all.length} series, such as ${[first, ...otherNames].join(', ')}`
+  const series =
+    seriesList.length === 1 ? first : `${seriesList.length} series, such as ${[first, ...otherNames].join(', ')}`
   return [`Only ${server} has ${series}.`]
 }

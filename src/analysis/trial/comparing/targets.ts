@@ -1,5 +1,5 @@
-// For a trial, which runs Promhive beside a Prometheus: compares the targets of Promhive (`ours`, `own`) and Prometheus
-// (`theirs`, `other`), and the number of series in their scrapes. The servers discover and scrape at different moments,
+// For a trial, which runs Promhive beside a Prometheus: compares the targets of Promhive (`ours`) and Prometheus
+// (`theirs`), and the number of series in their scrapes. The servers discover and scrape at different moments,
 // so a mismatch counts only if it lasts.
 import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../../protocols/http/trial.ts'
@@ -32,8 +32,8 @@ export type Scraping = Readonly<{ targets: readonly ScrapedTarget[]; counts: Poi
  */
 export type TargetPair = Readonly<{
   name: string
-  own: ScrapedTarget | undefined
-  other: ScrapedTarget | undefined
+  ours: ScrapedTarget | undefined
+  theirs: ScrapedTarget | undefined
   isSettled: boolean
 }>
 /** When a mismatch was first seen and, if it concerns the number of series, each server's recent numbers. */
@@ -45,7 +45,7 @@ const discoveryMs = 10_000
 const refreshMs = 300_000
 /** The least and the most checks from which the variation of a series count is estimated. */
 const checksMin = 3
-const checksKept = 5
+const checksMax = 5
 const waiting = notCompared('Waits for further scrapes.')
 
 export class TargetComparison {
@@ -60,59 +60,60 @@ export class TargetComparison {
    * that of Prometheus.
    */
   check(ours: Scraping, theirs: Scraping, version: string, nowMs: number): Comparison[] {
-    const firstMs = (this.#firstMs ??= nowMs)
+    this.#firstMs ??= nowMs
+    const firstMs = this.#firstMs
+
     // A mismatch is forgotten unless this check tracks it again
-    const before = this.#mismatches
+    const previousMismatches = this.#mismatches
     this.#mismatches = new Map()
     const track = (key: string): Mismatch => {
-      const mismatch = before.get(key) ?? { sinceMs: nowMs, ours: [], theirs: [] }
+      const mismatch = previousMismatches.get(key) ?? { sinceMs: nowMs, ours: [], theirs: [] }
       this.#mismatches.set(key, mismatch)
       return mismatch
     }
 
     this.pairs = []
-    const ownByKey = byKey(ours)
-    const otherByKey = byKey(theirs)
-    return [...new Map([...ownByKey, ...otherByKey])].flatMap(
-      ([key, { scrapePool, labels, scrapeInterval }]): Comparison[] => {
-        const own = ownByKey.get(key)
-        const other = otherByKey.get(key)
-        const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
-        const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
+    const oursByKey = byKey(ours)
+    const theirsByKey = byKey(theirs)
+    const allByKey = new Map([...oursByKey, ...theirsByKey])
+    const comparisons: Comparison[] = []
+    for (const [key, { scrapePool, labels, scrapeInterval }] of allByKey) {
+      const ourTarget = oursByKey.get(key)
+      const theirTarget = theirsByKey.get(key)
+      const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
+      const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
 
-        const outcome = compareTarget(own, other, version)
-        if (outcome.verdict !== 'equal') {
-          // The health is part of the key, so that a change of it begins a new mismatch
-          const { sinceMs } = track(`${key} ${own?.health} ${other?.health}`)
-          // After the first check, one server may see a target come or go a whole refresh before the other
-          const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
-          const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
-          this.pairs.push({ name, own, other, isSettled: hasLasted && outcome !== waiting })
-          return [
-            {
-              subject: 'target',
-              name,
-              ...(hasLasted ? { ...outcome, links: { ours: 'targets', theirs: 'targets' } } : waiting),
-            },
-          ]
-        }
-        this.pairs.push({ name, own, other, isSettled: true })
+      const outcome = compareTarget(ourTarget, theirTarget, version)
+      if (outcome.verdict !== 'equal') {
+        // The health is part of the key, so that a change of it begins a new mismatch
+        const { sinceMs } = track(`${key} ${ourTarget?.health} ${theirTarget?.health}`)
+        // After the first check, one server may see a target come or go a whole refresh before the other
+        const awaitsRefresh = (ourTarget === undefined || theirTarget === undefined) && sinceMs > firstMs
+        const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
+        this.pairs.push({ name, ours: ourTarget, theirs: theirTarget, isSettled: hasLasted && outcome !== waiting })
 
-        const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
-        // The value of the series' only point; NaN if the series is missing
-        const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
-        const ofCounts =
-          own!.health === 'down'
-            ? notCompared('The target is down for both.')
-            : compareCounts(countIn(ours), countIn(theirs), { series, nowMs, settleMs, track: () => track(key) })
+        const reported = hasLasted ? { ...outcome, links: { ours: 'targets', theirs: 'targets' } } : waiting
+        comparisons.push({ subject: 'target', name, ...reported })
+        continue
+      }
+      this.pairs.push({ name, ours: ourTarget, theirs: theirTarget, isSettled: true })
 
-        return [
-          { subject: 'target', name, ...outcome },
-          { subject: 'series', name, ...ofCounts },
-        ]
-      },
-    )
+      const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
+      const context = { series, nowMs, settleMs, track: () => track(key) }
+      const countOutcome =
+        ourTarget!.health === 'down'
+          ? notCompared('The target is down for both.')
+          : compareCounts(countIn(ours, series), countIn(theirs, series), context)
+      comparisons.push({ subject: 'target', name, ...outcome }, { subject: 'series', name, ...countOutcome })
+    }
+    return comparisons
   }
+}
+
+/** The value of a series of `seriesCountMetric`, which has one point; NaN if the series is missing. */
+function countIn({ counts }: Scraping, series: string): number {
+  const [value] = counts.get(series)?.values() ?? []
+  return Number(value)
 }
 
 type CountContext = Readonly<{
@@ -127,32 +128,36 @@ type CountContext = Readonly<{
 
 /** Compares the numbers of series in a target's last scrapes. A count is NaN if its server has none yet. */
 function compareCounts(
-  ownCount: number,
-  otherCount: number,
+  ourCount: number,
+  theirCount: number,
   { series, nowMs, settleMs, track }: CountContext,
 ): Outcome {
-  if (Number.isNaN(ownCount + otherCount)) return waiting
-  if (ownCount === otherCount) return { verdict: 'equal', detail: `${ownCount} series`, series: ownCount }
+  if (Number.isNaN(ourCount) || Number.isNaN(theirCount)) return waiting
+  if (ourCount === theirCount) return { verdict: 'equal', detail: `${ourCount} series`, series: ourCount }
 
-  const seen = track()
-  remember(seen.ours, ownCount)
-  remember(seen.theirs, otherCount)
-  if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < checksMin) return waiting
+  const mismatch = track()
+  remember(mismatch.ours, ourCount)
+  remember(mismatch.theirs, theirCount)
+  if (nowMs - mismatch.sinceMs <= settleMs || mismatch.ours.length < checksMin) return waiting
 
   // The servers must differ by clearly more than the count varies on either of them
-  const variation = Math.max(largest(seen.ours) - smallest(seen.ours), largest(seen.theirs) - smallest(seen.theirs))
-  if (Math.abs(ownCount - otherCount) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
+  const variation = Math.max(
+    largest(mismatch.ours) - smallest(mismatch.ours),
+    largest(mismatch.theirs) - smallest(mismatch.theirs),
+  )
+  if (Math.abs(ourCount - theirCount) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
 
   return {
     verdict: 'different',
-    detail: `${ownCount} series in Promhive, and ${otherCount} in Prometheus.`,
-    series: Math.max(ownCount, otherCount),
+    detail: `${ourCount} series in Promhive, and ${theirCount} in Prometheus.`,
+    series: Math.max(ourCount, theirCount),
     links: graphLinks(series),
   }
 }
 
 function remember(recentCounts: number[], count: number): void {
-  if (recentCounts.push(count) > checksKept) recentCounts.shift()
+  recentCounts.push(count)
+  if (recentCounts.length > checksMax) recentCounts.shift()
 }
 
 /** Targets with the same pool and labels are numbered in the order of their URLs. */
@@ -160,34 +165,41 @@ function byKey({ targets }: Scraping): Map<string, ScrapedTarget> {
   const keyOf = ({ scrapePool, labels }: ActiveTarget): string =>
     `${scrapePool} ${labelsKey(withoutDefaultPort(labels))}`
   const sorted = targets.toSorted((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
-  return new Map(
-    Map.groupBy(sorted, keyOf)
-      .entries()
-      .flatMap(([key, alike]) => alike.map((one, i) => [`${key} ${i}`, one] as const)),
-  )
+  const numbered = new Map<string, ScrapedTarget>()
+  for (const [key, alike] of Map.groupBy(sorted, keyOf)) {
+    for (const [i, target] of alike.entries()) numbered.set(`${key} ${i}`, target)
+  }
+  return numbered
 }
 
-function compareTarget(own: ScrapedTarget | undefined, other: ActiveTarget | undefined, version: string): Outcome {
+function compareTarget(
+  ourTarget: ScrapedTarget | undefined,
+  theirTarget: ActiveTarget | undefined,
+  version: string,
+): Outcome {
   const differs = (detail: string): Outcome => ({ verdict: 'different', detail })
   // If Prometheus is older than a known change of behaviour, its version explains the mismatch
-  const changed = (id: VersionChangeId, detail: string): Outcome => {
+  const differsByVersion = (id: VersionChangeId, detail: string): Outcome => {
     const change = describeChange(id)
     return predates(version, id)
       ? { ...change, verdict: 'version', detail: `${change.detail} ${detail}` }
       : differs(detail)
   }
 
-  if (own === undefined || other === undefined)
-    return differs(`Only ${own ? 'Promhive' : 'Prometheus'} has the target ${printLabels((own ?? other)!.labels)}.`)
-  if (own.health === 'unknown' || other.health === 'unknown') return waiting
-  if (own.health !== other.health) {
-    const detail = `It is ${own.health} in Promhive, and ${other.health} in Prometheus: ${own.lastError || other.lastError}`
-    return own.lacksContentType ? changed('contentType', detail) : differs(detail)
+  if (ourTarget === undefined) return differs(`Only Prometheus has the target ${printLabels(theirTarget!.labels)}.`)
+  if (theirTarget === undefined) return differs(`Only Promhive has the target ${printLabels(ourTarget.labels)}.`)
+  if (ourTarget.health === 'unknown' || theirTarget.health === 'unknown') return waiting
+  if (ourTarget.health !== theirTarget.health) {
+    const error = ourTarget.lastError || theirTarget.lastError
+    const detail = `It is ${ourTarget.health} in Promhive, and ${theirTarget.health} in Prometheus: ${error}`
+    return ourTarget.lacksContentType ? differsByVersion('contentType', detail) : differs(detail)
   }
   // The targets have the same key, so their labels can differ only in a default port (:80 or :443)
-  if (!labelsEqual(own.labels, other.labels))
-    return changed('defaultPort', `Promhive has the instance ${labelValue(own.labels, 'instance')}.`)
-  if (parseDuration(own.scrapeInterval).ms !== parseDuration(other.scrapeInterval).ms)
-    return differs(`Its interval is ${own.scrapeInterval} in Promhive, and ${other.scrapeInterval} in Prometheus.`)
-  return { verdict: 'equal', detail: own.health }
+  if (!labelsEqual(ourTarget.labels, theirTarget.labels))
+    return differsByVersion('defaultPort', `Promhive has the instance ${labelValue(ourTarget.labels, 'instance')}.`)
+  if (parseDuration(ourTarget.scrapeInterval).ms !== parseDuration(theirTarget.scrapeInterval).ms)
+    return differs(
+      `Its interval is ${ourTarget.scrapeInterval} in Promhive, and ${theirTarget.scrapeInterval} in Prometheus.`,
+    )
+  return { verdict: 'equal', detail: ourTarget.health }
 }

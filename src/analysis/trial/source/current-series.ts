@@ -17,6 +17,7 @@ export type SeriesSources = Readonly<{
 
 /** Reads reach this far into the future, because the clock of Prometheus or of a target may be ahead. */
 const aheadMs = 600_000
+const noLimit = 0
 
 export async function readCurrentSeries(
   matchers: readonly Matcher[],
@@ -27,14 +28,15 @@ export async function readCurrentSeries(
   const range = { startMs: nowMs - windowMs, endMs: nowMs + aheadMs }
   const theirs = await samples.read({ ...range, matchers }, signal)
   // `latest` returns several parts, in columns. `isCheck` keeps the read from counting as a use of these metrics.
-  const ours = await ownSeries().latest({ ...range, matchers: [matchers], limit: 0, isCheck: true }, new Read(signal))
+  const request = { ...range, matchers: [matchers], limit: noLimit, isCheck: true }
+  const ours = await ownSeries().latest(request, new Read(signal))
 
   return {
     ours: ours.flatMap(({ labels, times, histograms }) =>
-      labels.map((one, i) => ({ labels: one, timeMs: times[i]!, isHistogram: Boolean(histograms?.[i]) })),
+      labels.map((series, i) => ({ labels: series, timeMs: times[i]!, isHistogram: Boolean(histograms?.[i]) })),
     ),
     theirs: theirs
-      .filter((one) => !hasEnded(one))
+      .filter((series) => !hasEnded(series))
       .map(({ labels, times, histograms }) => ({
         labels,
         timeMs: times.at(-1)!,

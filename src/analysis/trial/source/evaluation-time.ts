@@ -1,8 +1,10 @@
-// Finds a timestamp at which Prometheus has evaluated a rule group. The samples that a group writes are whole intervals
-// apart from its evaluations, so only at such a timestamp do they lie on the edge of a range. Prometheus 3 leaves out
-// the sample at the start, so that `rate(recorded[1m])` with an interval of a minute finds nothing.
+// Finds a timestamp at which Prometheus has evaluated a rule group, so that a trial can compare the group's rules at
+// that very time. Some differences show only then, because the group's own samples then lie exactly on the edges of a
+// range. For example, with an interval of a minute, `rate(recorded[1m])` has two samples in Prometheus 2. Prometheus 3
+// and Promhive leave out the sample at the start, and have no result.
 //
-// The API only says when an evaluation began, a little after its timestamp. So that is read from the group's samples.
+// The API only says when an evaluation began, which is a little after its timestamp. So the timestamp is read from the
+// samples that the group has written.
 import type { RuleGroupStatus, RuleStatus } from '../../../../protocols/bus/status.ts'
 import type { Prometheus } from './prometheus.ts'
 
@@ -19,10 +21,12 @@ export async function evaluationTimeOf(
 
   for (const selector of new Set(rules.flatMap(writtenSeries))) {
     const parameters = { query: `max(timestamp(${selector}))`, time: String(lastEvaluationMs / 1000) }
-    const [newest] = (await prometheus.get<Vector>('query', parameters)).result
+    const { result } = await prometheus.get<Vector>('query', parameters)
+    const [newest] = result
     if (newest === undefined) continue
 
-    const timeMs = Math.round(Number(newest.value[1]) * 1000)
+    const [, timestampSeconds] = newest.value
+    const timeMs = Math.round(Number(timestampSeconds) * 1000)
     // Move by whole intervals to the last evaluation up to `untilMs`
     return timeMs + Math.floor((untilMs - timeMs) / intervalMs) * intervalMs
   }

@@ -7,10 +7,7 @@ import type { HttpClient } from '../../../core/ports/http.ts'
 import { pause } from '../../../core/ports/pause.ts'
 
 const concurrencyMax = 2
-/**
- * After a response that takes this long or reports overload, all requests pause for as long as it took: at least for
- * this time, and at most for `pauseMsMax`.
- */
+/** A response that takes this long is slow. It is also the shortest pause. */
 const slowMs = 2_000
 const pauseMsMax = 30_000
 
@@ -32,9 +29,10 @@ export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs
         isOverloaded = response.status === 429 || response.status === 503
         return response
       } finally {
-        const tookMs = Math.max(clock.monotonicMs() - startMs, isOverloaded ? slowMs : 0)
-        if (tookMs >= slowMs) {
-          const pauseMs = Math.min(tookMs, pauseMsMax)
+        const tookMs = clock.monotonicMs() - startMs
+        if (isOverloaded || tookMs >= slowMs) {
+          // All requests pause for about as long as this one took
+          const pauseMs = Math.min(Math.max(tookMs, slowMs), pauseMsMax)
           resumeMs = Math.max(resumeMs, clock.monotonicMs() + pauseMs)
           onPause(pauseMs)
         }

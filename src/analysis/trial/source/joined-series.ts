@@ -34,10 +34,11 @@ function bySeries<T extends Readonly<{ labels: Labels }>>(parts: readonly T[]): 
 function columnsOf(parts: readonly SeriesColumns[]): SampleColumns {
   const columns = new SampleColumns()
   for (const { times, values, histograms } of parts) {
-    const at = columns.length
+    const offset = columns.length
     for (let i = 0; i < times.length; i++) columns.push(times[i]!, 0, histograms?.[i] ?? null)
-    // The values replace the zeros above. They are copied as bits, so that staleness markers survive
-    columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, times.length * 2), at * 2)
+    // The values replace the zeros above. They are copied as bits, so that staleness markers survive.
+    // Each value takes two 32-bit words.
+    columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, times.length * 2), offset * 2)
   }
   return columns
 }

@@ -47,8 +47,9 @@ export class Pace {
       this.#scheduledMs = Math.max(this.#scheduledMs, startMs) + durationMsOf(this.#samples.count - countBefore)
       // How far the reads are ahead of the rate, beyond the allowed burst
       const aheadMs = this.#scheduledMs - durationMsOf(burstSamples) - endMs
-      // Prometheus is left alone for at least half of the time
-      await pause(this.#clock, Math.max(aheadMs, endMs - startMs), this.#signal)
+      // Pause at least as long as the comparison took, so that Prometheus is left alone for half of the time
+      const tookMs = endMs - startMs
+      await pause(this.#clock, Math.max(aheadMs, tookMs), this.#signal)
     })
   }
 }

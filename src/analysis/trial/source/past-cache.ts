@@ -25,6 +25,7 @@ const seriesBytes = 200
 const chunkBytes = 21
 /** An entry is dropped when it is unused for this long, which exceeds the usual intervals of rule groups. */
 const idleMsMax = 660_000
+const sweepEveryMs = idleMsMax / 5
 /** Long windows are requested in slices, which bounds each response and the memory for parsing it. */
 const sliceMsMin = 86_400_000
 const slicesMax = 32
@@ -45,7 +46,7 @@ export class PastCache {
     this.#samples = samples
     this.#untilMs = untilMs
     this.#clock = clock
-    every(clock, idleMsMax / 5, () => {
+    every(clock, sweepEveryMs, () => {
       for (const [key, { usedMs }] of this.#entries)
         if (clock.monotonicMs() - usedMs > idleMsMax) this.#entries.delete(key)
     })
@@ -56,14 +57,16 @@ export class PastCache {
     const endMs = Math.min(wantedEndMs, this.#untilMs)
 
     // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the
-    // others
+    // others. Lengths are rounded to powers of two, and offsets to multiples of `aheadMs`.
     const lengthClass = Math.round(Math.log2(wantedEndMs - startMs + 1))
     const offsetClass = Math.floor((this.#untilMs - endMs) / aheadMs)
     const key = `${matchersKey(matchers)} ${lengthClass} ${offsetClass}`
 
     let entry = this.#entries.get(key)
-    if (entry === undefined || entry.startMs > startMs || entry.endMs < endMs)
-      entry = this.#load(key, { matchers, startMs, endMs: Math.min(endMs + aheadMs, this.#untilMs) })
+    if (entry === undefined || entry.startMs > startMs || entry.endMs < endMs) {
+      const loadedEndMs = Math.min(endMs + aheadMs, this.#untilMs)
+      entry = this.#load(key, { matchers, startMs, endMs: loadedEndMs })
+    }
     entry.usedMs = this.#clock.monotonicMs()
     return entry.series
   }
@@ -78,7 +81,7 @@ export class PastCache {
     this.#entries.set(key, entry)
     entry.series.catch((thrown: unknown) => {
       entry.bytes = 0
-      // What is too large stays so, and must not be requested at every evaluation
+      // A read that was too large would fail again. Its failure stays cached, so that not every evaluation repeats it.
       if (!hasCode(thrown, 'TOO_LARGE')) this.#entries.delete(key)
     })
     return entry
@@ -92,14 +95,16 @@ export class PastCache {
       const series = await this.#samples.chunks({ ...query, ...range }, new Cancel())
       // `isShared` puts the chunks into shared memory, so that workers read them without a copy
       const slice = flattenSeries(series, { ...range, isShared: true })
-      reserve(slice.chunks.bytes.length + chunkBytes * slice.chunks.encodings.length + seriesBytes * series.length)
+      const chunkCount = slice.chunks.encodings.length
+      reserve(slice.chunks.bytes.length + chunkBytes * chunkCount + seriesBytes * series.length)
       slices.push(slice)
     }
     return slices
   }
 
   #reserve(entry: Entry, bytes: number): void {
-    if (this.#entries.values().reduce((sum, one) => sum + one.bytes, bytes) > bytesMax)
+    const cachedBytes = this.#entries.values().reduce((sum, cached) => sum + cached.bytes, 0)
+    if (cachedBytes + bytes > bytesMax)
       throw new PromhiveError(
         'TOO_LARGE',
         `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`,

@@ -54,22 +54,29 @@ export class Prometheus {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
 
     // The API for label values has no POST
+    const usesPost = form.length > formLengthMax && !path.startsWith('label/')
+    const urlWithForm = form === '' ? url : `${url}?${form}`
     const { status, body } = await this.client.request(
-      form.length > formLengthMax && !path.startsWith('label/')
+      usesPost
         ? { ...limits, method: 'POST', url, headers, body: utf8Bytes(form) }
-        : { ...limits, method: 'GET', url: form === '' ? url : `${url}?${form}` },
+        : { ...limits, method: 'GET', url: urlWithForm },
     )
 
     const envelope = recordOf(jsonOrNull(body))
     if (envelope['status'] === 'success') return envelope['data'] as T
-    const why = textOf(envelope['error'])
-    if (why !== '' && (status === 400 || status === 422)) throw new PromhiveError('PROMQL_EXECUTION', why)
-    throw new PromhiveError('UNAVAILABLE', `cannot read ${url}: status ${status}. ${why || adviceFor(status)}`.trim())
+    const errorText = textOf(envelope['error'])
+    if (errorText !== '' && (status === 400 || status === 422)) throw new PromhiveError('PROMQL_EXECUTION', errorText)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot read ${url}: status ${status}. ${errorText || adviceFor(status)}`.trim(),
+    )
   }
 
   /** The time on Prometheus' clock. */
   async nowMs(): Promise<number> {
-    return Math.round(1000 * (await this.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0])
+    const { result } = await this.get<{ result: [number, string] }>('query', { query: 'time()' })
+    const [seconds] = result
+    return Math.round(1000 * seconds)
   }
 
   /**
@@ -92,8 +99,10 @@ export class Prometheus {
     const global = recordOf(config['global'])
     const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)
     const storedExternal: string[] = []
-    for (const [name, value] of labelPairs(externalLabels))
-      if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
+    for (const [name, value] of labelPairs(externalLabels)) {
+      const storedValues = await this.labelValues(name)
+      if (storedValues.includes(value)) storedExternal.push(name)
+    }
 
     return {
       version,
@@ -122,12 +131,17 @@ export class Prometheus {
       bodyBytesMax,
     })
     const page = new TextDecoder().decode(body)
-    const valueOf = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(page)?.[1])
+    const valueOf = (name: string): number => {
+      const [, value] = new RegExp(`^${name} (\\S+)`, 'm').exec(page) ?? []
+      return Number(value)
+    }
     return { cpuSeconds: valueOf('process_cpu_seconds_total'), memoryBytes: valueOf('process_resident_memory_bytes') }
   }
 }
 
 function adviceFor(status: number): string {
   if (status === 401 || status === 403) return 'Give valid credentials in the URL, or with --http.config.file'
-  return status < 429 ? 'This is not the API of a Prometheus: check the scheme and the path prefix' : ''
+  // Statuses from 429 on mean overload or a failure of the server, for which there is no advice
+  if (status >= 429) return ''
+  return 'This is not the API of a Prometheus: check the scheme and the path prefix'
 }

@@ -1,7 +1,7 @@
 // A trial runs Promhive beside a Prometheus. This adds the series of Prometheus to all reads of the trial, up to the
 // time at which the trial began to scrape.
 //
-//   Prometheus  ● ● ● ● ● ●│○ ○ ○ ○     ○ only comparisons read these, and none of the trial's
+//   Prometheus  ● ● ● ● ● ●│○ ○ ○ ○     ○ read only by comparisons, which ignore the trial's samples
 //   trial                  │ ● ● ● ●
 //
 // Unlike `remote_read`, the two never overlap, which would double `count_over_time`, and a failed read fails the query.
@@ -32,8 +32,14 @@ export type Past = Readonly<{
   clock: Clock
 }>
 
+/** Requests for lists end at most this far in the future. */
+const aheadMsMax = 3_600_000
+
 /** Wraps the trial's own storage. */
-export function withPast(own: Queryable, { prometheus, samples, untilMs, queriesWithoutPast, clock }: Past): Queryable {
+export function withPast(
+  trialStorage: Queryable,
+  { prometheus, samples, untilMs, queriesWithoutPast, clock }: Past,
+): Queryable {
   const cache = new PastCache(samples, untilMs, clock)
   const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
     query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
@@ -46,13 +52,13 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
   const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
     'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
     start: String(Math.max(startMs, 0) / 1000),
-    end: String(Math.min(endMs, untilMs, clock.nowMs() + 3_600_000) / 1000),
-    // One more shows that the list is truncated
+    end: String(Math.min(endMs, untilMs, clock.nowMs() + aheadMsMax) / 1000),
+    // Ask for one item more than the limit, so that the caller sees whether the list is truncated
     ...(limit > 0 && { limit: String(limit + 1) }),
   })
 
   return {
-    ...own,
+    ...trialStorage,
     // No query may go straight to the storage, where it would miss the samples of Prometheus
     direct: () => null,
 
@@ -63,81 +69,98 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     async leaves(stage, query, read) {
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
         Promise.all(
-          stage.leaves.map(async (leaf) =>
-            (await Promise.all(selectorsOf(leaf, { isPlain: false }).map(readOne))).flat(),
-          ),
+          stage.leaves.map(async (leaf) => {
+            const selectors = selectorsOf(leaf, { isPlain: false })
+            const results = await Promise.all(selectors.map(readOne))
+            return results.flat()
+          }),
         )
 
       // A comparison of the two engines reads only the samples of Prometheus, also those from during the trial
       if (query.bucket?.isComparison === true) {
         const flat = await readAll((selector) => readFlat(selector, read.signal))
         // `localFromMs` after the end of each leaf hides the trial's own samples
-        return own.leaves({ ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read)
+        return trialStorage.leaves(
+          { ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) },
+          query,
+          read,
+        )
       }
 
-      // Rules request the form `vector`. They repeat their reads, so they use the cache if the past has an end
-      const isRule = query.form === 'vector' && untilMs < Infinity
-      if (!isRule) {
+      // Rules repeat their reads, so they use the cache, unless the past has no end and so keeps growing
+      const isRule = query.form === 'vector'
+      const usesCache = isRule && untilMs < Infinity
+      if (!usesCache) {
         const flat = await readAll((selector) =>
           readFlat({ ...selector, endMs: Math.min(selector.endMs, untilMs) }, read.signal),
         )
-        return own.leaves({ ...stage, flat }, query, read)
+        return trialStorage.leaves({ ...stage, flat }, query, read)
       }
 
       // Noted first, because the rule may time out before the read ends
       queriesWithoutPast.add(query.query)
       const flat = await readAll(readForRule)
       queriesWithoutPast.delete(query.query)
-      return own.leaves({ ...stage, flat }, query, read)
+      return trialStorage.leaves({ ...stage, flat }, query, read)
     },
 
-    /** Joins and label functions may move into leaves only for times that need no samples of Prometheus. */
+    /**
+     * The time from which the planner may push joins and label functions down into leaves. That is possible only for
+     * times that need no samples of Prometheus.
+     */
     pushdownFromMs: async (query) =>
-      query.bucket?.isComparison === true ? Infinity : Math.max(untilMs + 1, await own.pushdownFromMs(query)),
+      query.bucket?.isComparison === true ? Infinity : Math.max(untilMs + 1, await trialStorage.pushdownFromMs(query)),
 
     async series(selection, read) {
-      const found = await own.series(selection, read)
+      const found = await trialStorage.series(selection, read)
       if (selection.startMs > untilMs) return found
-      return found.concat(
-        (await prometheus.get<Record<string, string>[]>('series', parametersOf(selection), read.signal)).map(
-          labelsFromObject,
-        ),
-      )
+      const past = await prometheus.get<Record<string, string>[]>('series', parametersOf(selection), read.signal)
+      return found.concat(past.map(labelsFromObject))
     },
 
     // The values of the label `name`, or the names of all labels if it is null
     async labelTexts(name, selection, read) {
-      const found = await own.labelTexts(name, selection, read)
+      const found = await trialStorage.labelTexts(name, selection, read)
       if (selection.startMs > untilMs) return found
       const parameters = parametersOf(selection)
       if (name !== null) return found.concat(await prometheus.labelValues(name, parameters, read.signal))
       return found.concat((await prometheus.get<string[] | null>('labels', parameters, read.signal)) ?? [])
     },
 
-    samples: async (request, read) => [
-      joinSamples(await readPast(request, read.signal), (await own.samples(request, read)).flat()),
-    ],
-    chunks: async (request, read) => [
-      joinChunks(await readPast(request, read.signal), (await own.chunks(request, read)).flat()),
-    ],
+    async samples(request, read) {
+      const past = await readPast(request, read.signal)
+      const parts = await trialStorage.samples(request, read)
+      return [joinSamples(past, parts.flat())]
+    },
+
+    async chunks(request, read) {
+      const past = await readPast(request, read.signal)
+      const parts = await trialStorage.chunks(request, read)
+      return [joinChunks(past, parts.flat())]
+    },
+
     // Null makes the caller write the response itself, from the samples of `latest`
-    federate: async (request, read) => (request.endMs > untilMs ? own.federate(request, read) : null),
+    federate: async (request, read) => (request.endMs > untilMs ? trialStorage.federate(request, read) : null),
+
     async latest(request, read) {
-      if (request.endMs > untilMs) return own.latest(request, read)
+      if (request.endMs > untilMs) return trialStorage.latest(request, read)
       const found = await Promise.all(
         request.matchers.map((matchers) => readPast({ ...request, matchers }, read.signal)),
       )
-      const distinct = new Map(found.flat().map((one) => [labelsKey(one.labels), one]))
-      return [lastOf([...distinct.values()].filter((one) => !hasEnded(one)))]
+      const distinct = new Map(found.flat().map((series) => [labelsKey(series.labels), series]))
+      return [lastSamples([...distinct.values()].filter((series) => !hasEnded(series)))]
     },
 
     /** Lets alerts continue where those of Prometheus are, instead of waiting for their `for` again. */
     async lastFloats(request, read) {
-      const found = await own.lastFloats(request, read)
+      const found = await trialStorage.lastFloats(request, read)
       if (!exactName(request.matchers).startsWith('ALERTS')) return found
-      const known = new Set(found.flatMap(({ labels }) => labels.map(labelsKey)))
+      const trialKeys = new Set(found.flatMap(({ labels }) => labels.map(labelsKey)))
       const past = await readPast(request, read.signal)
-      return [...found, lastOf(past.filter((one) => !hasEnded(one) && !known.has(labelsKey(one.labels))))]
+      return [
+        ...found,
+        lastSamples(past.filter((series) => !hasEnded(series) && !trialKeys.has(labelsKey(series.labels)))),
+      ]
     },
   }
 }
@@ -147,11 +170,11 @@ export const hasEnded = ({ values }: SeriesColumns): boolean =>
   isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
 
 /** The last sample of each series. */
-function lastOf(all: readonly SeriesColumns[]): LatestResponse {
+function lastSamples(seriesList: readonly SeriesColumns[]): LatestResponse {
   return {
-    labels: all.map(({ labels }) => labels),
-    times: Float64Array.from(all, ({ times }) => times.at(-1)!),
-    values: Float64Array.from(all, ({ values }) => values.at(-1)!),
-    histograms: all.map(({ histograms }) => histograms?.at(-1) ?? null),
+    labels: seriesList.map(({ labels }) => labels),
+    times: Float64Array.from(seriesList, ({ times }) => times.at(-1)!),
+    values: Float64Array.from(seriesList, ({ values }) => values.at(-1)!),
+    histograms: seriesList.map(({ histograms }) => histograms?.at(-1) ?? null),
   }
 }

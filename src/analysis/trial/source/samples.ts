@@ -21,6 +21,8 @@ import { requestTimeoutMs, type Prometheus, type PrometheusFacts } from './prome
 
 const responseBytesMax = 16 << 20
 const decompressedBytesMax = 16 * responseBytesMax
+/** An error message quotes this much of an unexpected response. */
+const quotedBytesMax = 200
 const requestHeaders = {
   'content-encoding': 'snappy',
   'accept-encoding': 'snappy',
@@ -46,9 +48,8 @@ export class PrometheusSamples {
 
   /** Like `chunks`, but decoded. */
   async read(query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> {
-    return (await this.chunks(query, signal))
-      .map((one) => decodeSeries(one, query))
-      .filter(({ times }) => times.length > 0)
+    const encoded = await this.chunks(query, signal)
+    return encoded.map((series) => decodeSeries(series, query)).filter(({ times }) => times.length > 0)
   }
 
   /**
@@ -59,14 +60,16 @@ export class PrometheusSamples {
     if (this.count >= this.max)
       throw new PromhiveError('TOO_LARGE', `the trial has read its ${this.max} samples: raise --max-samples`)
 
-    const parts = partsOf(matchers, this.external)
+    const parts = splitSelector(matchers, this.external)
     const request = encodeReadRequest(parts.map((part) => ({ matchers: part.matchers, startMs, endMs, stepMs: 0 })))
-    const results = resultsOf(await this.#post(request, signal), parts.length)
+    const results = decodeResults(await this.#post(request, signal), parts.length)
 
     const found = parts.flatMap(({ added }, i) =>
-      results[i]!.map((one) => ({ ...one, labels: withoutPairs(one.labels, added) })),
+      results[i]!.map((series) => ({ ...series, labels: withoutPairs(series.labels, added) })),
     )
-    for (const { chunks } of found) for (const { encoding, bytes } of chunks) this.count += sampleCount(encoding, bytes)
+    for (const { chunks } of found) {
+      for (const { encoding, bytes } of chunks) this.count += sampleCount(encoding, bytes)
+    }
     return found
   }
 
@@ -84,7 +87,7 @@ export class PrometheusSamples {
       })
     } catch (thrown) {
       if (!hasCode(thrown, 'TOO_LARGE')) throw thrown
-      // Prometheus has done the work all the same. A sample takes about one byte
+      // Prometheus has done the work all the same, so count its samples, at about one byte each
       this.count += responseBytesMax
       throw new PromhiveError('TOO_LARGE', `a trial reads at most ${responseBytesMax >> 20} MiB for one selector`)
     }
@@ -95,11 +98,11 @@ export const hasCode = (thrown: unknown, ...codes: readonly PromhiveError['code'
   thrown instanceof PromhiveError && codes.includes(thrown.code)
 
 /** The series for each of the request's queries. Prometheus responds with either chunks or samples. */
-function resultsOf({ status, headers, body }: HttpResponse, queries: number): ChunkedSeries[][] {
+function decodeResults({ status, headers, body }: HttpResponse, queries: number): ChunkedSeries[][] {
   const contentType = headers['content-type'] ?? ''
   if (status === 200 && contentType.startsWith(chunkedContentType)) return decodeFrames(body, queries, responseBytesMax)
   if (status !== 200 || !contentType.startsWith('application/x-protobuf')) {
-    const text = new TextDecoder().decode(body.subarray(0, 200)).trim()
+    const text = new TextDecoder().decode(body.subarray(0, quotedBytesMax)).trim()
     throw new PromhiveError(
       'UNAVAILABLE',
       `cannot read samples of Prometheus: status ${status}, type "${contentType}". ${text}`.trim(),
@@ -112,7 +115,9 @@ function resultsOf({ status, headers, body }: HttpResponse, queries: number): Ch
       'DECODE',
       `cannot read samples of Prometheus: ${results.length} results for ${queries} queries`,
     )
-  return results.map((series) => series.map((one) => ({ labels: one.labels, chunks: encodeChunks(columnsOf(one)) })))
+  return results.map((result) =>
+    result.map((series) => ({ labels: series.labels, chunks: encodeChunks(columnsOf(series)) })),
+  )
 }
 
 /** A regular expression that matches exactly this text. */
@@ -122,15 +127,16 @@ export const literalPattern = (text: string): string => text.replace(/[\\.+*?()|
  * Divides a selector into remote read queries, each with the external labels that Prometheus will add to its series
  * (`added`). `storedExternal` names the external labels that some series also have as their own.
  */
-function partsOf(wanted: ReadQuery['matchers'], { externalLabels, storedExternal }: ExternalLabels) {
-  // Prometheus rewrites only `=` matchers, so an equivalent pattern is sent instead
-  const literal = wanted.map((one) =>
-    one.kind === '=' && one.value !== '' && one.value === labelValue(externalLabels, one.name)
-      ? { ...one, kind: '=~' as const, value: literalPattern(one.value) }
-      : one,
-  )
+function splitSelector(wanted: ReadQuery['matchers'], { externalLabels, storedExternal }: ExternalLabels) {
+  // Prometheus would rewrite a `=` matcher for an external label, but no pattern. So send an equivalent pattern.
+  const sentMatchers = wanted.map((matcher) => {
+    const { name, kind, value } = matcher
+    const isExternalLabel = value !== '' && value === labelValue(externalLabels, name)
+    return kind === '=' && isExternalLabel ? { ...matcher, kind: '=~' as const, value: literalPattern(value) } : matcher
+  })
 
-  let parts = [{ matchers: literal, added: externalLabels }]
+  // Each such label splits every part in two: the series that lack the label, and the series that have it
+  let parts = [{ matchers: sentMatchers, added: externalLabels }]
   for (const name of storedExternal)
     parts = parts.flatMap(({ matchers, added }) => [
       { matchers: [...matchers, equals(name, '')], added },

@@ -18,7 +18,13 @@ import type { Clock } from '../../../core/ports/clock.ts'
 import type { Prometheus } from './prometheus.ts'
 
 /** Returns 0 for a missing time, and for the year 1, which Go writes for "never". */
-const timeOf = (text: string | undefined): number => Math.max(0, Date.parse(text ?? '') || 0)
+function parseTimeMs(text: string | undefined): number {
+  const ms = Date.parse(text ?? '')
+  return ms > 0 ? ms : 0
+}
+
+/** How long the pages of a trial reuse each response of Prometheus. */
+const cacheMs = { rules: 5_000, activeTargets: 10_000, droppedTargets: 300_000, metadata: 300_000 }
 
 export async function readTargets(prometheus: Prometheus): Promise<ActiveTarget[]> {
   const { activeTargets } = await prometheus.get<TargetsData>('targets', { state: 'active' })
@@ -26,7 +32,7 @@ export async function readTargets(prometheus: Prometheus): Promise<ActiveTarget[
     ...target,
     discoveredLabels: labelsFromObject(target.discoveredLabels),
     labels: labelsFromObject(target.labels),
-    lastScrapeMs: timeOf(target.lastScrape),
+    lastScrapeMs: parseTimeMs(target.lastScrape),
     lastScrapeDurationMs: target.lastScrapeDuration * 1000,
   }))
 }
@@ -38,7 +44,7 @@ export async function readGroups(prometheus: Prometheus): Promise<RuleGroupStatu
     intervalMs: Math.round(group.interval * 1000),
     limit: group.limit ?? 0,
     evaluationMs: group.evaluationTime * 1000,
-    lastEvaluationMs: timeOf(group.lastEvaluation),
+    lastEvaluationMs: parseTimeMs(group.lastEvaluation),
     rules: group.rules.map(ruleOf),
   }))
 }
@@ -55,7 +61,7 @@ function ruleOf(rule: RulesData['groups'][number]['rules'][number]): RuleStatus 
     health: rule.health as RuleHealth,
     lastError: rule.lastError ?? '',
     evaluationMs: rule.evaluationTime * 1000,
-    lastEvaluationMs: timeOf(rule.lastEvaluation),
+    lastEvaluationMs: parseTimeMs(rule.lastEvaluation),
   }
   if (rule.type === 'recording') return { ...common, kind: 'recording' }
   return {
@@ -74,8 +80,8 @@ function alertOf(alert: AlertData): AlertStatus {
     labels: labelsFromObject(alert.labels),
     annotations: labelsFromObject(alert.annotations),
     state: alert.state as AlertStatus['state'],
-    activeAtMs: timeOf(alert.activeAt),
-    keepFiringSinceMs: timeOf(alert.keepFiringSince),
+    activeAtMs: parseTimeMs(alert.activeAt),
+    keepFiringSinceMs: parseTimeMs(alert.keepFiringSince),
     value: parseGoFloat(alert.value) ?? NaN,
   }
 }
@@ -85,27 +91,24 @@ type Request = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 
 /**
  * For a trial that does not scrape: wraps the bus requests of the API, and answers those for targets and rules with the
- * data of Prometheus. All others go to `own`.
+ * data of Prometheus. All others go to `askTrial`.
  */
-export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Clock): Request {
-  const targets = cached(clock, 10_000, () => readTargets(prometheus))
-  const dropped = cached(clock, 300_000, async () =>
-    (await prometheus.get<TargetsData>('targets', { state: 'dropped' })).droppedTargets.map(
-      ({ scrapePool, discoveredLabels }) => ({
-        // Prometheus 2 does not name the pool
-        scrapePool: scrapePool ?? discoveredLabels['job'],
-        discoveredLabels: labelsFromObject(discoveredLabels),
-      }),
-    ),
-  )
+export function mirroredStatus(askTrial: Request, prometheus: Prometheus, clock: Clock): Request {
+  const targets = cached(clock, cacheMs.activeTargets, () => readTargets(prometheus))
+  const dropped = cached(clock, cacheMs.droppedTargets, async () => {
+    const { droppedTargets } = await prometheus.get<TargetsData>('targets', { state: 'dropped' })
+    return droppedTargets.map(({ scrapePool, discoveredLabels }) => ({
+      // Prometheus 2 does not name the pool
+      scrapePool: scrapePool ?? discoveredLabels['job'],
+      discoveredLabels: labelsFromObject(discoveredLabels),
+    }))
+  })
+  const ruleGroups = cached(clock, cacheMs.rules, () => readGroups(prometheus))
 
   // The metadata of all targets would be as large as a scrape of them all, so one target stands for each job
-  const metadata = cached(clock, 300_000, async () => {
-    const byJob = new Map(
-      (await targets())
-        .filter(({ health }) => health === 'up')
-        .map(({ labels }) => [labelValue(labels, 'job'), labels]),
-    )
+  const metadata = cached(clock, cacheMs.metadata, async () => {
+    const upTargets = (await targets()).filter(({ health }) => health === 'up')
+    const byJob = new Map(upTargets.map(({ labels }) => [labelValue(labels, 'job'), labels]))
     const found: TargetMetadata[] = []
     for (const target of byJob.values())
       found.push({ target, entries: await prometheus.get('targets/metadata', { match_target: printLabels(target) }) })
@@ -119,8 +122,9 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
     }))
 
   const handlers = new Map<unknown, unknown>()
-  const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void =>
-    void handlers.set(channel, handler)
+  const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void => {
+    handlers.set(channel, handler)
+  }
 
   handle(channels.activeTargets, async (wanted) => selectTargets(await targets(), wanted ?? {}))
   handle(channels.targetCounts, async (filter) => countTargets(await targets(), filter))
@@ -134,23 +138,24 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
   })
   handle(channels.metadata, metadataOf)
   handle(channels.jobMetadata, metadataOf)
-  handle(
-    channels.ruleGroups,
-    cached(clock, 5_000, () => readGroups(prometheus)),
-  )
+  handle(channels.ruleGroups, ruleGroups)
 
-  return <Q, A>(channel: Channel<Q, A>, request: Q) =>
-    (handlers.get(channel) as ((request: Q) => Promise<A>) | undefined)?.(request) ?? own(channel, request)
+  return <Q, A>(channel: Channel<Q, A>, request: Q) => {
+    const handler = handlers.get(channel) as ((request: Q) => Promise<A>) | undefined
+    return handler === undefined ? askTrial(channel, request) : handler(request)
+  }
 }
 
-/** Caches the result of `load` for `keptMs`, so that all open pages share one response. A failure is not cached. */
-function cached<T>(clock: Clock, keptMs: number, load: () => Promise<T>): () => Promise<T> {
-  let kept: Promise<T> | null = null
-  const forget = (): void => void (kept = null)
+/** Caches the result of `load` for `lifetimeMs`, so that all open pages share one response. A failure is not cached. */
+function cached<T>(clock: Clock, lifetimeMs: number, load: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | null = null
+  const forget = (): void => {
+    result = null
+  }
   return () => {
-    if (kept !== null) return kept
-    kept = load()
-    kept.then(() => clock.after(keptMs, forget), forget)
-    return kept
+    if (result !== null) return result
+    result = load()
+    result.then(() => clock.after(lifetimeMs, forget), forget)
+    return result
   }
 }

@@ -152,10 +152,10 @@ describe('a backtest', () => {
     )
 
     const limits = allowance()
-    for (let i = 0; i < backtestLimits.periodsMax; i++) limits.keepPeriod()
-    expect(() => limits.keepPeriod()).toThrow('more than 20000 times')
-    limits.keepText(['x'.repeat(backtestLimits.textMax)])
-    expect(() => limits.keepText(['x'])).toThrow('more than 16 MiB')
+    for (let i = 0; i < backtestLimits.periodsMax; i++) limits.countPeriod()
+    expect(() => limits.countPeriod()).toThrow('more than 20000 times')
+    limits.countText(['x'.repeat(backtestLimits.textMax)])
+    expect(() => limits.countText(['x'])).toThrow('more than 16 MiB')
   })
 
   it.each([

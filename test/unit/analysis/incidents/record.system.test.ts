@@ -293,7 +293,7 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
           t0 + i * hourMs + (alertname === 'Long' ? 5 : 4) * minuteMs,
           changes,
         ),
-        'own',
+        'local',
       )
   }
   await clock.advance(dayMs)
@@ -319,7 +319,7 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
 
 it('an end from a clock that was ahead does not take in the later outages of a posted alert', async () => {
   const { spans, store, recorder } = await setUp()
-  store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 - hourMs, t0 + 999 * dayMs), 'own')
+  store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 - hourMs, t0 + 999 * dayMs), 'local')
   recorder.received([posted(0, 500, 0)])
   expect((await spans()).slice(1)).toEqual([[0, 0, null, null]])
 })
@@ -352,7 +352,7 @@ it('few facts wait in memory for a file that cannot be read', async () => {
 
 it('ends the posted incidents of a server whose Alertmanager was removed, unless another node has one', async () => {
   const { store, spans } = await setUp()
-  store.put(incidentRecord({ alertname: 'Posted' }, t0, null), 'own')
+  store.put(incidentRecord({ alertname: 'Posted' }, t0, null), 'local')
   for (const [hasOtherAlertmanager, state] of [
     [true, null],
     [false, 'unknown'],
@@ -408,7 +408,7 @@ it.each([
   ['www.x.org/<img src=x> ftp://x.org/a_b<img src=x> http://<img src=x> a_b@x.org', null],
 ])('%s is rendered as it is in the title, labels, annotations and timeline', async (text, url) => {
   const { store, list, reader } = await setUp()
-  store.put(incidentRecord({ alertname: text }, t0, t0, { events: [{ ...pageEvent(0), reason: text }] }), 'own')
+  store.put(incidentRecord({ alertname: text }, t0, t0, { events: [{ ...pageEvent(0), reason: text }] }), 'local')
   const incident = { ...(await reader().get((await list())[0].id)), annotations: { summary: text } }
   const html = marked.parse(incidentMarkdown(incident, utc, 'http://page'), { async: false }).replaceAll('&amp;', '&')
   const links = html.match(/(?<=href=")(?!http:..page)[^"]*/g) ?? []
@@ -420,7 +420,7 @@ it.each([
 it('ends a page of long incidents early, and leads to the rest', async () => {
   const { store, reader } = await setUp()
   const details = { rank: 0, annotations: ['text', 'x'.repeat(16_000)], generatorUrl: '', rule: null }
-  for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'own')
+  for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'local')
   const first = await reader().list(everything, 1_000, '')
   const second = await reader().list(everything, 1_000, first.next)
   expect(JSON.stringify(first).length).toBeLessThan(1_100_000)
@@ -433,7 +433,7 @@ it('ends a page of long incidents early, and leads to the rest', async () => {
 it('fills a page with 1,000 incidents that have a description of some paragraphs', async () => {
   const { store, reader } = await setUp()
   const details = { rank: 0, annotations: ['description', 'x'.repeat(1_500)], generatorUrl: '', rule: null }
-  for (let i = 0; i < 1_001; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'own')
+  for (let i = 0; i < 1_001; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'local')
   expect((await reader().list(everything, 1_000, '')).incidents).toHaveLength(1_000)
 })
 
@@ -457,7 +457,7 @@ it('words a notification by what it said of this alert', async () => {
   const { store, list, reader } = await setUp()
   const reason = 'some alerts resolved'
   const events = [pageEvent(t0 - 9), pageEvent(t0 - 8, { reason }), pageEvent(t0, { reason, status: 'resolved' })]
-  store.put(incidentRecord({ alertname: 'Down' }, t0 - 10, t0 - 1, { events }), 'own')
+  store.put(incidentRecord({ alertname: 'Down' }, t0 - 10, t0 - 1, { events }), 'local')
 
   const [{ id }] = await list()
   expect(incidentMarkdown(await reader().get(id), utc, 'http://x').match(/that it is [^|]*/g)).toEqual([
@@ -471,13 +471,13 @@ it('keeps an end of data when a node omits it, but not for a later end or anothe
   const { store, list, reader } = await setUp()
   const record = incidentRecord({ alertname: 'Down', team: 'a' }, t0 - 10, t0 - 5)
   const dataEnd = { endMs: t0 - 5, cause: 'down', target: ['job', 'node'], hasOtherTargets: false } as const
-  store.put({ ...record, dataEnd }, 'own')
+  store.put({ ...record, dataEnd }, 'local')
   store.put(record, 'peer')
 
   const [{ id, dataEnd: shown }] = await list()
   expect(shown).toEqual({ cause: 'down', target: { job: 'node' }, hasOtherTargets: false })
   expect((await reader(new Scope([equals('team', 'a')])).get(id)).dataEnd).toBeUndefined()
 
-  store.put({ ...record, status: { version: 3, ruleKey: '', end: { reason: 'resolved', atMs: t0 } } }, 'own')
+  store.put({ ...record, status: { version: 3, ruleKey: '', end: { reason: 'resolved', atMs: t0 } } }, 'local')
   expect((await reader().get(id)).dataEnd).toBeUndefined()
 })

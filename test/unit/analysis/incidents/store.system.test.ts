@@ -116,7 +116,7 @@ it('reads the files of several nodes one after the other, each with a torn end, 
     const disk = newDisk()
     const store = await open(clock, disk)
     for (const alertname of ['Both', receiver])
-      store.put(incidentRecord({ alertname }, 1, 2, { events: [pageEvent(1, { receiver })] }), 'own')
+      store.put(incidentRecord({ alertname }, 1, 2, { events: [pageEvent(1, { receiver })] }), 'local')
     await store.close()
     return Buffer.concat([disk.read(path), disk.read(path).subarray(0, 30)])
   }
@@ -143,7 +143,7 @@ it('does not replace a file that it cannot read for a while', async () => {
   const clock = simulatedClock(1_000)
   const disk = newDisk()
   const first = await open(clock, disk)
-  first.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
+  first.put(incidentRecord({ alertname: 'A' }, 1, 2), 'local')
   await first.close()
   disk.failing = () => 'too many open files'
   const opening = open(clock, disk)
@@ -158,9 +158,9 @@ it('a flapping rule loses its oldest incidents and no other rule any, also after
   const disk = newDisk()
   const sizeMax = 100_000
   const store = await open(clock, disk, { sizeMax })
-  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
-  store.put(incidentRecord({ alertname: 'Flapping', disk: 'still' }, 0, null), 'own')
-  for (let i = 100; i < 2_000; i++) store.put(incidentRecord({ alertname: 'Flapping' }, i, i + 1), 'own')
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'local')
+  store.put(incidentRecord({ alertname: 'Flapping', disk: 'still' }, 0, null), 'local')
+  for (let i = 100; i < 2_000; i++) store.put(incidentRecord({ alertname: 'Flapping' }, i, i + 1), 'local')
   await store.close()
   for (const { index } of [store, await open(clock, disk, { sizeMax })]) {
     const starts = index
@@ -174,12 +174,12 @@ it('a flapping rule loses its oldest incidents and no other rule any, also after
 
 it('neither ever new names nor active alerts of one tenant push out another', async () => {
   const store = await open(simulatedClock(100_000), newDisk(), { sizeMax: 100_000 })
-  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, i, i + 1), 'own')
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, i, i + 1), 'local')
   for (let i = 100; i < 1_000; i++) {
-    store.put(incidentRecord({ alertname: `Name${i}`, team: 'b' }, i, i + 1), 'own')
-    store.put(incidentRecord({ alertname: `Flood${i % 3}`, team: 'b', id: String(i) }, i, null), 'own')
+    store.put(incidentRecord({ alertname: `Name${i}`, team: 'b' }, i, i + 1), 'local')
+    store.put(incidentRecord({ alertname: `Flood${i % 3}`, team: 'b', id: String(i) }, i, null), 'local')
   }
-  store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'own')
+  store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'local')
   expect([
     countOf(store, 'Rare'),
     store.index.size <= 100_000,
@@ -191,9 +191,10 @@ it('neither ever new names nor active alerts of one tenant push out another', as
 it('keeps its size with incidents that have expired and are yet to be deleted', async () => {
   const clock = simulatedClock(1_000)
   const store = await open(clock, newDisk(), { sizeMax: 100_000 })
-  for (let i = 0; i < 200; i++) store.put(incidentRecord({ alertname: 'A' }, i, i + 1), 'own')
+  for (let i = 0; i < 200; i++) store.put(incidentRecord({ alertname: 'A' }, i, i + 1), 'local')
   clock.jumpWall(91 * dayMs)
-  for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: 'A' }, 91 * dayMs + i, 91 * dayMs + i + 1), 'own')
+  for (let i = 0; i < 100; i++)
+    store.put(incidentRecord({ alertname: 'A' }, 91 * dayMs + i, 91 * dayMs + i + 1), 'local')
   expect([store.index.size <= 100_000, store.counts.evicted > 0]).toEqual([true, true])
 })
 
@@ -201,7 +202,7 @@ it('removes what has ended before the retention, and does not take it back', asy
   const clock = simulatedClock(0)
   const store = await open(clock, newDisk())
   const records = [dayMs, 3 * dayMs, null].map((endMs, i) => incidentRecord({ alertname: 'A' }, i, endMs))
-  for (const record of records) store.put(record, 'own')
+  for (const record of records) store.put(record, 'local')
   clock.jumpWall(92 * dayMs)
   store.removeExpired()
   store.put(records[0], 'peer')
@@ -239,13 +240,14 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
   ]
   const details = { rank: 0, annotations: ['text', 'x'.repeat(3_000)], generatorUrl: '', rule: null }
   // More than one response holds, and more than the store keeps
-  for (let i = 0; i < 1_200; i++) stores[0].put(incidentRecord({ alertname: 'Flapping' }, i, i + 1, { details }), 'own')
+  for (let i = 0; i < 1_200; i++)
+    stores[0].put(incidentRecord({ alertname: 'Flapping' }, i, i + 1, { details }), 'local')
   for (let i = 0; i < 300; i++)
     stores[i % 2].put(
       incidentRecord({ alertname: 'Other', id: String(i % 75) }, 1, 2, { events: [pageEvent(i)] }),
-      'own',
+      'local',
     )
-  stores[1].put(incidentRecord({ alertname: 'Flapping' }, 0, 1), 'own')
+  stores[1].put(incidentRecord({ alertname: 'Flapping' }, 0, 1), 'local')
   const exchanges = stores.map(join)
   const run = async (seconds: number) => {
     for (let i = 0; i < seconds; i++)
@@ -261,13 +263,13 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
 
 it('the repeated notifications of a storm push out no other rule', async () => {
   const store = await open(simulatedClock(100_000), newDisk(), { sizeMax: 100_000 })
-  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
-  store.put(incidentRecord({ alertname: 'Rare' }, 50, null), 'own')
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'local')
+  store.put(incidentRecord({ alertname: 'Rare' }, 50, null), 'local')
   for (let atMs = 100; atMs < 130; atMs++) {
     const events = [pageEvent(atMs)]
     for (let i = 0; i < 100; i++)
-      store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'own')
-    store.put(incidentRecord({ alertname: 'Rare' }, 50, null, { events }), 'own')
+      store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'local')
+    store.put(incidentRecord({ alertname: 'Rare' }, 50, null, { events }), 'local')
   }
   const records = [...contentOf(store).values()].filter(({ status }) => status.end === null)
   expect([countOf(store, 'Rare'), store.index.size <= 100_000]).toEqual([31, true])
@@ -282,10 +284,10 @@ it('an eviction while the clock was ahead removes no later incidents, also after
   const sizeMax = 100_000
   const store = await open(clock, disk, { sizeMax })
   for (let i = 400; i > 0; i--)
-    store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
+    store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'local')
   expect(store.counts.evicted).toBeGreaterThan(0)
   clock.jumpWall(-3_649 * dayMs)
-  store.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
+  store.put(incidentRecord({ alertname: 'A' }, 1, 2), 'local')
   await store.close()
   for (const { index } of [store, await open(clock, disk, { sizeMax })])
     expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
@@ -299,7 +301,7 @@ it.each([
   const stores = [await open(clock, newDisk()), await open(clock, newDisk(), { retentionMs: retentionDays * dayMs })]
   for (const store of stores)
     for (let i = 0; i < 800; i++)
-      store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'own')
+      store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'local')
   clock.jumpWall(15.5 * dayMs)
   stores[1].removeExpired()
   const nodes = [0, 1].map((number) => ({ number, reads: 4, state: 'member', address: `http://${number}` }))

@@ -122,15 +122,15 @@ describe('with a check every 10 s', () => {
     { name: 'alternating servers', ours: '...1...1...', theirs: '.1...1...1.', verdicts: 'uuuuu' },
     { name: 'an agreement in between', ours: '.....1...', theirs: '.1.1.1.1.', verdicts: 'uueu' },
     { name: 'an agreement afterwards', ours: '.......1.', theirs: '.1.1.1.1.', verdicts: 'ddde' },
-    { name: 'lacking samples', ours: '.......', theirs: '.1.1.1.', verdicts: 'uuu', handicap: 'The job is skipped.' },
-  ])('brief alerts: $name', ({ ours, theirs, verdicts, handicap = '' }) => {
+    { name: 'lacking samples', ours: '.......', theirs: '.1.1.1.', verdicts: 'uuu', doubt: 'The job is skipped.' },
+  ])('brief alerts: $name', ({ ours, theirs, verdicts, doubt = null }) => {
     const comparison = new AlertComparison()
     const alerts = (mark) =>
       Array.from({ length: Number(mark) || 0 }, (_, i) => ({
         labels: ['alertname', 'A', 'i', `${i}`],
         state: 'firing',
       }))
-    const context = { toleranceMs: () => 25_000, handicap: () => handicap }
+    const context = { toleranceMs: () => 25_000, whyLacksSamples: () => doubt }
     for (let i = 0; i < ours.length; i++) comparison.check(alerts(ours[i]), alerts(theirs[i]), context, i * 10_000)
 
     expect(comparison.list().map(({ verdict }) => verdict[0])).toEqual(verdicts.split(''))
@@ -175,7 +175,7 @@ describe('with a check every 10 s', () => {
         comparison.check(
           alerts(ours[i]),
           alerts(theirs[i]),
-          { toleranceMs: () => 25_000, handicap: () => '' },
+          { toleranceMs: () => 25_000, whyLacksSamples: () => null },
           (i + 1) * 10_000,
         )
     expect(comparison.list().map((one) => one.verdict)).toEqual([verdict])

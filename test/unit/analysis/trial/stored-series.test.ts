@@ -12,7 +12,7 @@ const receiver = { 'web.enable-remote-write-receiver': 'true' }
 /** A side has the series of each of two checks, or a function that gets the number of the check. */
 function verdictOf({ ours, theirs, version = '2.42.0', flags = {}, isSettled = true }) {
   const facts = { version, flags, configYaml: '', lookbackMs: 300_000, scrapeIntervalMs: 5_000 }
-  const state = { facts, targets: [{ own: target, other: target, isSettled }], skipped: [], groups: [] }
+  const state = { facts, targets: [{ ours: target, theirs: target, isSettled }], skipped: [], groups: [] }
   const check = new SeriesCheck()
 
   for (const round of [1, 2]) {
