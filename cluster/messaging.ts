@@ -9,7 +9,7 @@ import type { Bus, BusReply } from './ports.ts'
 
 type Unsubscribe = () => void
 /** The size of a piece, which is well below the largest message of NATS. */
-const pieceBytes = 64 << 10
+const pieceBytes = 64 * 1024
 
 export function publish<Message>(bus: Bus, topic: Topic<Message>, message: NoInfer<Message>): void {
   bus.publish(topic, { body: message })
@@ -30,7 +30,8 @@ export async function sendRequest<Q, A>(
   request: NoInfer<Q>,
   deadlineMs: number,
 ): Promise<A> {
-  return (await bus.request(subject, { body: request }, deadlineMs)).body as A
+  const response = await bus.request(subject, { body: request }, deadlineMs)
+  return response.body as A
 }
 
 /** Sends a request whose response is not needed. */
@@ -48,8 +49,12 @@ export function serve<Q, A>(
     const response = handler(body as Q)
     if (!(response instanceof Promise)) return reply.send({ body: response })
     response.then(
-      (resolved) => reply.wanted && reply.send({ body: resolved }),
-      (thrown: unknown) => reply.wanted && reply.fail(thrown),
+      (resolved) => {
+        if (reply.wanted) reply.send({ body: resolved })
+      },
+      (thrown: unknown) => {
+        if (reply.wanted) reply.fail(thrown)
+      },
     )
   })
 }
@@ -75,6 +80,7 @@ export function servePieces<Q, Piece>(
     for (const piece of await handler(request)) {
       if (!reply.wanted) break
       reply.send({ body: piece })
+      // Waits until the requester can take more
       await reply.room()
     }
     reply.end()

@@ -4,7 +4,8 @@
 import type { AppendOutcome } from './ports.ts'
 import type { Offset, ShardId } from '../src/core/model/ids.ts'
 
-type Known = {
+/** What this node knows about the log of one shard. */
+type LogState = {
   /** The offset of the oldest record that has not been trimmed. */
   first: Offset
   /** The last offset, from NATS' latest response or from a record seen since. */
@@ -18,15 +19,15 @@ type Known = {
 }
 
 export class SharedEnds {
-  readonly #shards = new Map<ShardId, Known>()
+  readonly #shards = new Map<ShardId, LogState>()
 
-  #known(shard: ShardId): Known {
-    let known = this.#shards.get(shard)
-    if (known === undefined) {
-      known = { first: 1, end: 0, highestDurable: 0, isLost: false, logStart: 0 }
-      this.#shards.set(shard, known)
+  #stateFor(shard: ShardId): LogState {
+    let state = this.#shards.get(shard)
+    if (state === undefined) {
+      state = { first: 1, end: 0, highestDurable: 0, isLost: false, logStart: 0 }
+      this.#shards.set(shard, state)
     }
-    return known
+    return state
   }
 
   end(shard: ShardId): Offset {
@@ -49,23 +50,23 @@ export class SharedEnds {
 
   /** Notes that an offset was once durable, because a reader has reached it, possibly before this process started. */
   noteDurable(shard: ShardId, offset: Offset): void {
-    const known = this.#known(shard)
-    known.highestDurable = Math.max(known.highestDurable, offset)
+    const state = this.#stateFor(shard)
+    state.highestDurable = Math.max(state.highestDurable, offset)
   }
 
   setLogStart(shard: ShardId, logStart: Offset): void {
-    const known = this.#known(shard)
-    // A log on other servers may begin below its predecessor. Its lower offsets must not look like a loss
-    if (logStart < known.logStart) known.highestDurable = 0
-    known.logStart = logStart
+    const state = this.#stateFor(shard)
+    // A log on other NATS servers may begin at a lower offset than the log that it replaces. That is not a loss
+    if (logStart < state.logStart) state.highestDurable = 0
+    state.logStart = logStart
     this.noteDurable(shard, logStart - 1)
   }
 
   /** Notes a record that has just been read or appended. */
   noteRecord(shard: ShardId, offset: Offset): void {
-    const known = this.#known(shard)
-    if (offset > known.end) known.end = offset
-    if (offset > known.highestDurable) known.highestDurable = offset
+    const state = this.#stateFor(shard)
+    if (offset > state.end) state.end = offset
+    if (offset > state.highestDurable) state.highestDurable = offset
   }
 
   /**
@@ -74,7 +75,7 @@ export class SharedEnds {
    */
   noteAppend(shard: ShardId, offset: Offset, highestBefore: Offset): AppendOutcome {
     if (offset <= highestBefore) {
-      this.#known(shard).isLost = true
+      this.#stateFor(shard).isLost = true
       return {
         kind: 'ambiguous',
         why: `the log has lost its end: it gave offset ${offset} again, after ${highestBefore} had been durable`,
@@ -87,20 +88,20 @@ export class SharedEnds {
 
   /** Stores the offsets that NATS has just reported, and returns them. */
   update<T extends Readonly<{ first: Offset; end: Offset }>>(shard: ShardId, reported: T): T {
-    const known = this.#known(shard)
+    const state = this.#stateFor(shard)
     // The log has passed all offsets that were used, so new records reach every reader again
-    if (reported.end >= known.highestDurable) known.isLost = false
+    if (reported.end >= state.highestDurable) state.isLost = false
 
-    known.first = reported.first
-    known.end = reported.end
-    known.highestDurable = Math.max(known.highestDurable, reported.end)
+    state.first = reported.first
+    state.end = reported.end
+    state.highestDurable = Math.max(state.highestDurable, reported.end)
     return reported
   }
 
   /** Notes that the records before `first` were dropped. */
   noteTrim(shard: ShardId, first: Offset): void {
-    const known = this.#known(shard)
-    known.first = first
-    known.end = Math.max(known.end, first - 1)
+    const state = this.#stateFor(shard)
+    state.first = first
+    state.end = Math.max(state.end, first - 1)
   }
 }

@@ -8,8 +8,8 @@
 //
 // Each configuration that users have saved runs beside the configuration file, with its own routing tree and pipeline.
 // Merging the configurations would need less code, but then tenants would share templates and credentials, and each
-// save would interrupt the retries of all tenants. The owner of a configuration is null for the file, and otherwise the
-// tenant that has saved it ('' for none).
+// save would interrupt the retries of all tenants. A configuration is identified by its owner: `fileOwner`, the tenant
+// that has saved it, or `noTenant`.
 import { compareGroups, Dispatcher } from '../route/dispatcher.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { TestResult } from '../../protocols/http/deliveries.ts'
@@ -94,20 +94,20 @@ export type AlertmanagerDependencies = Readonly<{
   silences: Silences
   log: NotificationLog
   peer: Peer
-  /** Absent without peers. */
+  /** The notifications that peers are still sending. Absent without peers. */
   sends?: RunningSends | undefined
   /** Null if events are not recorded. */
   events: EventRecorder | null
   incidents?: NotificationRecorder | undefined
   /** Throws if a receiver or a template file is invalid. */
-  openReceivers: (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
+  openReceivers: (config: AlertmanagerConfig, usedReceivers: ReadonlySet<string>) => OpenedReceivers
   /** Changes with the access file. Default: no tenants. */
   tenancy?: () => Tenancy
   /** Only for an embedded Alertmanager, whose alerts outlive its process. */
   durability?: Readonly<{
     /** Takes new versions of alerts, and resolves when they are durable. */
     save: (alerts: readonly Alert[]) => Promise<void>
-    /** Alerts that were resolved until this time may be swept. */
+    /** Alerts that were resolved until this time may be swept, which removes them from the store. */
     sweepUntilMs: () => number
     onSwept: () => void
   }>
@@ -117,7 +117,7 @@ export type AlertmanagerDependencies = Readonly<{
  * The parts that are replaced with each configuration. To stop them, `pipeline.leave()` ends waits and retries, and
  * `pipeline.cut()` also aborts running requests.
  */
-type Running = Readonly<{
+type RunningConfig = Readonly<{
   config: AlertmanagerConfig
   routeLabels: OpenedReceivers['routeLabels']
   inhibitor: Inhibitor
@@ -136,16 +136,27 @@ class PostRequest {
   /** An error message for each invalid alert. */
   readonly problems: string[] = []
   /** The names of the alerts for which there was no memory. */
-  readonly overflow: string[] = []
+  readonly namesOverMemory: string[] = []
   /** Keys of the alerts that later requests updated while this request paused, which makes its versions outdated. */
   readonly superseded = new Set<string>()
 }
+
+/** The owner of the configuration file. */
+const fileOwner = null
+/** The tenant of an alert that has none, and the owner of a configuration that was saved without a tenant. */
+const noTenant = ''
+
 const alertsPerSlice = 1_000
+const mebibyte = 2 ** 20
+/** How much of an alert's name an error message quotes. */
+const quotedCharactersMax = 100
 
 const notSuppressed = Object.freeze({ silencedBy: Object.freeze([]), inhibitedBy: Object.freeze([]) })
 
 /** How long notifications that are being sent may take at shutdown, and when a configuration is replaced. */
 const sendingMsMax = 10_000
+
+const withoutMerging = (_stored: Alert, update: Alert): Alert => update
 
 export class Alertmanager {
   readonly options: AlertmanagerOptions
@@ -161,16 +172,15 @@ export class Alertmanager {
   readonly #clockSteps: ClockSteps
   readonly #pipelineClock: Clock
   readonly #metrics: AlertmanagerMetrics
-  /** By owner: null for the configuration file, '' for a configuration saved without a tenant, or else the tenant. */
-  readonly #running = new Map<ConfigOwner, Running>()
+  readonly #configsByOwner = new Map<ConfigOwner, RunningConfig>()
   /** Also has replaced routes, whose groups a response may still be listing. */
-  readonly #partsOfRoute = new WeakMap<Route, Pick<Running, 'routeLabels' | 'intervals'>>()
+  readonly #partsOfRoute = new WeakMap<Route, Pick<RunningConfig, 'routeLabels' | 'intervals'>>()
   #tenancy = noTenancy
-  #sweeper: Timer | null = null
+  #sweepTimer: Timer | null = null
   /** Replaced configurations whose last notifications are still being sent. */
-  readonly #leaving = new Set<Promise<void>>()
+  readonly #retiring = new Set<Promise<void>>()
   /** Unfinished calls of `postInSlices`, the oldest first. */
-  readonly #posting = new Set<PostRequest>()
+  readonly #unfinishedPosts = new Set<PostRequest>()
 
   constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
     this.options = options
@@ -195,22 +205,22 @@ export class Alertmanager {
       alertsPerNameMax: options.alertsPerNameMax,
       groups: () => this.#allGroups(),
       nowMs: () => this.nowMs(),
-      groupKeys: options.groupKeysInMetrics,
-      alertNames: options.alertNamesInMetrics,
+      hasGroupKeyLabel: options.groupKeysInMetrics,
+      hasAlertNameLabel: options.alertNamesInMetrics,
     })
-    this.#sweepLater()
+    this.#scheduleSweep()
   }
 
   get config(): AlertmanagerConfig {
-    const file = this.#running.get(null)
+    const file = this.#configsByOwner.get(fileOwner)
     if (file === undefined) throw new Error('BUG: an Alertmanager is used before it has a configuration')
     return file.config
   }
   /** The saved configurations by their owners. */
   get saved(): ReadonlyMap<string, AlertmanagerConfig> {
-    return new Map(
-      [...this.#running].flatMap(([owner, { config }]) => (owner === null ? [] : [[owner, config] as const])),
-    )
+    const configs = new Map<string, AlertmanagerConfig>()
+    for (const [owner, { config }] of this.#configsByOwner) if (owner !== fileOwner) configs.set(owner, config)
+    return configs
   }
   get tenancy(): Tenancy {
     return this.#tenancy
@@ -226,23 +236,22 @@ export class Alertmanager {
   }
 
   routes(): Route[] {
-    return [...this.#running.values()].flatMap(({ dispatcher }) => [...dispatcher.tree.all()])
+    return [...this.#configsByOwner.values()].flatMap(({ dispatcher }) => [...dispatcher.tree.all()])
   }
   /** The routes that get an alert with these labels. */
   routesOf(labels: Labels): Route[] {
-    return this.#runningFor(this.#tenantOf(labels)).flatMap(({ dispatcher }) => dispatcher.tree.match(labels))
+    return this.#configsFor(this.#tenantOf(labels)).flatMap(({ dispatcher }) => dispatcher.tree.match(labels))
   }
   #tenantOf(labels: Labels): string {
     return labelValue(labels, this.#tenancy.label)
   }
   /** The configurations that apply to the alerts of a tenant. */
-  #runningFor(tenant: string): Running[] {
-    return (tenant === '' ? [null, ''] : [null, '', tenant])
-      .map((owner) => this.#running.get(owner))
-      .filter((one) => one !== undefined)
+  #configsFor(tenant: string): RunningConfig[] {
+    const owners = tenant === noTenant ? [fileOwner, noTenant] : [fileOwner, noTenant, tenant]
+    return owners.map((owner) => this.#configsByOwner.get(owner)).filter((running) => running !== undefined)
   }
-  #inhibitionOf(alert: AlertIdentity, nowMs: number): Inhibition | null {
-    for (const { inhibitor } of this.#runningFor(this.#tenantOf(alert.labels))) {
+  #findInhibition(alert: AlertIdentity, nowMs: number): Inhibition | null {
+    for (const { inhibitor } of this.#configsFor(this.#tenantOf(alert.labels))) {
       const inhibition = inhibitor.inhibitionOf(alert, nowMs)
       if (inhibition !== null) return inhibition
     }
@@ -253,21 +262,21 @@ export class Alertmanager {
    * Applies a configuration. Groups of unchanged routes keep their schedule. Throws if a receiver is invalid, and then
    * changes nothing.
    */
-  apply(config: AlertmanagerConfig, owner: ConfigOwner = null): void {
+  apply(config: AlertmanagerConfig, owner: ConfigOwner = fileOwner): void {
     this.#followTenancy()
-    this.#run(config, owner)
-    if (owner === null) this.#deps.events?.apply(config.eventOutputs)
+    this.#startConfig(config, owner)
+    if (owner === fileOwner) this.#deps.events?.apply(config.eventOutputs)
   }
 
   /** Stops a saved configuration. */
   remove(owner: string): void {
-    const before = this.#running.get(owner)
-    if (before === undefined) return
-    this.#running.delete(owner)
+    const removed = this.#configsByOwner.get(owner)
+    if (removed === undefined) return
+    this.#configsByOwner.delete(owner)
     // The owner no longer has receivers
     this.deliveries.configure(owner, new Map())
-    before.pipeline.leave()
-    this.#retire(before)
+    removed.pipeline.leave()
+    this.#retire(removed)
   }
 
   /** Restarts all configurations if the label that names an alert's tenant has changed. */
@@ -276,9 +285,9 @@ export class Alertmanager {
     if (tenancy.label === this.#tenancy.label) return
     this.#tenancy = tenancy
     this.store.setTenantLabel(tenancy.label)
-    for (const [owner, { config }] of this.#running) {
+    for (const [owner, { config }] of this.#configsByOwner) {
       try {
-        this.#run(config, owner)
+        this.#startConfig(config, owner)
       } catch (thrown) {
         this.#deps.logger.error(
           { err: messageOf(thrown) },
@@ -289,78 +298,89 @@ export class Alertmanager {
   }
 
   /** Starts a configuration, which takes over the alerts and groups of the owner's previous one. */
-  #run(config: AlertmanagerConfig, owner: ConfigOwner): void {
+  #startConfig(config: AlertmanagerConfig, owner: ConfigOwner): void {
     const { clock, random, runtime, log, peer, sends, notificationMetrics, events } = this.#deps
     const { externalUrl, mutedInLog = false, sendsSilencedResolved = false, peerTimeoutMs, startDelayMs } = this.options
-    const logger = owner === null ? this.#deps.logger : this.#deps.logger.child({ tenant: owner })
+    const logger = owner === fileOwner ? this.#deps.logger : this.#deps.logger.child({ tenant: owner })
     const { tree, inhibitRules } = effectiveRouting(config, owner, this.#tenancy)
-    const used = new Set(Array.from(tree.all(), ({ receiver }) => receiver))
-    const opened = this.#deps.openReceivers(config, used)
+    const usedReceivers = new Set(Array.from(tree.all(), ({ receiver }) => receiver))
+    const opened = this.#deps.openReceivers(config, usedReceivers)
     for (const warning of config.warnings) logger.warn({}, warning)
-    for (const { key, parent, repeatIntervalMs } of tree.all()) {
-      if (repeatIntervalMs <= log.retentionMs || repeatIntervalMs === parent?.repeatIntervalMs) continue
-      const logFields = {
-        route: key,
-        repeatInterval: printGoDuration(repeatIntervalMs),
-        retention: printGoDuration(log.retentionMs),
-      }
-      logger.warn(
-        logFields,
-        'repeat_interval exceeds --data.retention: notifications repeat after the retention already',
-      )
-    }
-    const { label } = this.#tenancy
-    const [mixing] = mixingRoutes(tree, label)
-    if (mixing !== undefined)
-      logger.warn({ route: mixing.key, label }, 'Tenants share notifications: group_by lacks their label')
+    this.#warnAboutRoutes(tree, logger)
 
-    const before = this.#running.get(owner)
+    const previous = this.#configsByOwner.get(owner)
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
     const { decisions, deliveries } = this
     deliveries.configure(owner, opened.receivers)
-    const shared = { random, logger, log, peer, sends, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
-    const pipeline = new Pipeline(
-      {
-        ...shared,
-        deliveries,
-        clock: this.#pipelineClock,
-        metrics: notificationMetrics,
-        incidents: this.#deps.incidents,
-      },
-      {
-        inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) },
-        intervals,
-        silences: this.silences,
-        sendsSilencedResolved,
-        ...opened,
-      },
-      before?.pipeline,
-    )
-    const alerts = this.retained(before?.dispatcher.all() ?? [])
+    const pipelineDeps = {
+      random,
+      logger,
+      log,
+      peer,
+      sends,
+      peerTimeoutMs,
+      decisions,
+      events,
+      externalUrl,
+      mutedInLog,
+      deliveries,
+      clock: this.#pipelineClock,
+      metrics: notificationMetrics,
+      incidents: this.#deps.incidents,
+    }
+    const pipelineOptions: PipelineOptions = {
+      inhibitor: { inhibitionOf: (alert, nowMs) => this.#findInhibition(alert, nowMs) },
+      intervals,
+      silences: this.silences,
+      sendsSilencedResolved,
+      ...opened,
+    }
+    const pipeline = new Pipeline(pipelineDeps, pipelineOptions, previous?.pipeline)
+
+    const alerts = this.retained(previous?.dispatcher.all() ?? [])
     for (const alert of alerts) inhibitor.add(alert)
-    before?.pipeline.leave()
+    previous?.pipeline.leave()
+
     // The earliest time of a notification
     const startMs = this.#startedMonotonicMs + startDelayMs
     const dispatcher = new Dispatcher(
       tree,
       { runtime, clock, pipeline, decisions, events, startMs },
-      before?.dispatcher ?? null,
+      previous?.dispatcher ?? null,
     )
     dispatcher.add(alerts)
-    dispatcher.forgetBefore()
+    dispatcher.forgetPrevious()
+
     notificationMetrics.configured(opened.receivers)
     const { receivers } = opened
     const parts = { routeLabels: opened.routeLabels, intervals }
     for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
-    this.#running.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
-    if (owner === null)
-      this.#metrics.configured({
-        receivers: used.size,
+    this.#configsByOwner.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
+    if (owner === fileOwner)
+      this.#metrics.setConfigured({
+        receivers: usedReceivers.size,
         integrations: [...receivers.values()].flat().length,
         inhibitionRules: config.inhibitRules.length,
       })
-    if (before !== undefined) this.#retire(before)
+    if (previous !== undefined) this.#retire(previous)
+  }
+
+  #warnAboutRoutes(tree: Route, logger: Logger): void {
+    const { log } = this.#deps
+    for (const { key, parent, repeatIntervalMs } of tree.all()) {
+      const isInherited = repeatIntervalMs === parent?.repeatIntervalMs
+      if (repeatIntervalMs <= log.retentionMs || isInherited) continue
+      logger.warn(
+        { route: key, repeatInterval: printGoDuration(repeatIntervalMs), retention: printGoDuration(log.retentionMs) },
+        'repeat_interval exceeds --data.retention: notifications repeat after the retention already',
+      )
+    }
+
+    const { label } = this.#tenancy
+    const [mixingRoute] = mixingRoutes(tree, label)
+    if (mixingRoute !== undefined)
+      logger.warn({ route: mixingRoute.key, label }, 'Tenants share notifications: group_by lacks their label')
   }
 
   /** All alerts in the store, plus resolved alerts that the store has removed but a group has yet to notify. */
@@ -372,21 +392,21 @@ export class Alertmanager {
   }
 
   /** Lets running notifications finish for up to `sendingMsMax`, then aborts the rest and closes the receivers. */
-  #retire({ dispatcher, pipeline, receivers }: Running): void {
-    const gone = (async () => {
+  #retire({ dispatcher, pipeline, receivers }: RunningConfig): void {
+    const retirement = (async () => {
       await dispatcher.stop(sendingMsMax)
       pipeline.cut()
       await Promise.all([...receivers.values()].flat().map((receiver) => receiver.close()))
     })().catch((thrown: unknown) => this.#deps.logger.warn({ err: messageOf(thrown) }, 'Closing receivers failed'))
-    this.#leaving.add(gone)
-    void gone.then(() => this.#leaving.delete(gone))
+    this.#retiring.add(retirement)
+    void retirement.then(() => this.#retiring.delete(retirement))
   }
 
   /** Stores the valid alerts of a request. Returns an error message for each of the others. */
   post(posted: readonly PostedAlert[]): string[] {
     this.#followTenancy()
     const request = new PostRequest()
-    for (const one of posted) this.#accept(one, request)
+    for (const alert of posted) this.#accept(alert, request)
     void this.#deps.durability?.save(request.changed)
     return this.#dispatch(request)
   }
@@ -398,14 +418,14 @@ export class Alertmanager {
   async postInSlices(posted: readonly PostedAlert[]): Promise<string[]> {
     this.#followTenancy()
     const request = new PostRequest()
-    this.#posting.add(request)
+    this.#unfinishedPosts.add(request)
     try {
-      for (const [i, one] of posted.entries()) {
+      for (const [i, alert] of posted.entries()) {
         if (i > 0 && i % alertsPerSlice === 0) await this.#deps.clock.sleep(0)
-        this.#accept(one, request)
+        this.#accept(alert, request)
       }
     } finally {
-      this.#posting.delete(request)
+      this.#unfinishedPosts.delete(request)
     }
     const problems = this.#dispatch(request)
     await this.#deps.durability?.save(request.changed)
@@ -421,16 +441,16 @@ export class Alertmanager {
     const request = new PostRequest()
     for (const alert of alerts) {
       const before = this.store.get(alert.identity)
-      const stored = this.store.put(alert, nowMs, (_, next) => next)
+      const stored = this.store.put(alert, nowMs, withoutMerging)
       if (isRefusal(stored)) {
-        this.#metrics.limited(alert.identity.name)
+        this.#metrics.countLimited(alert.identity.name)
         continue
       }
       request.changed.push(stored)
       // No need to route the alert again: its groups have already sent the resolution, or are about to
       if (before !== undefined && isResolved(before, nowMs) && isResolved(stored, nowMs)) continue
       request.stored.push(stored)
-      for (const earlier of this.#posting) earlier.superseded.add(alert.identity.key)
+      for (const earlierRequest of this.#unfinishedPosts) earlierRequest.superseded.add(alert.identity.key)
     }
     if (request.stored.length > 0) this.#dispatch(request)
     return request.changed
@@ -438,49 +458,56 @@ export class Alertmanager {
 
   /** Forgets all alerts without notifying anyone. */
   discard(): void {
-    this.store.sweep(this.nowMs(), () => true)
-    for (const { inhibitor, dispatcher } of this.#running.values()) {
+    const matchesEveryAlert = (): boolean => true
+    this.store.sweep(this.nowMs(), matchesEveryAlert)
+    for (const { inhibitor, dispatcher } of this.#configsByOwner.values()) {
+      // An inhibitor forgets the alerts that are resolved at the given time
       inhibitor.sweep(Infinity)
       dispatcher.discard()
     }
   }
 
+  /** Validates and stores one alert, and notes the outcome in the request. */
   #accept(posted: PostedAlert, request: PostRequest): void {
-    const { problems, overflow, superseded } = request
+    const { problems, namesOverMemory, superseded } = request
     const { logger, events, durability } = this.#deps
+
     // The `resolve_timeout` in a tenant's saved configuration takes precedence over that of the file
-    const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
-    const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
+    const tenantConfig = this.#configsByOwner.get(this.#tenantOf(posted.labels))?.config.saved
+    const resolveTimeoutMs = tenantConfig?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
     const nowMs = this.nowMs()
     const alert = completeAlert(posted, {
       nowMs,
       resolveTimeoutMs,
       identityOf: (labels) => this.store.identityOf(labels),
     })
-    this.#metrics.received(isResolved(alert, nowMs))
+    this.#metrics.countReceived(isResolved(alert, nowMs))
+
     const problem = checkAlert(alert, this.options.matcherMode)
     if (problem !== null) {
-      this.#metrics.invalid()
+      this.#metrics.countInvalid()
       problems.push(problem)
       return
     }
     if (superseded.has(alert.identity.key)) return
+
     const before = this.store.get(alert.identity)
     // Durable alerts get a version, which orders their updates across nodes. Null means that this update is outdated
     const update = durability === undefined ? alert : nextVersion(before, alert)
     if (update === null) return
     const stored = this.store.put(update, nowMs)
     if (isRefusal(stored)) {
-      this.#metrics.limited(alert.identity.name)
-      if (stored === 'memory') overflow.push(alert.identity.name)
+      this.#metrics.countLimited(alert.identity.name)
+      if (stored === 'memory') namesOverMemory.push(alert.identity.name)
       else logger.warn({ alertname: alert.identity.name }, 'An alert is rejected: there are too many with its name')
       return
     }
+
     request.stored.push(stored)
     if (before === undefined || isNewer(stored, before)) request.changed.push(stored)
-    for (const earlier of this.#posting) {
-      if (earlier === request) break
-      earlier.superseded.add(alert.identity.key)
+    for (const earlierRequest of this.#unfinishedPosts) {
+      if (earlierRequest === request) break
+      earlierRequest.superseded.add(alert.identity.key)
     }
     if (before === undefined) events?.record(alertCreated(stored, nowMs))
   }
@@ -489,21 +516,25 @@ export class Alertmanager {
    * Passes a request's alerts to the inhibitors and then to the routes, so that inhibited alerts are not notified.
    * Returns the request's error messages.
    */
-  #dispatch({ stored, problems, overflow, superseded }: PostRequest): string[] {
+  #dispatch({ stored, problems, namesOverMemory, superseded }: PostRequest): string[] {
     const { clock } = this.#deps
     const startedMs = clock.monotonicMs()
     const current = stored.filter(({ identity }) => !superseded.has(identity.key))
     const byOwner = Map.groupBy(current, ({ identity }): ConfigOwner => this.#tenantOf(identity.labels))
-    // The file (null) and the configuration saved without a tenant ('') get all alerts.
-    byOwner.set(null, current).set('', current)
-    for (const [owner, alerts] of byOwner) for (const alert of alerts) this.#running.get(owner)?.inhibitor.add(alert)
-    for (const [owner, alerts] of byOwner) this.#running.get(owner)?.dispatcher.add(alerts)
-    this.#metrics.processed(current.length, (clock.monotonicMs() - startedMs) / 1000)
-    if (overflow.length > 0) {
-      const limit = `${Math.round(this.options.alertsBytesMax! / 2 ** 20)} MiB`
-      const example = JSON.stringify(overflow[0]!.slice(0, 100))
+    // The file and the configuration saved without a tenant get all alerts
+    byOwner.set(fileOwner, current).set(noTenant, current)
+
+    for (const [owner, alerts] of byOwner)
+      for (const alert of alerts) this.#configsByOwner.get(owner)?.inhibitor.add(alert)
+    for (const [owner, alerts] of byOwner) this.#configsByOwner.get(owner)?.dispatcher.add(alerts)
+    this.#metrics.observeProcessing(current.length, (clock.monotonicMs() - startedMs) / 1000)
+
+    if (namesOverMemory.length > 0) {
+      const limit = `${Math.round(this.options.alertsBytesMax! / mebibyte)} MiB`
+      const example = JSON.stringify(namesOverMemory[0]!.slice(0, quotedCharactersMax))
       problems.push(
-        `cannot store ${overflow.length} new alerts such as ${example}: the ${this.store.size} known ones fill the limit of ${limit} (--alerts.max-memory)`,
+        `cannot store ${namesOverMemory.length} new alerts such as ${example}: ` +
+          `the ${this.store.size} known ones fill the limit of ${limit} (--alerts.max-memory)`,
       )
     }
     return problems
@@ -518,17 +549,17 @@ export class Alertmanager {
     return this.#allGroups().sort(compareGroups)
   }
   #allGroups(): AlertGroup[] {
-    return [...this.#running.values()].flatMap(({ dispatcher }) => dispatcher.all())
+    return [...this.#configsByOwner.values()].flatMap(({ dispatcher }) => dispatcher.all())
   }
   /** Flushes a group now. Returns false if there is no group with this key. */
   async flushNow(key: string): Promise<boolean> {
-    return (
-      await Promise.all(Array.from(this.#running.values(), ({ dispatcher }) => dispatcher.flushNow(key)))
-    ).includes(true)
+    const flushes = Array.from(this.#configsByOwner.values(), ({ dispatcher }) => dispatcher.flushNow(key))
+    const wasFound = await Promise.all(flushes)
+    return wasFound.includes(true)
   }
   /** Sends a test notification. Rejects with NOT_FOUND if no route uses the receiver. */
   async testReceiver(owner: ConfigOwner, test: ReceiverTest): Promise<TestResult[]> {
-    const integrations = this.#running.get(owner)?.receivers.get(test.receiver)
+    const integrations = this.#configsByOwner.get(owner)?.receivers.get(test.receiver)
     if (integrations === undefined)
       throw new PromhiveError('NOT_FOUND', `no route uses a receiver named ${JSON.stringify(test.receiver)}`)
     const { externalUrl } = this.options
@@ -547,36 +578,38 @@ export class Alertmanager {
   mutedBy({ route }: AlertGroup): readonly string[] {
     return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, this.nowMs())
   }
+  /** The time until a group's next flush. */
   untilDueMs(group: AlertGroup): number {
     return group.dueMs - this.#deps.clock.monotonicMs()
   }
   /** The silences and alerts that suppress an alert now. */
   suppressionOf(alert: Alert): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
     const nowMs = this.nowMs()
-    const inhibition = this.#inhibitionOf(alert.identity, nowMs)
+    const inhibition = this.#findInhibition(alert.identity, nowMs)
     const silencedBy = silencesOf(alert, this.silences, nowMs).ids
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
     return { silencedBy, inhibitedBy: inhibition === null ? [] : [inhibition.source.fingerprint] }
   }
 
-  #sweepLater(): void {
+  /** Removes resolved alerts once in every `sweepIntervalMs`. */
+  #scheduleSweep(): void {
     const { clock, durability } = this.#deps
-    this.#sweeper = clock.after(this.options.sweepIntervalMs, () => {
+    this.#sweepTimer = clock.after(this.options.sweepIntervalMs, () => {
       const nowMs = this.nowMs()
       this.store.sweep(durability?.sweepUntilMs() ?? nowMs, maySweep)
       durability?.onSwept()
-      for (const { inhibitor } of this.#running.values()) inhibitor.sweep(nowMs)
-      this.#sweepLater()
+      for (const { inhibitor } of this.#configsByOwner.values()) inhibitor.sweep(nowMs)
+      this.#scheduleSweep()
     })
   }
 
   /** Stops notifying. Resolves when notifications that are being sent have been answered, or have timed out. */
   async stop(): Promise<void> {
-    this.#sweeper?.cancel()
-    for (const running of this.#running.values()) {
+    this.#sweepTimer?.cancel()
+    for (const running of this.#configsByOwner.values()) {
       running.pipeline.leave()
       this.#retire(running)
     }
-    await Promise.all(this.#leaving)
+    await Promise.all(this.#retiring)
   }
 }

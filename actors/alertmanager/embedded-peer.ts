@@ -4,7 +4,9 @@
 //   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
 //
 // The peer is "settling" while notifications wait. Renewing postpones the expiry of alerts, so that their senders have
-// time to repeat them. Peers notify in the order of their names, each one peer timeout (a "turn") after the previous.
+// time to repeat them. A stall is a pause of this process, and a freeze is a stall of a minute or more.
+//
+// Peers notify in the order of their names, each one peer timeout (a "turn") after the previous.
 //
 // If --alertmanager.cluster.listen-address is set too, a node has the same name in the hive and in that gossip cluster,
 // and the members of both form one order.
@@ -70,17 +72,17 @@ export class EmbeddedPeer implements Peer {
    * Exchanges states with the other nodes; null outside of a hive. It lists a node as `down` until the two have
    * exchanged their states, and as `absent` if the node has no Alertmanager.
    */
-  #hive: HivePeer | null = null
+  #hivePeer: HivePeer | null = null
   /** Null before `start` and after `close`. */
   #timer: Timer | null = null
   /** The last poll on the wall clock, which is needed because the monotonic clock stops while a machine sleeps. */
-  #polledMs: number
+  #polledWallMs: number
   /** The last poll on the monotonic clock. */
   #polledMonotonicMs: number
-  /** From when `settleMsMax` counts, on the monotonic clock. */
+  /** From when `settleMsMax` counts, on the monotonic clock. -Infinity if settling does not wait for all nodes. */
   #settlingSinceMs: number
   /** The earliest end of settling, on the monotonic clock. With `lacksAlerts`, Infinity until the rules start. */
-  #notBeforeMs: number
+  #settleNotBeforeMs: number
   /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
   /**
@@ -91,44 +93,55 @@ export class EmbeddedPeer implements Peer {
   /** The hold for which settling has last restarted. */
   #seenHold: NotificationHold | null = null
   /** The wall time at which settling last restarted. */
-  #reconnectedMs = -Infinity
+  #reconnectedWallMs = -Infinity
   /**
    * The addresses of nodes that were already unreachable before a short stall. Settling does not wait for them, or a
    * dead machine would delay notifications after every stall.
    */
-  #unawaited: readonly string[] = []
+  #unawaitedAddresses: readonly string[] = []
   /** The wall time of the start, or of the end of the last freeze. */
   #resumedMs: number
   /** Until when rules may confirm the stored alerts, on the monotonic clock. */
   #confirmingUntilMs = Infinity
   #areRulesRunning = false
   /** The nodes without an Alertmanager that were last reported, joined by commas. */
-  #absent = ''
+  #reportedAbsentNodes = ''
 
   constructor(deps: EmbeddedPeerDependencies) {
     const { gossip, hive, clock, random } = deps
     this.#deps = deps
-    this.name = gossip.name || (hive === null ? '' : newName(clock.nowMs(), random))
-    this.#polledMs = this.#resumedMs = clock.nowMs()
-    this.#polledMonotonicMs = this.#settlingSinceMs = clock.monotonicMs()
-    this.#notBeforeMs = deps.lacksAlerts ? Infinity : 0
+    // Without a gossip cluster, `gossip.name` is empty. Only a node of a hive needs a name then
+    const needsName = !gossip.name && hive !== null
+    this.name = needsName ? newName(clock.nowMs(), random) : gossip.name
+
+    this.#polledWallMs = clock.nowMs()
+    this.#resumedMs = this.#polledWallMs
+    this.#polledMonotonicMs = clock.monotonicMs()
+    this.#settlingSinceMs = this.#polledMonotonicMs
+    this.#settleNotBeforeMs = deps.lacksAlerts ? Infinity : 0
   }
 
-  /** @param others the states besides the alerts that the nodes of a hive share. */
-  start(alerts: DurableAlerts, others: readonly GossipedState[]): void {
+  /** @param otherStates what the nodes of a hive share besides the alerts. */
+  start(alerts: DurableAlerts, otherStates: readonly GossipedState[]): void {
     const { gossip, hive, clock, metrics } = this.#deps
     this.#alerts = alerts
     // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one
     // rarely changes
-    const peer = (this.#hive = hive && new HivePeer(this.name, hive, [alerts, ...others], clock))
-    if (peer !== null && gossip === lonePeer) {
-      const counts = {
+    const hivePeer = hive === null ? null : new HivePeer(this.name, hive, [alerts, ...otherStates], clock)
+    this.#hivePeer = hivePeer
+
+    if (hivePeer !== null && gossip === lonePeer) {
+      const countMissing = (): number => this.missing().length
+      gossipGauges(metrics, {
         members: () => this.members().length,
-        failed: () => this.missing().length,
-        queued: () => peer.queued,
-      }
-      gossipGauges(metrics, { ...counts, name: this.name, position: () => this.position(), health: counts.failed })
+        failed: countMissing,
+        queued: () => hivePeer.queued,
+        name: this.name,
+        position: () => this.position(),
+        health: countMissing,
+      })
     }
+
     // The first poll is delayed, so that the server can add the saved configurations, whose inhibitions also apply to
     // the restored alerts
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
@@ -138,14 +151,16 @@ export class EmbeddedPeer implements Peer {
     this.#areRulesRunning = true
     this.#confirmingUntilMs = this.#deps.clock.monotonicMs() + confirmationMsMax
     // Leave the rules time for one evaluation, which finds the missing alerts
-    if (this.#deps.lacksAlerts) this.#notBeforeMs = this.#deps.clock.monotonicMs() + settleMsMax + evaluationIntervalMs
+    if (this.#deps.lacksAlerts)
+      this.#settleNotBeforeMs = this.#deps.clock.monotonicMs() + settleMsMax + evaluationIntervalMs
     this.#alerts?.renew()
     this.#poll()
   }
 
+  /** Resolves when notifications may be sent. */
   get settled(): Promise<void> {
-    // After a stall, a group may be due before the next poll
-    if (this.#hasStalled() || this.#hive?.isMember === false || this.#lastHold !== this.#seenHold) this.#poll()
+    // A group may be due before the next regular poll has noticed that settling must restart
+    if (this.#hasStalled() || this.isOutsideHive || this.#hasUnseenHold) this.#poll()
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
@@ -156,6 +171,11 @@ export class EmbeddedPeer implements Peer {
 
   get #lastHold(): NotificationHold | null {
     return this.#deps.hive?.rejoin?.lastHold ?? null
+  }
+
+  /** Whether a partition has ended for which settling has not restarted yet. */
+  get #hasUnseenHold(): boolean {
+    return this.#lastHold !== this.#seenHold
   }
 
   /** Whether this node is partitioned from the hive. */
@@ -175,14 +195,15 @@ export class EmbeddedPeer implements Peer {
 
   #hasStalled(forMs = stallMs): boolean {
     const { clock } = this.#deps
-    return Math.max(clock.nowMs() - this.#polledMs, clock.monotonicMs() - this.#polledMonotonicMs) > forMs
+    const sincePollMs = Math.max(clock.nowMs() - this.#polledWallMs, clock.monotonicMs() - this.#polledMonotonicMs)
+    return sincePollMs > forMs
   }
 
   #poll(): void {
     if (this.#timer === null) return
     const { clock } = this.#deps
     const alerts = this.#alerts!
-    const hive = this.#hive
+    const hive = this.#hivePeer
     const nowMs = clock.monotonicMs()
 
     const hasStalled = this.#hasStalled()
@@ -192,7 +213,7 @@ export class EmbeddedPeer implements Peer {
       this.#confirmingUntilMs = nowMs + confirmationMsMax
     }
 
-    this.#polledMs = clock.nowMs()
+    this.#polledWallMs = clock.nowMs()
     this.#polledMonotonicMs = nowMs
     this.#timer.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
@@ -211,83 +232,94 @@ export class EmbeddedPeer implements Peer {
 
   /** Settling begins again after a stall, and when this node is no longer a member. */
   #restartSettlingIfNeeded(nowMs: number, hasStalled: boolean, wasFrozen: boolean): void {
-    const hive = this.#hive
-    const mayReconnect = Math.abs(this.#polledMs - this.#reconnectedMs) >= reconnectEveryMs
-    if (this.#settling === null && ((hasStalled && mayReconnect) || hive?.isMember === false)) {
+    const hive = this.#hivePeer
+    const mayReconnect = Math.abs(this.#polledWallMs - this.#reconnectedWallMs) >= reconnectEveryMs
+    const hasSettled = this.#settling === null
+    const mustSettle = (hasStalled && mayReconnect) || this.isOutsideHive
+    if (hasSettled && mustSettle) {
       this.#settling = Promise.withResolvers()
       this.#settlingSinceMs = nowMs
-      this.#reconnectedMs = this.#polledMs
-      this.#unawaited = hive?.isMember === true && !wasFrozen ? hive.addresses('down') : []
+      this.#reconnectedWallMs = this.#polledWallMs
+      this.#unawaitedAddresses = hive?.isMember === true && !wasFrozen ? hive.addresses('down') : []
       hive?.reconnect()
     }
     // The timeout runs only for members, so that a drained node that is taken back waits like one that starts
-    if (hive?.isMember === false) this.#settlingSinceMs = nowMs
+    if (this.isOutsideHive) this.#settlingSinceMs = nowMs
   }
 
   #restartSettlingAfterPartition(): void {
-    if (this.#lastHold === this.#seenHold) return
+    if (!this.#hasUnseenHold) return
     this.#seenHold = this.#lastHold
     this.#settling ??= Promise.withResolvers()
     // The hold has a deadline of its own, and does not wait for all nodes
     this.#settlingSinceMs = -Infinity
-    this.#hive?.reconnect()
+    this.#hivePeer?.reconnect()
   }
 
-  /** Whether no node has sent its state since the end of a partition. */
-  #awaitsHive(nowMs: number): boolean {
+  /** Whether the hold after a partition must go on, because no node has sent its state yet. */
+  #mustHoldAfterPartition(nowMs: number): boolean {
     const hold = this.#lastHold
-    if (hold === null || !this.isRejoining || nowMs - hold.startMs >= holdMsMax) return false
-    const hive = this.#hive!
+    if (hold === null || !this.isRejoining) return false
+    if (nowMs - hold.startMs >= holdMsMax) return false
+    const hive = this.#hivePeer!
     return hive.addresses('up').length === 0 && hive.addresses('down').length > 0
   }
 
   /** Settling ends when all awaited nodes have sent their state, or after `settleMsMax`. */
   #endSettlingIfReady(nowMs: number): void {
-    const hive = this.#hive
-    const isAwaiting = hive?.addresses('down').some((address) => !this.#unawaited.includes(address)) === true
-    const hasState = hive === null || (hive.isMember && (!isAwaiting || nowMs - this.#settlingSinceMs >= settleMsMax))
-    if (!hasState || nowMs < this.#notBeforeMs || this.#awaitsHive(nowMs)) return
+    if (this.#awaitsOtherNodes(nowMs) || nowMs < this.#settleNotBeforeMs || this.#mustHoldAfterPartition(nowMs)) return
     this.#endedHold = this.#lastHold
     this.#settling?.resolve()
     this.#settling = null
   }
 
+  #awaitsOtherNodes(nowMs: number): boolean {
+    const hive = this.#hivePeer
+    if (hive === null) return false
+
+    const lacksSomeState = hive.addresses('down').some((address) => !this.#unawaitedAddresses.includes(address))
+    const hasTimedOut = nowMs - this.#settlingSinceMs >= settleMsMax
+    return !hive.isMember || (lacksSomeState && !hasTimedOut)
+  }
+
   #reportAbsent(nodes: readonly string[]): void {
-    if (nodes.join() === this.#absent) return
-    this.#absent = nodes.join()
+    if (nodes.join() === this.#reportedAbsentNodes) return
+    this.#reportedAbsentNodes = nodes.join()
     const { logger, notices } = this.#deps
     if (nodes.length === 0) return notices?.remove(absentNotice)
     notices?.add(absentNotice, nodes, manualTopics.alertmanagerInHive)
-    logger.warn({ nodes: this.#absent }, absentNotice)
+    logger.warn({ nodes: this.#reportedAbsentNodes }, absentNotice)
   }
 
   /** Whether every other node of the hive gets the changes of this one. */
   get hasAllNodes(): boolean {
-    return this.#hive === null || this.#hive.addresses('down').length === 0
+    return this.#hivePeer === null || this.#hivePeer.addresses('down').length === 0
   }
 
   get isOutsideHive(): boolean {
-    return this.#hive?.isMember === false
+    return this.#hivePeer?.isMember === false
   }
 
   /** Whether all peers have the same alerts: only those in the hive exchange them, and gossip peers do not. */
   get sharesAlerts(): boolean {
-    return this.#hive !== null && this.members().length === this.#hive.members().length
+    return this.#hivePeer !== null && this.members().length === this.#hivePeer.members().length
   }
 
   status(): ReturnType<Peer['status']> {
     const status = this.#deps.gossip.status()
-    if (this.#hive === null) return status
-    return this.#settling !== null || this.isRejoining || status === 'settling' ? 'settling' : 'ready'
+    if (this.#hivePeer === null) return status
+    const isSettling = this.#settling !== null || this.isRejoining || status === 'settling'
+    return isSettling ? 'settling' : 'ready'
   }
 
   members(): readonly Member[] {
-    const all = [...(this.#hive?.members() ?? []), ...this.#deps.gossip.members()]
-    return [...new Map(all.map((member) => [member.name, member])).values()].sort((a, b) => compareText(a.name, b.name))
+    const hiveAndGossipMembers = [...(this.#hivePeer?.members() ?? []), ...this.#deps.gossip.members()]
+    const byName = new Map(hiveAndGossipMembers.map((member) => [member.name, member]))
+    return [...byName.values()].sort((a, b) => compareText(a.name, b.name))
   }
 
   missing(): readonly string[] {
-    return [...(this.#hive?.addresses('down') ?? []), ...this.#deps.gossip.missing()]
+    return [...(this.#hivePeer?.addresses('down') ?? []), ...this.#deps.gossip.missing()]
   }
 
   /** The number of peers that notify before this one. */
@@ -300,14 +332,15 @@ export class EmbeddedPeer implements Peer {
     const position = this.position()
     if (position <= wholeTurns || !this.sharesAlerts) return position
     // The later peers are spread evenly over one turn, and the last of them waits for all of it
-    return wholeTurns + (position - wholeTurns) / (this.members().length - 1 - wholeTurns)
+    const lastPosition = this.members().length - 1
+    return wholeTurns + (position - wholeTurns) / (lastPosition - wholeTurns)
   }
 
   async close(): Promise<void> {
     this.#poll()
     this.#timer?.cancel()
     this.#timer = null
-    await this.#hive?.close()
+    await this.#hivePeer?.close()
     await Promise.all([this.#alerts?.close(), this.#deps.gossip.close()])
   }
 }

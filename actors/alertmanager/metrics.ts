@@ -9,9 +9,9 @@ export type MetricsOptions = Readonly<{
   groups: () => readonly AlertGroup[]
   nowMs: () => number
   /** Adds the label `group_key` to alertmanager_alerts (--enable-feature=group-key-in-metrics). */
-  groupKeys: boolean
+  hasGroupKeyLabel: boolean
   /** Adds the label `alertname` to alertmanager_alerts_limited_total (--enable-feature=alert-names-in-metrics). */
-  alertNames: boolean
+  hasAlertNameLabel: boolean
 }>
 
 type State = 'active' | 'suppressed' | 'unprocessed'
@@ -43,7 +43,7 @@ export class AlertmanagerMetrics {
   readonly #inhibitionRules
   readonly #processing
   /** Counts the alerts passed to the dispatcher and to the inhibitor. Both get every alert. */
-  readonly #handedOver
+  readonly #subscriberWrites
 
   constructor(metrics: MetricsRegistry, options: MetricsOptions) {
     this.#options = options
@@ -61,7 +61,7 @@ export class AlertmanagerMetrics {
     this.#limited = metrics.counter(
       'alertmanager_alerts_limited_total',
       'Total number of alerts that were dropped due to per alert name limit or the limit of their memory',
-      options.alertNames ? ['alertname'] : [],
+      options.hasAlertNameLabel ? ['alertname'] : [],
     )
     metrics
       .gauge('alertmanager_alerts_per_alert_limit', 'Current limit on number of alerts per alert name')
@@ -69,39 +69,42 @@ export class AlertmanagerMetrics {
     this.#receivers = metrics.gauge('alertmanager_receivers', 'Number of configured receivers.')
     this.#integrations = metrics.gauge('alertmanager_integrations', 'Number of configured integrations.')
     this.#inhibitionRules = metrics.gauge('alertmanager_inhibition_rules', 'Number of configured inhibition rules.')
+    const noQuantiles: readonly number[] = []
     this.#processing = metrics.summary(
       'alertmanager_dispatcher_alert_processing_duration_seconds',
       'Summary of latencies for the processing of alerts.',
-      [],
-      [],
+      noQuantiles,
     )
-    const handedOver = metrics.counter(
+    const subscriberWrites = metrics.counter(
       'alertmanager_alerts_subscriber_channel_writes_total',
       'Number of times alerts were written to subscriber channels',
       ['subscriber'],
     )
-    this.#handedOver = [handedOver.labels('dispatcher'), handedOver.labels('inhibitor')]
+    this.#subscriberWrites = [subscriberWrites.labels('dispatcher'), subscriberWrites.labels('inhibitor')]
     // These counters are always 0, because creating a group cannot fail and the number of groups is not limited. They
     // exist so that alerting rules written for Alertmanager find their series.
     for (const [name, help] of groupFailureCounters) metrics.counter(name, help)
     metrics.collect(() => this.#collect())
   }
 
-  received(isResolvedAlert: boolean): void {
-    ;(isResolvedAlert ? this.#resolved : this.#firing).inc()
+  countReceived(isResolvedAlert: boolean): void {
+    const counter = isResolvedAlert ? this.#resolved : this.#firing
+    counter.inc()
   }
-  invalid(): void {
+  countInvalid(): void {
     this.#invalid.inc()
   }
-  limited(alertName: string): void {
-    this.#limited.labels(...(this.#options.alertNames ? [alertName] : [])).inc()
+  /** Counts an alert that a limit has refused. */
+  countLimited(alertName: string): void {
+    const labelValues = this.#options.hasAlertNameLabel ? [alertName] : []
+    this.#limited.labels(...labelValues).inc()
   }
   /** Records that this number of alerts took this long to be assigned to their groups. */
-  processed(alerts: number, seconds: number): void {
-    for (const counter of this.#handedOver) counter.inc(alerts)
+  observeProcessing(alerts: number, seconds: number): void {
+    for (const counter of this.#subscriberWrites) counter.inc(alerts)
     for (let i = 0; i < alerts; i++) this.#processing.observe(seconds / alerts)
   }
-  configured(counts: Readonly<{ receivers: number; integrations: number; inhibitionRules: number }>): void {
+  setConfigured(counts: Readonly<{ receivers: number; integrations: number; inhibitionRules: number }>): void {
     this.#receivers.set(counts.receivers)
     this.#integrations.set(counts.integrations)
     this.#inhibitionRules.set(counts.inhibitionRules)
@@ -119,7 +122,7 @@ export class AlertmanagerMetrics {
       gauge(
         'alertmanager_alerts',
         'How many alerts by state.',
-        this.#options.groupKeys ? this.#byGroup(groups) : this.#byState(groups),
+        this.#options.hasGroupKeyLabel ? this.#samplesByGroup(groups) : this.#samplesByState(groups),
       ),
       gauge('alertmanager_dispatcher_aggregation_groups', 'Number of active aggregation groups', [
         { suffix: '', labels: [], value: groups.length },
@@ -127,10 +130,13 @@ export class AlertmanagerMetrics {
     ]
   }
 
-  #byGroup(groups: readonly AlertGroup[]): MetricFamily['samples'] {
+  #samplesByGroup(groups: readonly AlertGroup[]): MetricFamily['samples'] {
     // Routes with the same matchers have groups with the same key
-    return [...Map.groupBy(groups, ({ key }) => key)].flatMap(([key, same]) =>
-      this.#byState(same).map((sample) => ({ ...sample, labels: ['group_key', key, ...sample.labels] })),
+    return [...Map.groupBy(groups, ({ key }) => key)].flatMap(([key, groupsWithKey]) =>
+      this.#samplesByState(groupsWithKey).map((sample) => ({
+        ...sample,
+        labels: ['group_key', key, ...sample.labels],
+      })),
     )
   }
 
@@ -138,17 +144,17 @@ export class AlertmanagerMetrics {
    * Counts each alert once, even if it is in several groups: as suppressed if any group has muted it, otherwise as
    * active if any group has processed it.
    */
-  #byState(groups: readonly AlertGroup[]): MetricFamily['samples'] {
-    const found = new Map<AlertIdentity, State>()
+  #samplesByState(groups: readonly AlertGroup[]): MetricFamily['samples'] {
+    const stateByAlert = new Map<AlertIdentity, State>()
     const rank: Readonly<Record<State, number>> = { unprocessed: 0, active: 1, suppressed: 2 }
     for (const group of groups) {
       for (const [alert, state] of this.#statesOf(group)) {
-        const before = found.get(alert)
-        if (before === undefined || rank[state] > rank[before]) found.set(alert, state)
+        const before = stateByAlert.get(alert)
+        if (before === undefined || rank[state] > rank[before]) stateByAlert.set(alert, state)
       }
     }
     const counts: Record<State, number> = { active: 0, suppressed: 0, unprocessed: 0 }
-    for (const state of found.values()) counts[state]++
+    for (const state of stateByAlert.values()) counts[state]++
     return states.map((state) => ({ suffix: '', labels: ['state', state], value: counts[state] }))
   }
 

@@ -23,7 +23,7 @@ export type OwnAlertmanager = StoredAlerts &
     listensAt?: (url: string) => boolean
   }>
 
-/** @param lacksAlerts whether earlier notifications may have had alerts that were not stored. */
+/** @param lacksAlerts whether alerts that were notified before this start may be missing from the disk. */
 export function ownAlertmanager(
   alertmanager: Alertmanager,
   peer: EmbeddedPeer,
@@ -31,8 +31,8 @@ export function ownAlertmanager(
   logger: Logger,
 ): OwnAlertmanager {
   const isFiring = ({ labels }: OutgoingAlert): boolean => {
-    const known = alertmanager.store.get(alertmanager.store.identityOf(labels))
-    return known !== undefined && !hasEnded(known)
+    const stored = alertmanager.store.get(alertmanager.store.identityOf(labels))
+    return stored !== undefined && !hasEnded(stored)
   }
   return {
     lacksAlerts,
@@ -44,8 +44,8 @@ export function ownAlertmanager(
       // that is already firing, but must not start one.
       const posted = alerts
         .filter((alert) => alert.hasExpired !== true || isFiring(alert))
-        .map(({ startsAtMs, endsAtMs, hasExpired: _, ...rest }) => ({
-          ...rest,
+        .map(({ startsAtMs, endsAtMs, hasExpired: _, ...fields }) => ({
+          ...fields,
           startsAt: momentOf(startsAtMs),
           endsAt: momentOf(endsAtMs),
         }))
@@ -53,7 +53,7 @@ export function ownAlertmanager(
       for (const problem of problems) logger.warn({ err: problem }, 'An alert is rejected')
       return problems.length === 0
     },
-    // An alert's `origin` has what its rule needs to restore it. All alerts that `ofRule` returns have one
+    // An alert's `origin` has what its rule needs to restore it. All alerts that `ofRule` returns have an origin
     firing: (rule) =>
       alertmanager.store
         .ofRule(rule)

@@ -16,15 +16,15 @@ type LocalNode = Readonly<{ number: NodeId; isPartitioned: boolean }>
 const confirmedForMs = 15_000
 
 export class BackloggedNodes {
-  readonly #node: LocalNode
+  readonly #localNode: LocalNode
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #nodes = new Set<NodeId>()
+  readonly #backlogged = new Set<NodeId>()
   /** When `confirmOwn` was last called, on the monotonic clock. */
   #confirmedMs = -Infinity
 
   constructor(node: LocalNode, clock: Clock, logger: Logger) {
-    this.#node = node
+    this.#localNode = node
     this.#clock = clock
     this.#logger = logger
   }
@@ -34,13 +34,13 @@ export class BackloggedNodes {
    * know who does the work then.
    */
   has(node: NodeId): boolean {
-    return this.#nodes.has(node) && !this.#node.isPartitioned
+    return this.#backlogged.has(node) && !this.#localNode.isPartitioned
   }
 
   noteHeartbeat({ number, isBacklogged }: Pick<Heartbeat, 'number' | 'isBacklogged'>): void {
-    if (number === this.#node.number) return
-    if (isBacklogged === true) this.#nodes.add(number)
-    else this.#nodes.delete(number)
+    if (number === this.#localNode.number) return
+    if (isBacklogged === true) this.#backlogged.add(number)
+    else this.#backlogged.delete(number)
   }
 
   /** Marks this node as backlogged for the next `confirmedForMs`. */
@@ -50,18 +50,18 @@ export class BackloggedNodes {
 
   /** To be called before each heartbeat, so that all nodes learn of a change together. */
   poll(): void {
-    const { number } = this.#node
+    const { number } = this.#localNode
     const isBacklogged = this.#clock.monotonicMs() - this.#confirmedMs < confirmedForMs
-    if (isBacklogged === this.#nodes.has(number)) return
+    if (isBacklogged === this.#backlogged.has(number)) return
 
     if (isBacklogged) {
-      this.#nodes.add(number)
+      this.#backlogged.add(number)
       this.#logger.warn(
         {},
         'This node has a large backlog of spooled samples: other nodes scrape and evaluate rules in its place until a replica has them',
       )
     } else {
-      this.#nodes.delete(number)
+      this.#backlogged.delete(number)
       this.#logger.info(
         {},
         'The backlog of spooled samples no longer delays this node: it scrapes and evaluates rules again',

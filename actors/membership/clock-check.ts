@@ -17,7 +17,7 @@ import type { ClockReading } from '../../protocols/bus/heartbeat.ts'
  * A clock is judged by the least delayed of this many heartbeats, because a stalled NATS server may deliver many of
  * them late.
  */
-const heartbeatsKept = 30
+const offsetsMax = 30
 /** With fewer heartbeats, their delay could be mistaken for a skew. */
 const skewHeartbeatsMin = 5
 /** Clocks that are closer than this agree. */
@@ -43,7 +43,7 @@ type PeerClock = Readonly<{
 
 export class ClockCheck {
   readonly #clock: Clock
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   readonly #startMs: number
   readonly #peerClocks = new Map<NodeId, PeerClock>()
   /**
@@ -58,10 +58,11 @@ export class ClockCheck {
   /** The doubt ends `doubtMs` after the clock was last wrong, or as soon as another node's clock agrees with it. */
   #doubtedUntilMs = -Infinity
 
-  constructor(clock: Clock, own: NodeId) {
+  constructor(clock: Clock, localNode: NodeId) {
     this.#clock = clock
-    this.#own = own
-    this.#startMs = this.#trustedSinceMs = clock.monotonicMs()
+    this.#localNode = localNode
+    this.#startMs = clock.monotonicMs()
+    this.#trustedSinceMs = this.#startMs
     this.#lastOwnOffsetMs = this.#ownOffsetMs
   }
 
@@ -74,16 +75,17 @@ export class ClockCheck {
   }
 
   noteHeartbeat(reading: ClockReading): void {
-    if (reading.number === this.#own) {
+    if (reading.number === this.#localNode) {
       this.#delayMs = Math.max(0, this.#clock.nowMs() - reading.wallMs)
       return
     }
 
     const heardMs = this.#clock.monotonicMs()
-    const before = this.#peerClocks.get(reading.number)
+    const previous = this.#peerClocks.get(reading.number)
     // After a clock was set back, its earlier offsets would hide the new, smaller ones.
-    const isContinued = before !== undefined && reading.wallMs > before.reading.wallMs - toleranceMs
-    const offsetsMs = [...(isContinued ? before.offsetsMs : []), reading.wallMs - heardMs].slice(-heartbeatsKept)
+    const isContinued = previous !== undefined && reading.wallMs > previous.reading.wallMs - toleranceMs
+    const earlierOffsetsMs = isContinued ? previous.offsetsMs : []
+    const offsetsMs = [...earlierOffsetsMs, reading.wallMs - heardMs].slice(-offsetsMax)
     this.#peerClocks.set(reading.number, { reading, heardMs, offsetsMs, offsetMs: largest(offsetsMs) })
   }
 
@@ -97,7 +99,7 @@ export class ClockCheck {
     if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
     this.#lastOwnOffsetMs = this.#ownOffsetMs
     return {
-      number: this.#own,
+      number: this.#localNode,
       wallMs: this.#clock.nowMs(),
       trustedMs: nowMs - this.#trustedSinceMs,
       ...(isWrong && { isClockWrong: true }),
@@ -106,8 +108,9 @@ export class ClockCheck {
 
   /** How far a node's wall clock is ahead of this one's; 0 until enough heartbeats have arrived for a precise value. */
   skewMs(node: NodeId): number {
-    const heard = this.#peerClocks.get(node)
-    return heard === undefined || heard.offsetsMs.length < skewHeartbeatsMin ? 0 : heard.offsetMs - this.#ownOffsetMs
+    const peer = this.#peerClocks.get(node)
+    if (peer === undefined || peer.offsetsMs.length < skewHeartbeatsMin) return 0
+    return peer.offsetMs - this.#ownOffsetMs
   }
 
   get #liveClocks(): PeerClock[] {
@@ -123,18 +126,19 @@ export class ClockCheck {
 
   /** Describes the error of this node's clock; null unless the clock is known to be wrong. */
   get problem(): string | null {
-    const { agreeing = [], others = [] } = Object.groupBy(this.#liveClocks, (one) =>
-      this.#agrees(one) ? 'agreeing' : 'others',
+    const { agreeing = [], disagreeing = [] } = Object.groupBy(this.#liveClocks, (peer) =>
+      this.#agrees(peer) ? 'agreeing' : 'disagreeing',
     )
 
     // Each group of other clocks that agree among themselves may outvote this node's group.
-    for (const { offsetMs } of others) {
-      const opposing = others.filter((one) => Math.abs(one.offsetMs - offsetMs) < toleranceMs)
+    for (const { offsetMs } of disagreeing) {
+      const opposing = disagreeing.filter((peer) => Math.abs(peer.offsetMs - offsetMs) < toleranceMs)
       const skewMs = Math.abs(offsetMs - this.#ownOffsetMs)
       if (!this.#isOutvoted(agreeing, opposing, skewMs)) continue
 
       const direction = offsetMs > this.#ownOffsetMs ? 'behind' : 'ahead of'
-      return `the clock of this node is ${printDuration(Math.round(skewMs / 1000) * 1000)} ${direction} the hive`
+      const roundedSkewMs = Math.round(skewMs / 1000) * 1000
+      return `the clock of this node is ${printDuration(roundedSkewMs)} ${direction} the hive`
     }
     return null
   }
@@ -144,13 +148,14 @@ export class ClockCheck {
     const ownVotes = agreeing.length + 1
     if (opposing.length !== ownVotes) return opposing.length > ownVotes
 
+    // In a tie, the side with the clock that has been trusted longest wins
     const ownTrustedMs = this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs
     return skewMs > tieToleranceMs && longestTrustedMs(opposing) > Math.max(longestTrustedMs(agreeing), ownTrustedMs)
   }
 
   /** Whether a node knows that its clock is wrong. */
   isWrong(node: NodeId): boolean {
-    return node === this.#own ? this.problem !== null : this.#peerClocks.get(node)?.reading.isClockWrong === true
+    return node === this.#localNode ? this.problem !== null : this.#peerClocks.get(node)?.reading.isClockWrong === true
   }
 
   /**
@@ -161,10 +166,11 @@ export class ClockCheck {
   }
 
   /**
-   * Resolves when heartbeats of `nodes` other nodes have arrived, or two heartbeat intervals after this node started.
+   * Resolves when heartbeats of this many other nodes have arrived, or two heartbeat intervals after this node started.
    */
-  async whenCompared(nodes: number): Promise<void> {
-    while (this.#peerClocks.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs)
+  async whenCompared(nodeCount: number): Promise<void> {
+    const deadlineMs = this.#startMs + 2 * heartbeatDueMs
+    while (this.#peerClocks.size < nodeCount && this.#clock.monotonicMs() < deadlineMs)
       await this.#clock.sleep(busyPollMs)
   }
 }

@@ -15,7 +15,8 @@ type Change = Pick<ClusterTable, 'nodes'>
 
 /** Throws NOT_FOUND, or BAD_REQUEST if no member would remain. */
 export function withDraining(table: ClusterTable, numbers: readonly NodeId[]): Change | null {
-  const drained = [...new Set(numbers)].map((number) => find(table, number)).filter(({ state }) => state === 'member')
+  const requested = [...new Set(numbers)].map((number) => requireNode(table, number))
+  const drained = requested.filter(({ state }) => state === 'member')
   if (drained.length === 0) return null
 
   const change = withState(table, drained, 'draining')
@@ -26,30 +27,34 @@ export function withDraining(table: ClusterTable, numbers: readonly NodeId[]): C
   throw new PromhiveError('BAD_REQUEST', `cannot drain ${names}: ${why} of the hive`, { nodes: numbers })
 }
 
-/** Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
+/** Makes a node a member again. Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
 export function withRestored(table: ClusterTable, number: NodeId): Change | null {
-  const node = find(table, number)
+  const node = requireNode(table, number)
   if (node.state === 'member') return null
   // A node that has left no longer counts against the limit of members, so the hive may have become full
   if (hasLeft(node)) checkRoom(table, node.name, 'BAD_REQUEST')
   return withState(table, [node], 'member')
 }
 
-/** Throws NOT_FOUND or BAD_REQUEST. An instance need not be known, so that it can be assigned before it is added. */
+/**
+ * Validates a request to assign loopback targets to a node, and throws NOT_FOUND or BAD_REQUEST.
+ * @param instances the targets' values of the label `instance`. No such target need exist yet, so that a target can be
+ * assigned before it is added.
+ */
 export function checkAssignment(table: ClusterTable, number: NodeId, instances: readonly string[]): void {
-  const { name, state } = find(table, number)
+  const { name, state } = requireNode(table, number)
   const refusal = (why: string): Error =>
     new PromhiveError('BAD_REQUEST', `cannot assign targets to ${name}: ${why}`, { node: number })
 
   if (state !== 'member') throw refusal('it is drained. Choose a member')
   if (instances.length === 0 || instances.includes('')) throw refusal('give the label instance of each target')
   // An instance that is named after a node already belongs to that node's machine
-  const named = instances.find((instance) => table.nodes.some((node) => isNamedAfter({ instance }, node)))
-  if (named !== undefined)
-    throw refusal(`the instance ${named} names its node. Give the target the label ${nodeLabelName} instead`)
+  const namedInstance = instances.find((instance) => table.nodes.some((node) => isNamedAfter({ instance }, node)))
+  if (namedInstance !== undefined)
+    throw refusal(`the instance ${namedInstance} names its node. Give the target the label ${nodeLabelName} instead`)
 }
 
-function find(table: ClusterTable, node: NodeId): ClusterNode {
+function requireNode(table: ClusterTable, node: NodeId): ClusterNode {
   const found = nodeOf(table, node)
   if (found === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
   return found

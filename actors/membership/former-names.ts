@@ -7,7 +7,7 @@ const formerNamesMax = 32
 
 /** Adds names, oldest first. Returns the same entry if it already has all of the names. */
 export function withFormerNames(node: ClusterNode, names: readonly string[]): ClusterNode {
-  const known = node.formerNames ?? []
-  const added = [...new Set(names)].filter((name) => name !== node.name && !known.includes(name))
-  return added.length === 0 ? node : { ...node, formerNames: [...known, ...added].slice(-formerNamesMax) }
+  const formerNames = node.formerNames ?? []
+  const added = [...new Set(names)].filter((name) => name !== node.name && !formerNames.includes(name))
+  return added.length === 0 ? node : { ...node, formerNames: [...formerNames, ...added].slice(-formerNamesMax) }
 }

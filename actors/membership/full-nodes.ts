@@ -8,20 +8,20 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 
 /** Room for the largest record, and for the labels of its series. */
-const freeBytesMin = 2 << 20
+const freeBytesMin = 2 * 1024 * 1024
 /** Whatever has filled a disk often takes the space that is freed, so work returns only when the room has lasted. */
 const recoveryMs = 30_000
 
 export class FullNodes {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #nodes = new Set<NodeId>()
   /** When this node's disk last had less than `freeBytesMin`, on the monotonic clock. */
   #lastFullMs = -Infinity
 
-  constructor(own: NodeId, clock: Clock, logger: Logger) {
-    this.#own = own
+  constructor(localNode: NodeId, clock: Clock, logger: Logger) {
+    this.#localNode = localNode
     this.#clock = clock
     this.#logger = logger
   }
@@ -32,7 +32,7 @@ export class FullNodes {
 
   /** Notes whether another node reports that it is full: in a heartbeat, or in a poll by HTTP while NATS is down. */
   setFull(node: NodeId, isFull: boolean): void {
-    if (node === this.#own) return
+    if (node === this.#localNode) return
     if (isFull) this.#nodes.add(node)
     else this.#nodes.delete(node)
   }
@@ -46,14 +46,17 @@ export class FullNodes {
     const hasRoom = freeBytes >= freeBytesMin
     if (!hasRoom) this.#lastFullMs = nowMs
 
-    if (!this.has(this.#own) && !hasRoom && isNatsRefusing) {
-      this.#nodes.add(this.#own)
+    const wasFull = this.has(this.#localNode)
+    const cannotStore = !hasRoom && isNatsRefusing
+    const hasRecovered = nowMs - this.#lastFullMs >= recoveryMs
+    if (!wasFull && cannotStore) {
+      this.#nodes.add(this.#localNode)
       this.#logger.warn(
         { free_bytes: freeBytes },
         'The disk is full and NATS accepts no records: this node cannot store samples, and leaves its targets and rules to others. Free disk space',
       )
-    } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= recoveryMs) {
-      this.#nodes.delete(this.#own)
+    } else if (wasFull && hasRecovered) {
+      this.#nodes.delete(this.#localNode)
       this.#logger.info({}, 'The disk has room, and this node takes work again')
     }
   }

@@ -12,13 +12,16 @@ import { replaceFile, type Disk } from '../../src/core/ports/disk.ts'
 
 const identityShape = object({ hive: text, called: text, number: count })
 export type Identity = ReturnType<typeof identityShape>
+/** The JSON path by which a shape's errors name the top-level value. */
+const wholeDocument = ''
 
 /** Returns null if the data directory has never belonged to a hive. @throws PromhiveError STORAGE_CORRUPT */
 export function readIdentity(disk: Disk, directory: string): Identity | null {
   const path = `${directory}/member.json`
   if (!disk.exists(path)) return null
   try {
-    return identityShape(JSON.parse(utf8Text(disk.read(path))), '')
+    const json: unknown = JSON.parse(utf8Text(disk.read(path)))
+    return identityShape(json, wholeDocument)
   } catch (thrown) {
     throw new PromhiveError(
       'STORAGE_CORRUPT',
@@ -37,7 +40,8 @@ export function writeIdentity(disk: Disk, directory: string, identity: Identity)
 /** Returns 0 if the file is missing or damaged. */
 export function readEpoch(disk: Disk, directory: string): number {
   const path = `${directory}/epoch`
-  return disk.exists(path) ? Number(utf8Text(disk.read(path))) || 0 : 0
+  if (!disk.exists(path)) return 0
+  return Number(utf8Text(disk.read(path))) || 0
 }
 
 export function writeEpoch(disk: Disk, directory: string, epoch: number): void {

@@ -19,7 +19,7 @@ export class InvariantMonitor {
   readonly #clock: Clock
   readonly #logger: Logger
   #failures = 0
-  #latest = { message: '', atMs: -Infinity }
+  #latest: Readonly<{ message: string; atMs: number }> | null = null
   readonly #recentlyLogged = new Set<string>()
 
   constructor(clock: Clock, logger: Logger) {
@@ -33,6 +33,7 @@ export class InvariantMonitor {
   }
 
   get warnings(): string[] {
+    if (this.#latest === null) return []
     const { message, atMs } = this.#latest
     if (this.#clock.monotonicMs() - atMs > warnForMs) return []
     return [

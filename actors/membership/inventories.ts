@@ -13,14 +13,14 @@ import { subjects, type InventoryListing } from '../../protocols/bus/subjects.ts
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
-import { inventoryOfOlder } from './older-nodes.ts'
+import { fetchOlderInventory } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
 /** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
 type CachedInventory = Readonly<{ checksum: number | null; inventory: Inventory }>
 
 export class Inventories {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   readonly #bus: Bus
   readonly #ownItems: () => readonly WorkItem[]
   readonly #onChange: () => void
@@ -37,19 +37,19 @@ export class Inventories {
   readonly stop: () => void
 
   /** @param onChange called when another node's inventory has arrived. */
-  constructor(own: NodeId, bus: Bus, items: () => readonly WorkItem[], onChange: () => void) {
-    this.#own = own
+  constructor(localNode: NodeId, bus: Bus, items: () => readonly WorkItem[], onChange: () => void) {
+    this.#localNode = localNode
     this.#bus = bus
     this.#ownItems = items
     this.#onChange = onChange
-    this.stop = serve(bus, subjects.inventory(own), (knownChecksum) => {
-      const listing = this.#ownListing ?? listingOf(items())
+    this.stop = serve(bus, subjects.inventory(localNode), (knownChecksum) => {
+      const listing = this.#ownListing ?? encodeListing(items())
       return listing.checksum === knownChecksum ? null : listing
     })
   }
 
   /** Null if the node is not polled, or has not responded yet. */
-  of(node: NodeId): Inventory | null {
+  get(node: NodeId): Inventory | null {
     return this.#cached.get(node)?.inventory ?? null
   }
 
@@ -61,21 +61,23 @@ export class Inventories {
     this.#polledNodes = nodes
     for (const node of this.#cached.keys()) if (!nodes.includes(node)) this.#cached.delete(node)
 
-    this.#ownListing = nodes.includes(this.#own) ? listingOf(this.#ownItems()) : null
-    if (this.#ownListing !== null && this.#ownListing.checksum !== this.#cached.get(this.#own)?.checksum)
-      this.#cached.set(this.#own, cachedInventoryOf(this.#ownListing))
+    this.#ownListing = nodes.includes(this.#localNode) ? encodeListing(this.#ownItems()) : null
+    if (this.#ownListing !== null && this.#ownListing.checksum !== this.#cached.get(this.#localNode)?.checksum)
+      this.#cached.set(this.#localNode, toCacheEntry(this.#ownListing))
 
     for (const node of nodes)
-      if (node !== this.#own && !this.#refreshingNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
+      if (node !== this.#localNode && !this.#refreshingNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
   }
 
   async #refresh(node: NodeId, sendsNoListing: boolean): Promise<void> {
     this.#refreshingNodes.add(node)
     try {
-      const cached = await (sendsNoListing ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
+      const changed = sendsNoListing
+        ? await fetchOlderInventory(this.#bus, node, this.get(node))
+        : await this.#request(node)
       // A later poll may have dropped the node while the request was in progress
-      if (cached === null || !this.#polledNodes.includes(node)) return
-      this.#cached.set(node, cached)
+      if (changed === null || !this.#polledNodes.includes(node)) return
+      this.#cached.set(node, changed)
       this.#onChange()
     } catch (thrown) {
       // The last inventory stays in use until the next poll
@@ -87,27 +89,23 @@ export class Inventories {
 
   /** Null if nothing has changed. */
   async #request(node: NodeId): Promise<CachedInventory | null> {
-    const listing = await sendRequest(
-      this.#bus,
-      subjects.inventory(node),
-      this.#cached.get(node)?.checksum ?? null,
-      viewDeadlineMs,
-    )
-    return listing === null ? null : cachedInventoryOf(listing)
+    const knownChecksum = this.#cached.get(node)?.checksum ?? null
+    const listing = await sendRequest(this.#bus, subjects.inventory(node), knownChecksum, viewDeadlineMs)
+    return listing === null ? null : toCacheEntry(listing)
   }
 }
 
-function listingOf(items: readonly WorkItem[]): InventoryListing {
+function encodeListing(items: readonly WorkItem[]): InventoryListing {
   const hashes = Uint32Array.from(items.flatMap(({ nameHash, keyHash }) => [nameHash!, keyHash]))
   return { checksum: crc32c(new Uint8Array(hashes.buffer)), hashes }
 }
 
-function cachedInventoryOf(listing: InventoryListing): CachedInventory {
-  return { checksum: listing.checksum, inventory: inventoryOf(listing) }
+function toCacheEntry(listing: InventoryListing): CachedInventory {
+  return { checksum: listing.checksum, inventory: decodeListing(listing) }
 }
 
-/** Decodes a listing. One name has several keys if targets of a job share a URL. */
-export function inventoryOf({ hashes }: InventoryListing): Inventory {
+/** One name has several keys if targets of a job share a URL. */
+export function decodeListing({ hashes }: InventoryListing): Inventory {
   const keysByName = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {
     const nameHash = hashes[i]!
@@ -116,5 +114,6 @@ export function inventoryOf({ hashes }: InventoryListing): Inventory {
     if (keys === undefined) keysByName.set(nameHash, [keyHash])
     else keys.push(keyHash)
   }
-  return { names: keysByName, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) }
+  const keyHashes = hashes.filter((_, i) => i % 2 === 1)
+  return { names: keysByName, keys: new Set(keyHashes) }
 }

@@ -48,7 +48,7 @@ export type MembershipOptions = Readonly<{
    * none.
    */
   setDataAside: (() => Promise<void>) | null
-  /** False if the hive is known to exist, so that empty NATS servers must not lead to a new one. Default: true. */
+  /** Whether this node may found a hive on empty NATS servers. False if the hive is known to exist. Default: true. */
   mayFound?: boolean
   /** How long a new node waits for the first response of NATS. Default: a minute. */
   natsWaitMs?: number
@@ -78,6 +78,10 @@ export type MembershipDependencies = Readonly<{
 
 const joinDeadlineMs = 60_000
 const nodesMax = 64
+const hiveIdBytes = 8
+const secretBytes = 32
+/** Node numbers start at 1. */
+const noNode: NodeId = 0
 
 /**
  * Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it
@@ -92,29 +96,31 @@ export async function join(
   // The hive's id (`hive`), its name (`called`) and the node's number, as an earlier start has saved them; null for a
   // new node
   const identity = readIdentity(deps.disk, directory)
-  const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, identity !== null)
-  if (identity !== null && identity.called !== options.hive)
+  const isMember = identity !== null
+  const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, isMember)
+  if (isMember && identity.called !== options.hive)
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot join hive ${options.hive}: ${directory} belongs to hive ${identity.called}`,
     )
 
   const showsDrain = (table: ClusterTable | null): boolean =>
-    identity !== null && table !== null && hasLeft(nodeOf(table, identity.number))
+    isMember && table !== null && hasLeft(nodeOf(table, identity.number))
   // Check the saved table first: if an operator took this node back while it was down, the table in NATS no longer
   // shows the drain
   const savedTable = localTable.table
   const wasDrained = showsDrain(savedTable)
 
   // A returning member can start from the table on its disk, so it does not wait for NATS
-  const canStartWithoutNats = identity !== null && localTable.table !== null
+  const canStartWithoutNats = isMember && localTable.table !== null
   const natsWaitMs = canStartWithoutNats ? 0 : (options.natsWaitMs ?? joinDeadlineMs)
   let tableInNats: ClusterTable | null
   try {
     tableInNats = await untilAvailable(deps, () => localTable.refresh(), natsWaitMs)
   } catch (thrown) {
     const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-    if (identity === null || localTable.table === null || !isNatsDown) throw thrown
+    const isMemberWithTable = isMember && localTable.table !== null
+    if (!isNatsDown || !isMemberWithTable) throw thrown
     deps.logger.warn(
       { err: messageOf(thrown) },
       'NATS is down: this node starts with its saved list of members and shards, and spools new samples',
@@ -122,12 +128,12 @@ export async function join(
     return { number: identity.number, localTable, wasDrained, savedTable }
   }
 
-  if (identity !== null) checkOtherHive(options, identity, localTable, tableInNats)
+  if (isMember) checkOtherHive(options, identity, localTable, tableInNats)
 
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
-  if (tableInNats === null && identity !== null && localTable.table !== null)
-    return { number: identity.number, localTable, wasDrained, savedTable }
+  const isMemberWithTable = isMember && localTable.table !== null
+  if (tableInNats === null && isMemberWithTable) return { number: identity.number, localTable, wasDrained, savedTable }
 
   if (tableInNats === null) {
     // A missing table must not lead to a second hive
@@ -165,11 +171,8 @@ async function foundHive(
     )
 
   // `awaitedOwners` lists the nodes of the backup, each of which gets its loopback targets back when it joins
-  const first = {
-    ...firstTable(options, deps),
-    awaitedOwners: restored?.nodes,
-  }
-  await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
+  const table = { ...firstTable(options, deps), awaitedOwners: restored?.nodes }
+  await untilAvailable(deps, () => localTable.create(table), joinDeadlineMs)
   await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
 }
 
@@ -216,13 +219,13 @@ function checkOtherHive(
   tableInNats: ClusterTable | null,
 ): void {
   const { directory } = options
-  // `foreign` is the table in NATS if that belongs to another hive, and otherwise null
-  const other = localTable.foreign ?? tableInNats
-  if (other === null || other.hive === identity.hive) return
+  const otherTable = localTable.otherHiveTable ?? tableInNats
+  if (otherTable === null || otherTable.hive === identity.hive) return
 
   // Without a saved table of its own, this node has just adopted the other hive's
-  const hasLostOwnTable = localTable.table === other
-  const usesSameStreams = scopeOf(localTable.table!) === scopeOf(other)
+  const hasLostOwnTable = localTable.table === otherTable
+  // A hive's scope is the word in the names of its streams and subjects that keeps it apart from other hives
+  const usesSameStreams = scopeOf(localTable.table!) === scopeOf(otherTable)
   if (hasLostOwnTable || usesSameStreams)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -234,7 +237,7 @@ function checkOtherHive(
 /**
  * A table without nodes, whose shards and work are unassigned until `writeOwnEntry` adds the founder. Each shard has a
  * row, with the nodes whose replicas are in sync (`ready`) or being built (`learning`). `work` has the node of each
- * slot, or 0 for none.
+ * slot.
  */
 function firstTable(
   { shards, copies, workSlots = slotsDefault }: MembershipOptions,
@@ -243,13 +246,13 @@ function firstTable(
   return {
     format: tableFormat,
     revision: 1,
-    hive: randomHex(random, 8),
+    hive: randomHex(random, hiveIdBytes),
     foundedMs: Math.max(0, Math.round(clock.nowMs())),
-    secret: randomHex(random, 32),
+    secret: randomHex(random, secretBytes),
     copies,
     nodes: [],
     rows: Array.from({ length: shards }, () => ({ ready: [], learning: [] })),
-    work: Array.from({ length: workSlots }, () => 0),
+    work: Array.from({ length: workSlots }, () => noNode),
   }
 }
 
@@ -262,8 +265,9 @@ export function headBytesOf({ headBytes = Infinity }: MembershipOptions): number
   return headBytes === Infinity ? 0 : headBytes
 }
 
-export function reachedBy({ address, reachedBy: current }: MembershipOptions): ReachedBy {
-  return current?.() ?? { address, certificate: '' }
+/** The address and certificate by which others reach this node now. */
+export function reachedBy({ address, reachedBy: readCurrent }: MembershipOptions): ReachedBy {
+  return readCurrent?.() ?? { address, certificate: '' }
 }
 
 /**
@@ -278,17 +282,18 @@ async function writeOwnEntry(
   const { name } = options
   const { address, certificate } = reachedBy(options)
   // The callback runs again whenever another node wins the write, and its last run sets these two variables
-  let number = identity?.number ?? 0
+  let number = identity?.number ?? noNode
   let mustSetDataAside = false
   await localTable.change((table) => {
     // A node without an identity may already have an entry, if it missed the response to its write or lost its disk.
     // The node reuses the entry's number, because the shards assigned to that number would otherwise have no node.
-    const oldEntry =
-      identity === null
-        ? table.nodes.find((one) => one.name === name && one.address === address && !hasLeft(one))
-        : nodeOf(table, number)
-    mustSetDataAside =
-      identity === null && options.setDataAside !== null && oldEntry === undefined && table.nodes.length > 0
+    const isThisNode = (node: ClusterNode): boolean => node.name === name && node.address === address && !hasLeft(node)
+    const oldEntry = identity === null ? table.nodes.find(isThisNode) : nodeOf(table, number)
+
+    const isFounder = table.nodes.length === 0
+    const isNewNode = identity === null && oldEntry === undefined
+    const hasSamples = options.setDataAside !== null
+    mustSetDataAside = isNewNode && hasSamples && !isFounder
     if (mustSetDataAside) return null
 
     if (oldEntry === undefined || hasLeft(oldEntry)) checkRoom(table, name, 'CONFIG_INVALID')
@@ -314,15 +319,15 @@ async function writeOwnEntry(
 
     const entry = withFormerNames(node, oldEntry === undefined ? [] : [oldEntry.name])
     // In a hive that was restored from a backup, the node also gets back its loopback targets
-    return withRestoredTargets({ ...table, ...withEntry(table, entry) }, entry, { isFounder: table.nodes.length === 0 })
+    return withRestoredTargets({ ...table, ...withEntry(table, entry) }, entry, { isFounder })
   }, joinDeadlineMs)
   return mustSetDataAside ? 'must-set-data-aside' : number
 }
 
 /** A number above all others. A node that the table has lost keeps its old number if that is higher. */
 function unusedNumber({ nodes }: ClusterTable, identity: Identity | null): NodeId {
-  const highest = Math.max(0, largest(nodes.map(({ number }) => number)))
-  return Math.max(identity?.number ?? 0, highest + 1)
+  const highest = Math.max(noNode, largest(nodes.map(({ number }) => number)))
+  return Math.max(identity?.number ?? noNode, highest + 1)
 }
 
 /** Adds or replaces a node's entry. The founder also gets a replica of every shard, and all the work. */
@@ -365,15 +370,17 @@ async function untilAvailable<T>(
   deadlineMs: number,
 ): Promise<T> {
   const endMs = clock.monotonicMs() + deadlineMs
-  let logged = ''
+  let loggedMessage = ''
   for (;;) {
     try {
       return await work()
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
-        throw thrown
-      if (thrown.message !== logged) logger.warn({ why: thrown.message }, 'Cannot join the hive yet: waiting for NATS')
-      logged = thrown.message
+      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+      if (!isUnavailable || clock.monotonicMs() >= endMs) throw thrown
+
+      const { message } = thrown
+      if (message !== loggedMessage) logger.warn({ why: message }, 'Cannot join the hive yet: waiting for NATS')
+      loggedMessage = message
       await clock.sleep(pollEveryMs)
     }
   }

@@ -19,7 +19,7 @@ export class LabelRecords {
    * The keys of the records that this node has already written or found in the table. Each of them replaces another
    * record only once, so that two nodes with different labels do not overwrite each other's records for ever.
    */
-  #written: ReadonlySet<string> = new Set()
+  #writtenKeys: ReadonlySet<string> = new Set()
   #isWriting = false
 
   constructor(localTable: Pick<LocalTable, 'change'>) {
@@ -31,15 +31,17 @@ export class LabelRecords {
     if (this.#isWriting) return
 
     const wanted = targets.flatMap(({ local, nodeLabel, labelsHash }) => {
-      const named = local === undefined || nodeLabel === undefined ? undefined : nodeNamed(nodes, nodeLabel)
-      return named === undefined ? [] : [{ hash: labelsHash!, node: named.number }]
+      const isLocalTarget = local !== undefined
+      if (!isLocalTarget || nodeLabel === undefined) return []
+      const node = nodeNamed(nodes, nodeLabel)
+      return node === undefined ? [] : [{ hash: labelsHash!, node: node.number }]
     })
 
     this.#isWriting = true
     try {
-      const step = (newest: ClusterTable): Partial<ClusterTable> | null => this.#withWanted(newest, wanted)
-      if (step(table) !== null) await this.#localTable.change(step, heartbeatEveryMs)
-      this.#written = new Set(wanted.map(keyOf))
+      const computeChange = (newest: ClusterTable): Partial<ClusterTable> | null => this.#withWanted(newest, wanted)
+      if (computeChange(table) !== null) await this.#localTable.change(computeChange, heartbeatEveryMs)
+      this.#writtenKeys = new Set(wanted.map(keyOf))
     } catch {
       // NATS is unavailable, or this process may no longer act as a member
     } finally {
@@ -49,13 +51,12 @@ export class LabelRecords {
 
   /** The change of the table that adds or replaces the wanted records; null if none is needed or fits. */
   #withWanted({ localInstances = [] }: ClusterTable, wanted: readonly LocalInstance[]): Partial<ClusterTable> | null {
-    const recorded = new Map(localInstances.map(({ hash, node }) => [hash, node]))
+    const nodeByHash = new Map(localInstances.map(({ hash, node }) => [hash, node]))
     const room = Math.max(0, localInstancesMax - localInstances.length)
 
-    const added = wanted.filter(({ hash }) => !recorded.has(hash)).slice(0, room)
-    const replacing = wanted.filter(
-      (one) => recorded.has(one.hash) && recorded.get(one.hash) !== one.node && !this.#written.has(keyOf(one)),
-    )
+    const added = wanted.filter(({ hash }) => !nodeByHash.has(hash)).slice(0, room)
+    const conflicting = wanted.filter(({ hash, node }) => nodeByHash.has(hash) && nodeByHash.get(hash) !== node)
+    const replacing = conflicting.filter((record) => !this.#writtenKeys.has(keyOf(record)))
     const changes = [...added, ...replacing]
     return changes.length === 0 ? null : { localInstances: withRecords(localInstances, changes) }
   }

@@ -10,14 +10,14 @@ import type { NodeId, ShardId } from '../../src/core/model/ids.ts'
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 
 /** A node's latest heartbeat. `steadySinceMs` is the start of its current run of heartbeats without a gap. */
-type Heard = { readonly heartbeat: Heartbeat; readonly arrivedMs: number; readonly steadySinceMs: number }
+type Arrival = { readonly heartbeat: Heartbeat; readonly arrivedMs: number; readonly steadySinceMs: number }
 
 export class Liveness {
   readonly #clock: Clock
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   /** When this node began to track heartbeats. */
   readonly startMs: number
-  readonly #heard = new Map<number, Heard>()
+  readonly #latestArrivals = new Map<number, Arrival>()
   /**
    * For each shard, when another node last claimed to be its leader. The leader acknowledges a shard's records and
    * serves its queries.
@@ -32,36 +32,37 @@ export class Liveness {
   #listeningSinceMs: number
   readonly clocks: ClockCheck
 
-  constructor(clock: Clock, own: NodeId) {
+  constructor(clock: Clock, localNode: NodeId) {
     this.#clock = clock
-    this.#own = own
-    this.startMs = this.#listeningSinceMs = clock.monotonicMs()
-    this.clocks = new ClockCheck(clock, own)
+    this.#localNode = localNode
+    this.startMs = clock.monotonicMs()
+    this.#listeningSinceMs = this.startMs
+    this.clocks = new ClockCheck(clock, localNode)
   }
 
   noteHeartbeat(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
     this.clocks.noteHeartbeat(heartbeat)
     // This node's own heartbeat has come back, which ends the partition
-    if (heartbeat.number === this.#own && this.isPartitioned) {
+    if (heartbeat.number === this.#localNode && this.isPartitioned) {
       this.#listeningSinceMs = nowMs
       this.#partitionedSinceMs = null
     }
 
-    const before = this.#heard.get(heartbeat.number)
-    const steadySinceMs =
-      before !== undefined && nowMs - before.arrivedMs <= partitionedMs ? before.steadySinceMs : nowMs
-    this.#heard.set(heartbeat.number, { heartbeat, arrivedMs: nowMs, steadySinceMs })
+    const previous = this.#latestArrivals.get(heartbeat.number)
+    const followsWithoutGap = previous !== undefined && nowMs - previous.arrivedMs <= partitionedMs
+    const steadySinceMs = followsWithoutGap ? previous.steadySinceMs : nowMs
+    this.#latestArrivals.set(heartbeat.number, { heartbeat, arrivedMs: nowMs, steadySinceMs })
 
     const ledShards = heartbeat.firsts
-    if (heartbeat.number !== this.#own) for (const shard of ledShards) this.#lastClaimedMs[shard] = nowMs
+    if (heartbeat.number !== this.#localNode) for (const shard of ledShards) this.#lastClaimedMs[shard] = nowMs
   }
 
   /** The first call that notices a partition stores its start, at which `sinceHeartbeatMs` is frozen. */
   get isPartitioned(): boolean {
     if (this.#partitionedSinceMs !== null) return true
 
-    const ownHeartbeatMs = this.#heard.get(this.#own)?.arrivedMs ?? this.startMs
+    const ownHeartbeatMs = this.#latestArrivals.get(this.#localNode)?.arrivedMs ?? this.startMs
     const silenceMs = this.#clock.monotonicMs() - Math.max(ownHeartbeatMs, this.#listeningSinceMs)
     if (silenceMs <= partitionedMs) return false
 
@@ -76,9 +77,10 @@ export class Liveness {
 
   /** For how long a node's heartbeats have come without a gap of some seconds; 0 during a gap. */
   steadyMs(node: NodeId): number {
-    const heard = this.#heard.get(node)
+    const latest = this.#latestArrivals.get(node)
     const nowMs = this.#clock.monotonicMs()
-    return heard === undefined || nowMs - heard.arrivedMs > partitionedMs ? 0 : nowMs - heard.steadySinceMs
+    if (latest === undefined || nowMs - latest.arrivedMs > partitionedMs) return 0
+    return nowMs - latest.steadySinceMs
   }
 
   /** The time since another node last claimed to be the leader of a shard. */
@@ -87,7 +89,7 @@ export class Liveness {
   }
 
   latestOf(node: NodeId): Heartbeat | undefined {
-    return this.#heard.get(node)?.heartbeat
+    return this.#latestArrivals.get(node)?.heartbeat
   }
 
   /**
@@ -95,8 +97,10 @@ export class Liveness {
    * started or reconnected.
    */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
-    const heard = this.#heard.get(node)
-    return heard === undefined || heard.arrivedMs < this.#listeningSinceMs ? undefined : heard.heartbeat.firsts
+    const latest = this.#latestArrivals.get(node)
+    if (latest === undefined || latest.arrivedMs < this.#listeningSinceMs) return undefined
+    // `firsts` is the name on the wire for the led shards
+    return latest.heartbeat.firsts
   }
 
   /**
@@ -104,13 +108,17 @@ export class Liveness {
    * A node that is shutting down still sends heartbeats, whose `idleMs` says how long ago it ended its work.
    */
   lastWorkedWallMs(node: NodeId): number {
-    const heartbeat = this.#heard.get(node)?.heartbeat
-    return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.clocks.skewMs(node)
+    const heartbeat = this.#latestArrivals.get(node)?.heartbeat
+    if (heartbeat === undefined) return -Infinity
+    const bySenderClockMs = heartbeat.wallMs - (heartbeat.idleMs ?? 0)
+    return bySenderClockMs - this.clocks.skewMs(node)
   }
 
   /** For how long a node has not been working, because it is unresponsive or shutting down. Always 0 for this node. */
   idleMs(node: NodeId): number {
-    return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
+    if (node === this.#localNode) return 0
+    const reportedIdleMs = this.latestOf(node)?.idleMs ?? 0
+    return this.sinceHeartbeatMs(node) + reportedIdleMs
   }
 
   /**
@@ -118,8 +126,10 @@ export class Liveness {
    * reconnection.
    */
   sinceHeartbeatMs(node: NodeId): number {
-    if (node === this.#own) return 0
+    if (node === this.#localNode) return 0
     const untilMs = this.isPartitioned ? this.#partitionedSinceMs! : this.#clock.monotonicMs()
-    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.arrivedMs ?? -Infinity, this.#listeningSinceMs))
+    const arrivedMs = this.#latestArrivals.get(node)?.arrivedMs ?? -Infinity
+    const fromMs = Math.max(arrivedMs, this.#listeningSinceMs)
+    return Math.max(0, untilMs - fromMs)
   }
 }

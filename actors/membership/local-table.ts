@@ -48,23 +48,26 @@ const afterSlowSaveMs = 60_000
  */
 export const revisionsAhead = 1_000_000
 
+/** The version that stands for a key without a value in NATS. */
+const noValueVersion = 0
+
 export class LocalTable {
   readonly #deps: LocalTableDependencies
   readonly #handlers = new Set<(table: ClusterTable) => void>()
   #table: ClusterTable | null
-  /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
-  #version = 0
+  /** The version of the value last seen in NATS, which the next compare-and-set expects. */
+  #version = noValueVersion
   /** The table last seen in NATS. It is `unknown` if the value is unreadable, or NATS has not responded yet. */
   #tableInNats: ClusterTable | 'absent' | 'unknown' = 'unknown'
   /** The value that was decoded last. */
-  #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
+  #lastDecoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
   /** Only members save the table to disk, so that a data directory refused by one hive can still join another. */
   #isMember: boolean
   /** When the last slow save ended. */
-  #slowSaveMs = -Infinity
+  #lastSlowSaveMs = -Infinity
   /** When NATS last responded to a read. */
-  #answeredMs: number
+  #lastResponseMs: number
   /** When NATS first responded after its last outage. */
   #outageEndedMs = -Infinity
   /** Why this process may no longer write the table; null until it is fenced, which ends its membership. */
@@ -74,7 +77,7 @@ export class LocalTable {
   constructor(deps: LocalTableDependencies, isMember: boolean) {
     this.#deps = deps
     this.#isMember = isMember
-    this.#answeredMs = deps.clock.monotonicMs()
+    this.#lastResponseMs = deps.clock.monotonicMs()
     this.#table = isMember ? readSavedTable(deps) : null
   }
 
@@ -95,20 +98,20 @@ export class LocalTable {
   }
 
   /**
-   * Whether NATS has no table of this hive although this node knows one.
-   * A table from before a restore on other servers counts as missing, too:
-   * overwriting it with the restored one would leave two tables that change independently.
+   * Whether NATS has no table of this hive although this node knows one. If the hive has since been restored on other
+   * NATS servers, the old table on these servers counts as missing, too: overwriting it with the restored one would
+   * leave two tables that change independently.
    */
   get isMissing(): boolean {
-    const own = this.#table
+    const localTable = this.#table
     const inNats = this.#tableInNats
-    if (own === null || inNats === 'unknown') return false
-    if (inNats === 'absent' || inNats.hive !== own.hive) return true
-    return isRestoredSince(inNats, own)
+    if (localTable === null || inNats === 'unknown') return false
+    if (inNats === 'absent' || inNats.hive !== localTable.hive) return true
+    return isRestoredSince(inNats, localTable)
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
-  get foreign(): ClusterTable | null {
+  get otherHiveTable(): ClusterTable | null {
     const inNats = this.#tableInNats
     if (inNats === 'absent' || inNats === 'unknown') return null
     return inNats.hive !== this.#table?.hive ? inNats : null
@@ -117,7 +120,7 @@ export class LocalTable {
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
   get answeringMs(): number {
     const nowMs = this.#deps.clock.monotonicMs()
-    return nowMs - this.#answeredMs > tableOutageMs ? 0 : nowMs - this.#outageEndedMs
+    return nowMs - this.#lastResponseMs > tableOutageMs ? 0 : nowMs - this.#outageEndedMs
   }
 
   onChange(handler: (table: ClusterTable) => void): () => void {
@@ -142,10 +145,10 @@ export class LocalTable {
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#deps.table.read()
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#answeredMs > tableOutageMs) this.#outageEndedMs = nowMs
-    this.#answeredMs = nowMs
+    if (nowMs - this.#lastResponseMs > tableOutageMs) this.#outageEndedMs = nowMs
+    this.#lastResponseMs = nowMs
 
-    this.#version = value?.version ?? 0
+    this.#version = value?.version ?? noValueVersion
     // If decoding throws, the table must count as unknown rather than missing.
     this.#tableInNats = 'unknown'
     this.#tableInNats = value === null ? 'absent' : this.#decode(value.value)
@@ -161,13 +164,14 @@ export class LocalTable {
    */
   async create(table: ClusterTable): Promise<boolean> {
     // `isOlder` compares when the two hives were founded
-    const replaced = this.isMissing ? this.foreign : null
+    const replaced = this.isMissing ? this.otherHiveTable : null
     assert(replaced === null || isOlder(table, replaced), 'a hive would replace the table of an older hive')
     assertTable(table)
-    this.#checkFence()
+    this.#throwIfFenced()
 
-    // A restore overwrites the foreign or outdated table that NATS may have. A founder expects no value (version 0).
-    const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
+    // A restore overwrites the outdated table, or that of another hive, which NATS may have. A founder expects no value
+    const expectedVersion = this.isMissing ? this.#version : noValueVersion
+    const version = await this.#deps.table.write(encodeTable(table), expectedVersion)
     if (version === null) return false
     this.#version = version
     this.#tableInNats = table
@@ -188,7 +192,7 @@ export class LocalTable {
     const { clock, table } = this.#deps
     const endMs = clock.monotonicMs() + deadlineMs
     for (;;) {
-      this.#checkFence()
+      this.#throwIfFenced()
       try {
         if (this.#tableInNats === 'unknown') await this.refresh()
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS
@@ -198,14 +202,16 @@ export class LocalTable {
             'UNAVAILABLE',
             'cannot change the table of the hive: these NATS servers do not have it',
           )
-        const known = this.#table ?? (await this.refresh())
-        if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
+        const current = this.#table ?? (await this.refresh())
+        if (current === null)
+          throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
 
-        const changed = step(known)
+        const changed = step(current)
         if (changed === null) return
-        const next = { ...known, ...changed, revision: known.revision + 1 }
-        assertChange(known, next)
-        this.#checkFence()
+        const next = { ...current, ...changed, revision: current.revision + 1 }
+        assertChange(current, next)
+
+        this.#throwIfFenced()
         const version = await table.write(encodeTable(next), this.#version)
         if (version !== null) {
           this.#version = version
@@ -213,6 +219,7 @@ export class LocalTable {
           this.#adopt(next)
           return
         }
+        // Another node has changed the table first
         await this.refresh()
       } catch (thrown) {
         // A bug is reported here, because most callers ignore a failure and try again later.
@@ -220,15 +227,15 @@ export class LocalTable {
 
         // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was
         // made.
-        if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
-          throw thrown
+        const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+        if (!isUnavailable || clock.monotonicMs() >= endMs) throw thrown
         await clock.sleep(retryMs)
         await this.refresh().catch(() => {})
       }
     }
   }
 
-  #checkFence(): void {
+  #throwIfFenced(): void {
     const why = this.#fencedBecause
     if (why !== null) throw new PromhiveError('UNAVAILABLE', `cannot change the table of the hive: ${why}`)
   }
@@ -249,24 +256,25 @@ export class LocalTable {
 
   /** Caches the last result, because the table is read every few seconds and rarely changes. */
   #decode(bytes: Uint8Array): ClusterTable {
-    if (this.#decoded === null || Buffer.compare(this.#decoded.bytes, bytes) !== 0)
-      this.#decoded = { bytes, table: decodeTable(bytes) }
-    return this.#decoded.table
+    if (this.#lastDecoded === null || Buffer.compare(this.#lastDecoded.bytes, bytes) !== 0)
+      this.#lastDecoded = { bytes, table: decodeTable(bytes) }
+    return this.#lastDecoded.table
   }
 
   /** Makes a table the current one, unless it is outdated. Then saves it, and calls the handlers. */
-  #adopt(given: ClusterTable): void {
-    // A split cannot be undone, so shards that the given table lacks are kept
-    const table = this.#table === null ? given : withShardsOf(given, this.#table)
+  #adopt(incoming: ClusterTable): void {
+    // The split of a shard cannot be undone, so the shards that the given table lacks are kept
+    const table = this.#table === null ? incoming : withShardsOf(incoming, this.#table)
     if (!this.#replacesCurrent(table) || !this.#validate(table)) return
 
     // Saving blocks the main thread, so on a slow disk this node would look dead, which changes the table again.
     // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
     // when they happened.
-    const isSlow = this.#deps.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
-    const maySkip = this.#table !== null && isSlow && changesOnlyRoles(this.#table, table)
+    const isDiskSlow =
+      this.#deps.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#lastSlowSaveMs < afterSlowSaveMs
+    const maySkipSave = this.#table !== null && isDiskSlow && changesOnlyRoles(this.#table, table)
     this.#table = table
-    if (this.#isMember && !maySkip) this.#save()
+    if (this.#isMember && !maySkipSave) this.#save()
     for (const handler of this.#handlers) handler(table)
   }
 
@@ -302,7 +310,7 @@ export class LocalTable {
         'Cannot save the table of the hive to disk: this node may be unable to restart while NATS is down',
       )
     }
-    if (clock.monotonicMs() - startMs > slowSyncMs) this.#slowSaveMs = clock.monotonicMs()
+    if (clock.monotonicMs() - startMs > slowSyncMs) this.#lastSlowSaveMs = clock.monotonicMs()
   }
 }
 
@@ -318,7 +326,7 @@ function changesOnlyRoles(old: ClusterTable, table: ClusterTable): boolean {
   return !isRestoredSince(old, table) && withoutRoles(old) === withoutRoles(table)
 }
 
-/** Describes a table, except for who leads the shards and who has the work. */
+/** Describes a table as text, except for the nodes' roles: who leads the shards, and who has the work. */
 function withoutRoles(table: ClusterTable): string {
   // `ready` lists a shard's in-sync replicas, and its order decides the leader
   const rows = table.rows.map((row) => ({ ...row, ready: row.ready.toSorted((a, b) => a - b) }))
@@ -334,7 +342,7 @@ export function readSavedTable({
   try {
     const { value: file, problem } = readState(disk, path, format)
     if (problem !== null) throw new Error(problem)
-    return file && decodeTable(utf8Bytes(file.table))
+    return file === null ? null : decodeTable(utf8Bytes(file.table))
   } catch (thrown) {
     if (isShortage(thrown)) throw thrown
     logger.warn({ path, err: messageOf(thrown) }, 'The stored table of the hive is damaged: it will be read from NATS')

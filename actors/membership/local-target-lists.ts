@@ -13,41 +13,45 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 import { viewDeadlineMs } from './timers.ts'
 
 export class LocalTargetLists {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   readonly #bus: Bus
   readonly #ownTargets: () => readonly WorkItem[]
   /** Stops responding to the requests of other nodes. */
   readonly stop: () => void
 
-  constructor(own: NodeId, bus: Bus, targets: () => readonly WorkItem[]) {
-    this.#own = own
+  constructor(localNode: NodeId, bus: Bus, targets: () => readonly WorkItem[]) {
+    this.#localNode = localNode
     this.#bus = bus
     this.#ownTargets = targets
-    this.stop = serve(bus, subjects.localTargets(own), (instances) => listOf(targets(), instances))
+    this.stop = serve(bus, subjects.localTargets(localNode), (instances) => listTargets(targets(), instances))
   }
 
   /** Throws UNAVAILABLE if a working member does not respond. */
-  async ofMembers(
+  async fetchFromMembers(
     table: ClusterTable,
     nodes: readonly NodeFacts[],
     instances: readonly string[],
   ): Promise<Map<NodeId, readonly ListedLocalTarget[]>> {
     const entries = nodes
       .filter(isMember)
-      .map(async (node) => [node.number, await this.#of(table, node, instances)] as const)
+      .map(async (node) => [node.number, await this.#fetchFrom(table, node, instances)] as const)
     return new Map(await Promise.all(entries))
   }
 
-  async #of(table: ClusterTable, node: NodeFacts, instances: readonly string[]): Promise<readonly ListedLocalTarget[]> {
+  async #fetchFrom(
+    table: ClusterTable,
+    node: NodeFacts,
+    instances: readonly string[],
+  ): Promise<readonly ListedLocalTarget[]> {
     const { number, name, absence } = node
     // `absence` is why a node takes no work, such as being down. Older releases do not serve this request
-    const canRespond = number !== this.#own && absence === undefined && nodeSupports(table, number, 'localTargetLists')
+    const canRespond =
+      number !== this.#localNode && absence === undefined && nodeSupports(table, number, 'localTargetLists')
     // A node that cannot be asked is assumed to have this node's targets, except those that it is known to lack
-    if (!canRespond)
-      return listOf(
-        this.#ownTargets().filter((target) => !lacks(node, target)),
-        instances,
-      )
+    if (!canRespond) {
+      const assumedTargets = this.#ownTargets().filter((target) => !lacks(node, target))
+      return listTargets(assumedTargets, instances)
+    }
 
     try {
       return await sendRequest(this.#bus, subjects.localTargets(number), instances, viewDeadlineMs)
@@ -63,10 +67,9 @@ export class LocalTargetLists {
 }
 
 /** The targets with these instances that are tied to a machine. Only such targets have a `labelsHash`. */
-function listOf(targets: readonly WorkItem[], instances: readonly string[]): ListedLocalTarget[] {
-  return targets.flatMap(({ job, instance = '', labelsHash, nodeLabel }) =>
-    labelsHash !== undefined && instances.includes(instance)
-      ? [{ job, instance, labelsHash, ...(nodeLabel !== undefined && { nodeLabel }) }]
-      : [],
-  )
+function listTargets(targets: readonly WorkItem[], instances: readonly string[]): ListedLocalTarget[] {
+  return targets.flatMap(({ job, instance = '', labelsHash, nodeLabel }) => {
+    if (labelsHash === undefined || !instances.includes(instance)) return []
+    return [{ job, instance, labelsHash, ...(nodeLabel !== undefined && { nodeLabel }) }]
+  })
 }

@@ -37,10 +37,13 @@ type LostTableDependencies = Readonly<{
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
 const restoreDelayMsMax = 3 * unresponsiveMs
 
+/** A deadline with which a change of the table is not retried when NATS is unavailable. */
+const noRetryMs = 0
+
 export class LostTable {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   /** The time of each member's last heartbeat that arrived while the table was missing. */
-  readonly #heard = new Map<number, number>()
+  readonly #heartbeatArrivalsMs = new Map<number, number>()
   readonly #localTable: LocalTable
   readonly #clock: Clock
   readonly #logger: Logger
@@ -52,8 +55,8 @@ export class LostTable {
   /** When a restore last seemed unnecessary: NATS had the table, or the hive seemed to be on other servers. */
   #lostSinceMs: number
 
-  constructor(own: NodeId, localTable: LocalTable, { clock, logger, isNatsMoving }: LostTableDependencies) {
-    this.#own = own
+  constructor(localNode: NodeId, localTable: LocalTable, { clock, logger, isNatsMoving }: LostTableDependencies) {
+    this.#localNode = localNode
     this.#localTable = localTable
     this.#clock = clock
     this.#logger = logger
@@ -62,13 +65,14 @@ export class LostTable {
   }
 
   noteHeartbeat(node: NodeId): void {
-    this.#heard.set(node, this.#clock.monotonicMs())
+    this.#heartbeatArrivalsMs.set(node, this.#clock.monotonicMs())
   }
 
   /** The members that are connected to the same NATS servers as this node. */
   get nodesOnSameServers(): number[] {
     const sinceMs = this.#clock.monotonicMs() - unresponsiveMs
-    return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
+    const recent = [...this.#heartbeatArrivalsMs].filter(([, arrivedMs]) => arrivedMs > sinceMs)
+    return recent.map(([node]) => node).sort((a, b) => a - b)
   }
 
   /**
@@ -103,9 +107,10 @@ export class LostTable {
       this.#lostSinceMs = this.#clock.monotonicMs()
       this.#hasWarned = false
 
-      const lacksLatestChanges = inNats.revision < ownTable.revision || inNats.rows.length < ownTable.rows.length
-      // An empty change writes this node's newer table back. The deadline is 0, because later polls retry.
-      if (lacksLatestChanges) await localTable.change(() => ({}), 0)
+      const lacksShards = inNats.rows.length < ownTable.rows.length
+      const lacksLatestChanges = inNats.revision < ownTable.revision || lacksShards
+      // An empty change writes this node's newer table back. If that fails, a later poll tries again.
+      if (lacksLatestChanges) await localTable.change(() => ({}), noRetryMs)
       return
     }
 
@@ -125,14 +130,14 @@ export class LostTable {
   #isHiveElsewhere({ connectedToNats, groups }: OtherMembers): boolean {
     // If the members are spread over several NATS clusters without a table, only the largest group restores it.
     const ownGroup = this.nodesOnSameServers
-    return connectedToNats > 0 || groups.some((group) => !group.includes(this.#own) && outranks(group, ownGroup))
+    return connectedToNats > 0 || groups.some((group) => !group.includes(this.#localNode) && outranks(group, ownGroup))
   }
 
   #isRestoreDue({ unresponsive }: OtherMembers): boolean {
     const lostForMs = this.#clock.monotonicMs() - this.#lostSinceMs
     const waitsForUnresponsive = unresponsive.length > 0 && lostForMs < restoreDelayMsMax
     // Until its own heartbeats come back, this node cannot know who else is in its group
-    const hearsOwnHeartbeats = this.nodesOnSameServers.includes(this.#own)
+    const hearsOwnHeartbeats = this.nodesOnSameServers.includes(this.#localNode)
     return hearsOwnHeartbeats && !waitsForUnresponsive
   }
 
@@ -141,13 +146,14 @@ export class LostTable {
     // Another node may have restored the table meanwhile.
     if (!localTable.isMissing) return
 
-    // `foreign` is the table in NATS if it is that of another hive with the same name. Only the older hive may replace
-    // the other's table.
+    // NATS may have the table of another hive with the same name. Only the older hive may replace the other's table.
     const table = localTable.table!
-    if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
+    const { otherHiveTable } = localTable
+    if (otherHiveTable !== null && !isOlder(table, otherHiveTable)) return
 
     // The revision leaps ahead, so that the restored table wins over any later change to the old one
-    if (!(await localTable.create({ ...table, revision: table.revision + revisionsAhead }))) return
+    const wasWritten = await localTable.create({ ...table, revision: table.revision + revisionsAhead })
+    if (!wasWritten) return
 
     if (this.#isNatsMoving())
       this.#logger.info({ hive: table.hive }, 'Wrote the table of the hive to the new NATS servers')

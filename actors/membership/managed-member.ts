@@ -56,7 +56,7 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     isPartitioned: () => membership.isPartitioned,
     // A node is apart while it is partitioned, or JetStream does not respond
     hasWorkingNats: () => !membership.isApart,
-    // `here` lists members only while NATS lacks the table
+    // `here`, the list of the members on this node's NATS servers, is defined only while those servers lack the table
     awaitsTable: () => membership.here !== undefined,
     isHiveSettled,
     // `plannedRows` returns the same array if no replica needs to move
@@ -79,7 +79,8 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     forceDrain(nodes, nats) {
       // NATS may have been lost with these nodes, so only this node's copy of the table changes
       const { table } = membership
-      membership.learn({ ...table, ...withDraining(table, nodes), nats, revision: table.revision + takeoverRevisions })
+      const revision = table.revision + takeoverRevisions
+      membership.learn({ ...table, ...withDraining(table, nodes), nats, revision })
     },
   }
 }

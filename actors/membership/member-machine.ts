@@ -11,7 +11,7 @@ import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { NodeState } from '../../protocols/http/node-states.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 
-/** Why a process must stop acting as a member. A fence is permanent. */
+/** Why a process is fenced, which means that it must stop acting as a member for good. */
 export type Fence = 'superseded' | 'displaced'
 
 /** The events `member`, `draining` and `left` say how the table lists the node. */
@@ -57,8 +57,7 @@ export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boole
  * @param isLost whether a node has sent no heartbeat for a minute.
  */
 export function needsNoAdmission(table: ClusterTable, node: NodeId, isLost: (node: NodeId) => boolean): boolean {
-  return (
-    isEstablished(table, node) ||
-    table.nodes.every(({ number, state }) => !isEstablished(table, number) || (state !== 'member' && isLost(number)))
-  )
+  if (isEstablished(table, node)) return true
+  const established = table.nodes.filter(({ number }) => isEstablished(table, number))
+  return established.every(({ number, state }) => state !== 'member' && isLost(number))
 }

@@ -30,6 +30,9 @@ import type { InvariantMonitor } from './invariant-monitor.ts'
  */
 export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
 
+/** Node numbers start at 1. */
+const noNode: NodeId = 0
+
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
   /** Whether this node should scrape or evaluate the item now. */
@@ -77,11 +80,12 @@ export type KnownWork = Readonly<{
 
 /**
  * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all
- * such nodes are down, returns the first of them; 0 if there is none.
+ * such nodes are down, returns the first of them; `noNode` if there is none.
  */
 export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
   const ready = membership.table.rows[shard]?.ready ?? []
-  return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
+  const firstAlive = ready.find((node) => node === membership.number || membership.isAlive(node))
+  return firstAlive ?? ready[0] ?? noNode
 }
 
 /**
@@ -91,15 +95,17 @@ export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAl
 export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
   const isAlive = (node: NodeId): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
-  return isAlive(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isAlive) ?? leader)
+  if (isAlive(leader)) return leader
+
+  const partialReplicas = membership.table.rows[shard]?.partial
+  return partialReplicas?.find(isAlive) ?? leader
 }
 
 /** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
 export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
-  return (
-    membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number ===
-    membership.number
-  )
+  // The table's nodes are sorted by number
+  const planner = membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))
+  return planner?.number === membership.number
 }
 
 /** Whether a node has been unresponsive for so long that nothing waits for it, and others replace its replicas. */
@@ -116,8 +122,8 @@ export function inSyncNodes(
   shard: ShardId,
 ): readonly NodeId[] {
   const { ready } = membership.table.rows[shard]!
-  const present = ready.filter((node) => !isLost(membership, node))
-  return present.length > 0 ? present : ready
+  const notLost = ready.filter((node) => !isLost(membership, node))
+  return notLost.length > 0 ? notLost : ready
 }
 
 /** The members that last reported any replica of a shard on their disks, whatever the table says. */
@@ -162,7 +168,7 @@ export interface Membership {
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** The nodes that have no disk space for samples, and leave their work to others. */
   readonly fullNodes: Pick<FullNodes, 'has' | 'setFull'>
-  /** The nodes whose new samples wait behind their spool, and that leave their work to others. */
+  /** The nodes whose new samples wait on their disks behind many older ones, and that leave their work to others. */
   readonly backloggedNodes: Pick<BackloggedNodes, 'has' | 'confirmOwn'>
   /**
    * Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the
@@ -186,10 +192,10 @@ export interface Membership {
   /**
    * Makes this process the newest incarnation of its node, which makes all others stop acting as members (fences them).
    * Returns its epoch.
-   * @param newest the highest epoch that the local replicas have seen.
-   * @param hasEnded whether the last process on this data directory ended cleanly.
+   * @param epochInReplicas the highest epoch that the local replicas have seen.
+   * @param hasEndedCleanly whether the last process on this data directory ended cleanly.
    */
-  incarnate(newest: number, hasEnded: boolean): number
+  incarnate(epochInReplicas: number, hasEndedCleanly: boolean): number
   /** The result of `incarnate`; 0 until that is called. */
   readonly epoch: number
   /** The epoch of the last process on this data directory, or the one that has superseded it. */

@@ -72,7 +72,7 @@ export class NodeMembership implements Membership {
   readonly fullNodes: FullNodes
   readonly backloggedNodes: BackloggedNodes
   readonly clocks: Liveness['clocks']
-  /** Reaches the nodes of this hive, and not those of another one with the same name. */
+  /** Reaches the nodes of this hive, and not those of another hive with the same name. */
   readonly bus: Bus
   fence: Membership['fence'] = null
   readonly #deps: MembershipDependencies
@@ -85,7 +85,7 @@ export class NodeMembership implements Membership {
    */
   #joinedRevision: number
   readonly #incarnation: OwnIncarnation
-  readonly #handlers = new Set<() => void>()
+  readonly #changeHandlers = new Set<() => void>()
   readonly #cleanups: (() => void)[]
   readonly #warnings: NodeWarnings
   /** What the storage reports. It has defaults until `attachStorage`, because the storage opens later. */
@@ -99,7 +99,7 @@ export class NodeMembership implements Membership {
   #workEndedMs: number | null = null
   #timer: Timer | null = null
   /** Keeps this node's entry in the table up to date. */
-  readonly #entry: OwnEntry
+  readonly #ownEntry: OwnEntry
   /** Reassigns shards and work, while this node is the live member with the lowest number. */
   readonly #planner: Planner
   /** Restores the table if NATS has lost it. */
@@ -111,7 +111,7 @@ export class NodeMembership implements Membership {
   /** Detects nodes that are alive, but much slower than the rest. */
   readonly #slowNodes: SlowNodes
   #isFetchingTable = false
-  #stopped = false
+  #isStopped = false
 
   private constructor(
     { number, localTable, wasDrained, savedTable }: Joined,
@@ -130,7 +130,11 @@ export class NodeMembership implements Membership {
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
 
-    this.#entry = new OwnEntry(options, { membership: this, localTable, incarnation: () => this.#incarnation.current })
+    this.#ownEntry = new OwnEntry(options, {
+      membership: this,
+      localTable,
+      incarnation: () => this.#incarnation.current,
+    })
     this.#warnings = new NodeWarnings(this, deps.clock, deps.logger)
     this.#unreachedNodes = new UnreachedNodes(deps.clock, deps.logger)
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
@@ -156,7 +160,7 @@ export class NodeMembership implements Membership {
       ...deps,
       membership: this,
       localTable,
-      slotHolders: () => this.#assigner.nodes.slotHolders,
+      slotHolders: () => this.#assigner.workingNodes.slotHolders,
       weights: () => this.#assigner.weights,
       recentlyMovedSlots: () => this.#assigner.recentlyMovedSlots,
       holdsDrain: (node) => this.#storage.holdsDrain(node),
@@ -181,7 +185,8 @@ export class NodeMembership implements Membership {
     // `join` already saves tables, before there is a membership that measures the disk
     let membership: NodeMembership | null = null
     const isDiskSlow = (): boolean => membership !== null && membership.#slowNodes.isDiskSlow
-    membership = new NodeMembership(await join(options, { ...deps, isDiskSlow, invariants }), options, deps, invariants)
+    const joined = await join(options, { ...deps, isDiskSlow, invariants })
+    membership = new NodeMembership(joined, options, deps, invariants)
 
     for (let waitedMs = 0; membership.#isJoining && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
       await deps.clock.sleep(busyPollMs)
@@ -210,7 +215,7 @@ export class NodeMembership implements Membership {
   }
 
   isTakenOver(node: NodeId): boolean {
-    return !this.#assigner.nodes.isUp(node)
+    return !this.#assigner.workingNodes.isUp(node)
   }
 
   get isAdmitted(): boolean {
@@ -220,7 +225,7 @@ export class NodeMembership implements Membership {
   /** The new incarnation is written to the table as soon as NATS is available. */
   incarnate(epochInReplicas: number, hasEndedCleanly: boolean): number {
     this.#incarnation.begin({ epochInTable: this.#epochInTable(this.number), epochInReplicas, hasEndedCleanly })
-    void this.#entry.publish()
+    void this.#ownEntry.publish()
     return this.epoch
   }
 
@@ -254,22 +259,23 @@ export class NodeMembership implements Membership {
     this.fence = { kind, why }
     this.#localTable.fence(why)
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
-    this.#assigner.assign()
-    for (const handler of this.#handlers) handler()
+    this.#assigner.updateShare()
+    for (const handler of this.#changeHandlers) handler()
   }
 
   /** Advances the life cycle by what the table says about this node. */
   #advanceLifeCycle(): void {
     const { table, number } = this
-    const { state, incarnation: inTable } = nodeOf(table, number) ?? { state: 'left' }
-    if (inTable !== undefined && this.#incarnation.isSupersededBy(inTable)) this.#becomeSuperseded(inTable.epoch)
-    // An ack may have fenced this process while its table was too old to show the cause
+    const { state, incarnation } = nodeOf(table, number) ?? { state: 'left' }
+    if (incarnation !== undefined && this.#incarnation.isSupersededBy(incarnation))
+      this.#becomeSuperseded(incarnation.epoch)
+    // Refresh the reason: a newer epoch in a shard leader's acknowledgement may have fenced this process while its
+    // table was too old to show the cause
     if (this.fence?.kind === 'superseded')
       this.fence = { kind: 'superseded', why: this.#incarnation.whySuperseded(nodeOf(table, number)) }
 
-    // `foreign` is the table of another hive of the same name, if NATS has it in place of this hive's
-    const { foreign } = this.#localTable
-    if (foreign !== null && isOlder(foreign, table))
+    const { otherHiveTable } = this.#localTable
+    if (otherHiveTable !== null && isOlder(otherHiveTable, table))
       this.#becomeFenced('displaced', 'an older hive of the same name has returned, and this node joins it')
 
     // A drained node that is taken back returns to `joining`, and must be admitted again
@@ -314,7 +320,7 @@ export class NodeMembership implements Membership {
   }
 
   scrapeTroubleOf(node: NodeId): ScrapeTrouble | undefined {
-    if (node === this.number) return this.#assigner.known.scrapeTrouble?.()
+    if (node === this.number) return this.#assigner.knownWork.scrapeTrouble?.()
     return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
   }
 
@@ -335,7 +341,7 @@ export class NodeMembership implements Membership {
 
   /** Why a node's new samples do not reach the hive's rules; undefined if they do, or if that is unknown. */
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
-    return this.#assigner.nodes.idleReasonOf(node)
+    return this.#assigner.workingNodes.idleReasonOf(node)
   }
 
   sinceHeartbeatMs(node: NodeId): number {
@@ -345,6 +351,7 @@ export class NodeMembership implements Membership {
   isClaimed(shard: ShardId): boolean {
     if (this.isPartitioned) return false
     if (this.#incarnation.mayPredecessorLead) return true
+
     const { nodes, rows } = this.table
     // A node whose led shards are not known yet may lead any shard of which it has an in-sync replica
     const claims = (node: NodeId): boolean =>
@@ -357,8 +364,8 @@ export class NodeMembership implements Membership {
   }
 
   onChange(handler: () => void): () => void {
-    this.#handlers.add(handler)
-    return () => void this.#handlers.delete(handler)
+    this.#changeHandlers.add(handler)
+    return () => void this.#changeHandlers.delete(handler)
   }
 
   /**
@@ -369,7 +376,7 @@ export class NodeMembership implements Membership {
   }
 
   offerWork(work: KnownWork): void {
-    this.#assigner.known = work
+    this.#assigner.knownWork = work
   }
 
   endWork(): void {
@@ -378,7 +385,7 @@ export class NodeMembership implements Membership {
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
-    return this.#assigner.nodes.configurationOf(node)
+    return this.#assigner.workingNodes.configurationOf(node)
   }
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
@@ -416,7 +423,8 @@ export class NodeMembership implements Membership {
   }
 
   revisionOf(node: NodeId): number {
-    return node === this.number ? this.table.revision : (this.#liveness.latestOf(node)?.revision ?? 0)
+    if (node === this.number) return this.table.revision
+    return this.#liveness.latestOf(node)?.revision ?? 0
   }
 
   attachStorage(facts: Partial<StorageFacts>): void {
@@ -429,16 +437,16 @@ export class NodeMembership implements Membership {
 
   unappliedOf(node: NodeId): readonly SpooledId[] {
     if (node === this.number) return this.#storage.unapplied()
-    const isHeard = this.isAlive(node) && !this.isPartitioned
-    return isHeard ? (this.#liveness.latestOf(node)?.unapplied ?? []) : []
+    if (!this.isAlive(node) || this.isPartitioned) return []
+    return this.#liveness.latestOf(node)?.unapplied ?? []
   }
 
   noteReceivedWrite(): void {
-    this.#entry.noteReceivedWrite()
+    this.#ownEntry.noteReceivedWrite()
   }
 
   stateRetentionRules(rules: StatedRules | undefined): void {
-    this.#entry.stateRetentionRules(rules)
+    this.#ownEntry.stateRetentionRules(rules)
   }
 
   async refresh(): Promise<void> {
@@ -457,11 +465,10 @@ export class NodeMembership implements Membership {
   async leave(): Promise<void> {
     const { clock } = this.#deps
     const isSelfOrLeaving = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
-    while (
-      this.fence === null &&
-      !hasLeft(nodeOf(this.table, this.number)) &&
-      !this.table.nodes.every(isSelfOrLeaving)
-    ) {
+    const isLastMember = (): boolean => this.table.nodes.every(isSelfOrLeaving)
+    const isInHive = (): boolean => this.fence === null && !hasLeft(nodeOf(this.table, this.number))
+
+    while (isInHive() && !isLastMember()) {
       // If NATS is unavailable, the next iteration tries again.
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
@@ -480,47 +487,48 @@ export class NodeMembership implements Membership {
   async assign(node: NodeId, instances: readonly string[]): Promise<readonly AssignedTarget[]> {
     checkAssignment(this.table, node, instances)
     // Asks the members for their targets first, because the callback below cannot wait
-    const planOn = await this.#assigner.prepareAssignment(node, instances)
+    const planRecords = await this.#assigner.prepareAssignment(node, instances)
 
     let assigned: readonly AssignedTarget[] = []
     await this.#localTable.change((table) => {
       checkAssignment(table, node, instances)
-      const { localInstances, targets } = planOn(table)
+      const { localInstances, targets } = planRecords(table)
       assigned = targets
       return { localInstances }
     }, changeDeadlineMs)
 
-    this.#assigner.assign()
+    this.#assigner.updateShare()
     return assigned
   }
 
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const { nodes, weights } = this.#assigner
+      const { workingNodes, weights } = this.#assigner
       // `uneven` is the imbalance that is tolerated
-      const work = planWork(table, (node) => nodes.slotHolders.includes(node), weights, { uneven: 0 })
+      const work = planWork(table, (node) => workingNodes.slotHolders.includes(node), weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
-    for (const end of this.#cleanups) end()
+    for (const cleanUp of this.#cleanups) cleanUp()
     this.#localTable.close()
   }
 
   changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
     return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
-      return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
+      if (row === null) return null
+      return { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
     }, changeDeadlineMs)
   }
 
   /** Sends a heartbeat, and does all periodic work. Repeats every second until the process stops or is fenced. */
   #tick(): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.#slowNodes.poll()
     this.#sendHeartbeat()
     this.#checkLiveNodes()
@@ -533,7 +541,7 @@ export class NodeMembership implements Membership {
       this.#lostTable.poll(this.#storage.findOthers),
       this.#fetchTableIfSlow(),
       this.#unreachedNodes.poll(this, this.#storage.findOthers),
-      this.#entry.publish(),
+      this.#ownEntry.publish(),
       this.#planner.poll(),
     ]
     for (const task of tasks) task.catch((thrown: unknown) => this.invariants.report(thrown))
@@ -544,13 +552,15 @@ export class NodeMembership implements Membership {
 
   /**
    * A slow node's reads of the table may all time out. It would then keep its work, and keep claiming shards in its
-   * heartbeats, which holds back the acks of the new leaders. So it also polls the other nodes by HTTP, whose responses
-   * bring their table.
+   * heartbeats, which keeps the new leaders from acknowledging records. So it also polls the other nodes by HTTP, whose
+   * responses contain their table.
    */
   async #fetchTableIfSlow(): Promise<void> {
     if (this.#isFetchingTable || this.#slowNodes.report().slow === undefined) return
     const { nodes, revision } = this.table
-    if (!nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)) return
+    const isTableOutdated = nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)
+    if (!isTableOutdated) return
+
     this.#isFetchingTable = true
     await this.#storage.findOthers?.().catch(() => {})
     this.#isFetchingTable = false
@@ -559,7 +569,7 @@ export class NodeMembership implements Membership {
   #sendHeartbeat(): void {
     if (this.fence !== null) return
     const disk = this.#storage.diskReport()
-    const scrapes = this.scrapeTroubleOf(this.number)
+    const scrapeTrouble = this.scrapeTroubleOf(this.number)
     const unapplied = this.#storage.unapplied()
     if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes, this.#storage.isNatsRefusing())
 
@@ -569,7 +579,7 @@ export class NodeMembership implements Membership {
       ...(this.#workEndedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#workEndedMs }),
       ...(this.#incarnation.current !== null && { epoch: this.epoch }),
       ...(disk !== undefined && { disk }),
-      ...(scrapes !== undefined && { scrapes }),
+      ...(scrapeTrouble !== undefined && { scrapes: scrapeTrouble }),
       ...(unapplied.length > 0 && { unapplied }),
       latency: this.#slowNodes.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
@@ -613,7 +623,7 @@ export class NodeMembership implements Membership {
   #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.#assigner.nodes.isUp(number)}`)
+      .map(({ number }) => `${number}:${this.#assigner.workingNodes.isUp(number)}`)
       .join()
   }
 
@@ -622,17 +632,18 @@ export class NodeMembership implements Membership {
     this.#liveNodesDescription = this.#describeLiveNodes()
     this.#advanceLifeCycle()
     this.#announceLeadership()
-    this.#assigner.assign()
-    for (const handler of this.#handlers) handler()
+    this.#assigner.updateShare()
+    for (const handler of this.#changeHandlers) handler()
   }
 
   /**
-   * Updates `#ledShards`. Sends a heartbeat at once if this node has lost a shard, because the new leader sends no acks
-   * while this node's heartbeats claim that shard.
+   * Updates `#ledShards`. Sends a heartbeat at once if this node has lost a shard, because the new leader acknowledges
+   * no records while this node's heartbeats claim that shard.
    */
   #announceLeadership(): void {
-    const before = this.#ledShards
+    const previouslyLed = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
-    if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
+    const hasLostShard = previouslyLed.some((shard) => !this.#ledShards.includes(shard))
+    if (hasLostShard && !this.#isStopped) this.#sendHeartbeat()
   }
 }

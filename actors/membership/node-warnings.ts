@@ -19,7 +19,7 @@ export class NodeWarnings {
   /** The nodes that have been logged as unresponsive. */
   readonly #unresponsive = new Set<number>()
   /** By node: since when this node has seen it in the table in a state other than `left`. */
-  readonly #listedMs = new Map<NodeId, number>()
+  readonly #listedSinceMs = new Map<NodeId, number>()
 
   constructor(membership: Membership, clock: Clock, logger: Logger) {
     this.#membership = membership
@@ -29,8 +29,11 @@ export class NodeWarnings {
 
   checkSkew(node: NodeId, skewMs: number): void {
     const isSkewed = node !== this.#membership.number && Math.abs(skewMs) > skewMaxMs
-    if (!isSkewed) this.#skewed.delete(node)
-    if (!isSkewed || this.#skewed.has(node)) return
+    if (!isSkewed) {
+      this.#skewed.delete(node)
+      return
+    }
+    if (this.#skewed.has(node)) return
 
     this.#skewed.add(node)
     const name = nodeOf(this.#membership.table, node)?.name ?? node
@@ -50,11 +53,11 @@ export class NodeWarnings {
     const nowMs = this.#clock.monotonicMs()
     for (const node of this.#membership.table.nodes) {
       const { number, name } = node
-      if (hasLeft(node)) this.#listedMs.delete(number)
-      else if (!this.#listedMs.has(number)) this.#listedMs.set(number, nowMs)
+      if (hasLeft(node)) this.#listedSinceMs.delete(number)
+      else if (!this.#listedSinceMs.has(number)) this.#listedSinceMs.set(number, nowMs)
 
       // The table lists a joining node before its first heartbeat arrives
-      const listedForMs = nowMs - (this.#listedMs.get(number) ?? nowMs)
+      const listedForMs = nowMs - (this.#listedSinceMs.get(number) ?? nowMs)
       const isUnresponsive = listedForMs > unresponsiveMs && !this.#membership.isAlive(number)
       if (isUnresponsive === this.#unresponsive.has(number)) continue
 
@@ -63,7 +66,7 @@ export class NodeWarnings {
         this.#logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
       } else if (hasLeft(node)) {
         this.#unresponsive.delete(number)
-      } else if (this.#wasHeard(number)) {
+      } else if (this.#hasReceivedHeartbeat(number)) {
         this.#unresponsive.delete(number)
         this.#logger.info({ node: name }, 'A node of the hive has contact again')
       }
@@ -74,7 +77,7 @@ export class NodeWarnings {
    * Whether a heartbeat of a node has really arrived. After this node has reconnected, all others count as alive for
    * some seconds, even without a heartbeat.
    */
-  #wasHeard(node: NodeId): boolean {
+  #hasReceivedHeartbeat(node: NodeId): boolean {
     return this.#membership.connectedForMs > unresponsiveMs && this.#membership.isAlive(node)
   }
 }

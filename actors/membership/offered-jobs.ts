@@ -14,7 +14,7 @@ type OfferedJobsDependencies = Readonly<{
   liveness: Pick<Liveness, 'latestOf'>
   backlogged: Pick<BackloggedNodes, 'has'>
   /** The targets and rule groups in this node's configuration, whichever node does them. */
-  known: () => KnownWork
+  knownWork: () => KnownWork
   /** The nodes that take work. */
   candidates: () => readonly NodeId[]
 }>
@@ -30,25 +30,25 @@ export class OfferedJobs {
    * For this node's next heartbeat: the jobs whose targets it fails to discover or reach. While its new samples wait
    * behind its spool, it adds every job that a node without such a backlog can do. Rule groups have the job ''.
    */
-  get own(): readonly string[] {
+  get ownJobs(): readonly string[] {
     const { node, backlogged, candidates } = this.#deps
-    const known = this.#deps.known()
-    const failing = known.failingJobs()
-    if (!backlogged.has(node.number)) return failing
+    const work = this.#deps.knownWork()
+    const failingJobs = work.failingJobs()
+    if (!backlogged.has(node.number)) return failingJobs
 
-    const others = candidates().filter((other) => !backlogged.has(other))
-    const jobs = new Set([...known.targets(), ...known.groups()].map(({ job }) => job))
-    const possibleElsewhere = [...jobs].filter((job) => others.some((other) => !this.of(other).includes(job)))
-    return [...new Set([...failing, ...possibleElsewhere])]
+    const nodesWithoutBacklog = candidates().filter((other) => !backlogged.has(other))
+    const isPossibleElsewhere = (job: string): boolean =>
+      nodesWithoutBacklog.some((other) => !this.offeredBy(other).includes(job))
+    const jobs = new Set([...work.targets(), ...work.groups()].map(({ job }) => job))
+    return [...new Set([...failingJobs, ...[...jobs].filter(isPossibleElsewhere)])]
   }
 
-  /** The jobs that a node offers. */
-  of(number: NodeId): readonly string[] {
+  offeredBy(number: NodeId): readonly string[] {
     const { node, liveness } = this.#deps
     const announced = liveness.latestOf(number)?.unseen ?? []
     if (number !== node.number) return announced
 
     // A partitioned node cannot announce further jobs, so it gives up only those that its last heartbeat listed
-    return node.isPartitioned ? this.own.filter((job) => announced.includes(job)) : this.own
+    return node.isPartitioned ? this.ownJobs.filter((job) => announced.includes(job)) : this.ownJobs
   }
 }

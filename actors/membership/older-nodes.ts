@@ -11,7 +11,7 @@
 // (protocols/bus/older-members.ts).
 //
 // Release 0.1 sends and reads the checksum of the configuration in the field `configuration`. In all releases, an empty
-// checksum means that the node takes no work.
+// checksum (`noWorkChecksum`) means that the node takes no work.
 //
 // Targets are hashed into slots, which the table assigns to nodes. An inventory lists the targets and rule groups that
 // a node has.
@@ -25,11 +25,15 @@ import { requestPieces } from '../../cluster/messaging.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
 import type { Liveness } from './liveness.ts'
 import { viewDeadlineMs } from './timers.ts'
+import { noWorkChecksum } from './working-nodes.ts'
+
+/** Stands for the revision of the table in a heartbeat that has none. */
+const unknownRevision = 0
 
 /** Adds the fields that an older release omits. `epoch` and `disk` stay missing, as for a process that is starting. */
 export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
-  // `firsts` are the shards that the sender leads, and revision 0 means that its table's revision is unknown
-  const defaults = { checksum: sent.configuration, trustedMs: 0, firsts: [], revision: 0 }
+  // `trustedMs` is for how long the sender's clock has not jumped, and `firsts` are the shards that it leads
+  const defaults = { checksum: sent.configuration, trustedMs: 0, firsts: [], revision: unknownRevision }
   return { ...defaults, ...sent, ...(sent.checksum === undefined && { sharesByChecksum: true }) }
 }
 
@@ -38,12 +42,12 @@ export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
  * assumed to know, so that the new node does not wait for them.
  */
 export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
-  return revision === 0 || revision >= joinedRevision
+  return revision === unknownRevision || revision >= joinedRevision
 }
 
 /** Whether the sender takes work, and places targets by their full keys. */
 export function usesFullKeys(heartbeat: Heartbeat | undefined): boolean {
-  return heartbeat !== undefined && heartbeat.checksum !== '' && heartbeat.placesByLabels === undefined
+  return heartbeat !== undefined && heartbeat.checksum !== noWorkChecksum && heartbeat.placesByLabels === undefined
 }
 
 /** Whether the sender runs a release up to 0.7, which neither compares nor pins targets. */
@@ -59,16 +63,16 @@ export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
 /**
  * The field `configuration` of this node's heartbeats. It repeats the checksum of a node of release 0.1, so that this
  * node gets its share of the work even if the configurations differ.
- * @param own this node's real checksum.
  * @param candidates the nodes that take work.
  */
 export function checksumForOlder(
-  own: string,
+  ownChecksum: string,
   candidates: readonly NodeId[],
   liveness: Liveness,
 ): Pick<SentHeartbeat, 'configuration'> {
-  const older = candidates.map((node) => liveness.latestOf(node)).find(sharesByChecksum)
-  return { configuration: older === undefined || own === '' ? own : older.checksum }
+  const olderHeartbeat = candidates.map((node) => liveness.latestOf(node)).find(sharesByChecksum)
+  if (olderHeartbeat === undefined || ownChecksum === noWorkChecksum) return { configuration: ownChecksum }
+  return { configuration: olderHeartbeat.checksum }
 }
 
 /**
@@ -76,7 +80,7 @@ export function checksumForOlder(
  * others repeat its new checksum.
  */
 export function hasTakenAllWork(heartbeat: Heartbeat, previousChecksum: string | undefined): boolean {
-  return sharesByChecksum(heartbeat) && heartbeat.checksum !== '' && heartbeat.checksum !== previousChecksum
+  return sharesByChecksum(heartbeat) && heartbeat.checksum !== noWorkChecksum && heartbeat.checksum !== previousChecksum
 }
 
 /** An input for choosing owners that lists only one node, which therefore gets the work of all slots. */
@@ -85,24 +89,32 @@ export function allWorkOn(node: NodeId, slots: readonly NodeId[]): Assignment {
 }
 
 /**
- * Builds an inventory from the status pages of a node of release 0.1; null if it equals `before`. The pages list only
- * the work that the node currently runs, and other nodes must not take that work. The inventory has names, but no keys.
+ * Builds an inventory from the status pages of a node of release 0.1; null if it equals `previous`. The pages list
+ * only the work that the node currently runs, and other nodes must not take that work. So the inventory has the hashes
+ * of the items' names, but no keys.
  */
-export async function inventoryOfOlder(
+export async function fetchOlderInventory(
   bus: Bus,
   node: NodeId,
-  before: Inventory | null,
+  previous: Inventory | null,
 ): Promise<Readonly<{ checksum: null; inventory: Inventory }> | null> {
   const names = new Map<number, readonly number[]>()
-  const add = <Q, T>(channel: Channel<Q | null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> =>
-    requestPieces(bus, statusSubject(node, channel), null, viewDeadlineMs, (piece) => {
-      for (const one of piece) names.set(itemOf(one).nameHash!, [])
+  const noKeys: readonly number[] = []
+  const noFilter = null
+  const addNames = <Query, Row>(
+    channel: Channel<Query | null, readonly Row[]>,
+    toItem: (row: Row) => WorkItem,
+  ): Promise<void> =>
+    requestPieces(bus, statusSubject(node, channel), noFilter, viewDeadlineMs, (rows) => {
+      for (const row of rows) names.set(toItem(row).nameHash!, noKeys)
     })
-  await add(channels.ruleGroups, groupItem)
+
+  await addNames(channels.ruleGroups, groupItem)
   // The hash of a target's name needs only its job and URL, so the labels and the key stay empty
-  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) =>
+  await addNames(channels.activeTargets, ({ scrapePool, scrapeUrl }) =>
     targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }),
   )
-  const isUnchanged = before?.names.size === names.size && names.keys().every((hash) => before.names.has(hash))
+
+  const isUnchanged = previous?.names.size === names.size && names.keys().every((hash) => previous.names.has(hash))
   return isUnchanged ? null : { checksum: null, inventory: { names, keys: new Set() } }
 }

@@ -15,20 +15,20 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 const roundsAfterUpgrade = 12
 
 export class OlderProbes {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   /** In how many more rounds probes are recorded. */
   #roundsLeft: number
 
   /** @param savedTable from this node's previous run, because its start may have completed the upgrade. */
-  constructor(own: NodeId, savedTable: ClusterTable | null) {
+  constructor(localNode: NodeId, savedTable: ClusterTable | null) {
     const hadOlderMember = savedTable !== null && !allSupport(savedTable, 'localInstances')
-    this.#own = own
+    this.#localNode = localNode
     this.#roundsLeft = hadOlderMember ? roundsAfterUpgrade : 0
   }
 
   /** The probes to record for this node. To be called in each round of target-comparison.ts. */
   poll({ nodes, placesProbesBySlot }: Assignment, targets: readonly WorkItem[]): WorkItem[] {
-    // The flag is set while a member still runs an older release
+    // `placesProbesBySlot` is set while a member still runs an older release
     if (placesProbesBySlot === true) this.#roundsLeft = roundsAfterUpgrade
     if (this.#roundsLeft === 0) return []
 
@@ -37,7 +37,7 @@ export class OlderProbes {
     if (members.some(({ absence }) => absence !== undefined)) return []
     this.#roundsLeft--
 
-    const others = members.filter(({ number }) => number !== this.#own)
+    const others = members.filter(({ number }) => number !== this.#localNode)
     return targets.filter((target) => target.local === 'probe' && others.every((other) => lacks(other, target)))
   }
 }

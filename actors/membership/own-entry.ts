@@ -56,30 +56,31 @@ export class OwnEntry {
   async publish(): Promise<void> {
     if (this.#isPublishing) return
     const { membership, localTable } = this.#deps
-    const reached = reachedBy(this.#options)
-    if (this.#update(membership.table, reached) === null) return
+    const endpoint = reachedBy(this.#options)
+    if (this.#neededChange(membership.table, endpoint) === null) return
 
     this.#isPublishing = true
-    await localTable.change((table) => this.#update(table, reached), heartbeatEveryMs).catch(() => {})
+    await localTable.change((table) => this.#neededChange(table, endpoint), heartbeatEveryMs).catch(() => {})
     this.#isPublishing = false
   }
 
   /** The change that brings the entry up to date; null if none is needed or allowed. */
-  #update(table: ClusterTable, { address, certificate }: ReachedBy): Partial<ClusterTable> | null {
+  #neededChange(table: ClusterTable, { address, certificate }: ReachedBy): Partial<ClusterTable> | null {
     const { number, fence } = this.#deps.membership
     const entry = nodeOf(table, number)
     // `fence` is set once this process must stop acting as a member
     if (entry === undefined || fence !== null) return null
 
     // These fields are checked on every call, because an older release drops them when it changes the table.
+    // `reads` is the newest format of records that this node can apply.
     const reads = newestFormat
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
     const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites
     const retentionRules = this.#retentionRules
-    const named = withFormerNames(entry, this.#formerNames)
+    const entryWithNames = withFormerNames(entry, this.#formerNames)
     const isCurrent =
-      named === entry &&
+      entryWithNames === entry &&
       entry.address === address &&
       entry.certificate === certificate &&
       entry.reads === reads &&
@@ -89,7 +90,16 @@ export class OwnEntry {
       entry.incarnation?.id === incarnation?.id
     if (isCurrent) return null
 
-    const updated = { ...named, address, certificate, reads, headBytes, receivesWrites, retentionRules, incarnation }
+    const updated = {
+      ...entryWithNames,
+      address,
+      certificate,
+      reads,
+      headBytes,
+      receivesWrites,
+      retentionRules,
+      incarnation,
+    }
     return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
   }
 }

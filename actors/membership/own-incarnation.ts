@@ -11,6 +11,9 @@ import { partitionedMs } from './timers.ts'
 /** The newest epochs that earlier processes have left behind, and how the last one on this data directory ended. */
 type EarlierRuns = Readonly<{ epochInTable: number; epochInReplicas: number; hasEndedCleanly: boolean }>
 
+/** The random id distinguishes two processes that have chosen the same epoch. */
+const idBytes = 4
+
 export class OwnIncarnation {
   readonly #directory: string
   readonly #startMs: number
@@ -45,9 +48,10 @@ export class OwnIncarnation {
     const mayBeCopyOfRunningNode = epochOnDisk > 0 && !hasEndedCleanly
     if (hasRunOnOtherDisk || mayBeCopyOfRunningNode) this.#mayHavePredecessor = true
 
-    const epoch = Math.max(epochOnDisk, epochInTable, epochInReplicas, Math.floor(clock.nowMs() / 1000)) + 1
+    const unixSeconds = Math.floor(clock.nowMs() / 1000)
+    const epoch = Math.max(epochOnDisk, epochInTable, epochInReplicas, unixSeconds) + 1
     writeEpoch(disk, this.#directory, epoch)
-    this.#current = { epoch, id: randomHex(random, 4) }
+    this.#current = { epoch, id: randomHex(random, idBytes) }
   }
 
   /** Whether an earlier process may still answer queries as a shard leader. */
@@ -61,9 +65,9 @@ export class OwnIncarnation {
   }
 
   /** Of two processes with the same epoch, the one in the table wins. */
-  isSupersededBy(inTable: Incarnation): boolean {
-    const own = this.#current
-    return own !== null && inTable.epoch >= own.epoch && inTable.id !== own.id
+  isSupersededBy(incarnationInTable: Incarnation): boolean {
+    const current = this.#current
+    return current !== null && incarnationInTable.epoch >= current.epoch && incarnationInTable.id !== current.id
   }
 
   /**

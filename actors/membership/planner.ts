@@ -47,7 +47,7 @@ export class Planner {
   readonly #deps: PlannerDependencies
   #isPlanning = false
   /** The last inputs that needed no change, so that they are not examined every second. */
-  #settled: Readonly<{ inputs: string; untilMs: number }> | null = null
+  #lastIdleCheck: Readonly<{ inputs: string; untilMs: number }> | null = null
 
   constructor(deps: PlannerDependencies) {
     this.#deps = deps
@@ -60,9 +60,10 @@ export class Planner {
 
     const { table } = membership
     const inputs = this.#describeInputs()
-    if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
+    const wasJustChecked = this.#lastIdleCheck?.inputs === inputs && clock.monotonicMs() < this.#lastIdleCheck.untilMs
+    if (wasJustChecked) return
     if (this.#nextChange(table) === null) {
-      this.#settled = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
+      this.#lastIdleCheck = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
       return
     }
 
@@ -81,10 +82,10 @@ export class Planner {
   #describeInputs(): string {
     const { membership, slotHolders, recentlyMovedSlots, holdsDrain } = this.#deps
     const { table } = membership
-    const space = diskSpaceOf(membership)
+    const diskSpace = diskSpaceOf(membership)
 
     const liveness = table.nodes.map(
-      ({ number }) => `${membership.isAlive(number)} ${this.#isNotLost(number)} ${space.isFull(number)}`,
+      ({ number }) => `${membership.isAlive(number)} ${this.#isNotLost(number)} ${diskSpace.isFull(number)}`,
     )
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const starting = table.nodes.map(({ number }) => this.#isStarting(number))
@@ -128,21 +129,23 @@ export class Planner {
 
     // The planning functions return the same arrays if nothing changes
     if (rows === table.rows && work === table.work && !table.nodes.some(isDrained)) return null
-    return { rows, work, nodes: table.nodes.map((node) => (isDrained(node) ? { ...node, state: 'left' } : node)) }
+    const nodes = table.nodes.map((node): ClusterNode => (isDrained(node) ? { ...node, state: 'left' } : node))
+    return { rows, work, nodes }
   }
 
   /** If the plan is faulty, all replicas stay where they are, but the work of dead nodes is still reassigned. */
   #nextRows(table: ClusterTable): readonly TableRow[] {
     const { membership } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
-    const space = diskSpaceOf(membership, table)
-    const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
+    const diskSpace = diskSpaceOf(membership, table)
+    const hasFiles = (node: NodeId, shard: ShardId): boolean => diskSpace.hasFiles(node, shard)
 
     try {
-      // Plans the moves of replicas, and marks those on lost nodes as lacking newer samples
-      const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isNotLost)
+      const rowsAfterMoves = plannedRows(membership, table, this.#isStarting)
+      // Marks the replicas on lost nodes as lacking newer samples
+      const markedRows = markLost(rowsAfterMoves, isAlive, this.#isNotLost)
       // While all in-sync replicas of a shard are down, partial replicas serve the records that are still in its log
-      const rows = planPartial(table, planned, isAlive, this.#isNotLost, hasFiles, this.#isStarting)
+      const rows = planPartial(table, markedRows, isAlive, this.#isNotLost, hasFiles, this.#isStarting)
       assertPlan(table, rows, this.#isNotLost)
       return rows
     } catch (thrown) {

@@ -9,7 +9,8 @@ import type { NodeId } from '../../src/core/model/ids.ts'
 /** Makes a replica that was catching up an in-sync replica. */
 export function withPromoted({ ready, learning, ...row }: TableRow, node: NodeId): TableRow | null {
   if (!learning.includes(node)) return null
-  return withoutPartial({ ...row, ready: [...ready, node], learning: learning.filter((other) => other !== node) }, node)
+  const promoted = { ...row, ready: [...ready, node], learning: learning.filter((other) => other !== node) }
+  return withoutPartial(promoted, node)
 }
 
 /** Makes an in-sync replica catch up again. */

@@ -22,14 +22,19 @@ export class RetiredLogs {
 
   /** To be called with each new table. */
   note(table: ClusterTable): void {
-    const { nats, rows } = this.#table
+    const previousTable = this.#table
     this.#table = table
-    // `nats` is the set of servers that the hive runs itself. Each move gives it a new id
-    if (nats === undefined || table.nats === undefined || table.nats.id === nats.id) return
 
-    // The earlier table has the old logs, even if this node learns of the move only after it has ended.
-    // The lineage is the id of the last takeover, so an equal one means that the move was planned
-    this.byShard = lineageOf(table.nats) === lineageOf(nats) ? rows.map(logOf) : undefined
+    // `nats` is the set of servers that the hive runs itself. Each move gives it a new id
+    const oldServers = previousTable.nats
+    const newServers = table.nats
+    if (oldServers === undefined || newServers === undefined) return
+    if (newServers.id === oldServers.id) return
+
+    // `lineageOf` returns the id of the last takeover
+    const wasPlanned = lineageOf(newServers) === lineageOf(oldServers)
+    // The previous table has the old logs, even if this node learns of the move only after it has ended
+    this.byShard = wasPlanned ? previousTable.rows.map(logOf) : undefined
   }
 }
 

@@ -10,14 +10,14 @@ import { heartbeatEveryMs } from './timers.ts'
 const validMs = 10 * heartbeatEveryMs
 
 export class RoundTrips {
-  readonly #own: NodeId
+  readonly #localNode: NodeId
   readonly #clock: Clock
   /** By node: the send time of its last heartbeat by its own clock, minus the arrival by this node's. */
   readonly #offsetsMs = new Map<NodeId, number>()
-  readonly #measured = new Map<NodeId, Readonly<{ roundTripMs: number; atMs: number }>>()
+  readonly #measurements = new Map<NodeId, Readonly<{ roundTripMs: number; atMs: number }>>()
 
-  constructor(own: NodeId, clock: Clock) {
-    this.#own = own
+  constructor(localNode: NodeId, clock: Clock) {
+    this.#localNode = localNode
     this.#clock = clock
   }
 
@@ -25,8 +25,8 @@ export class RoundTrips {
     const atMs = this.#clock.monotonicMs()
     this.#offsetsMs.set(node, sentMs - atMs)
     // An echo with a time in the future was meant for an earlier process of this node, whose clock had another origin.
-    if (echo?.node === this.#own && echo.sentMs <= atMs)
-      this.#measured.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
+    if (echo?.node === this.#localNode && echo.sentMs <= atMs)
+      this.#measurements.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
   }
 
   /**
@@ -37,17 +37,21 @@ export class RoundTrips {
    */
   report(peers: readonly NodeId[]): Pick<LatencyReport, 'sentMs' | 'echo'> {
     const sentMs = this.#clock.monotonicMs()
-    const ownPosition = peers.filter((node) => node < this.#own).length
+    const ownPosition = peers.filter((node) => node < this.#localNode).length
     const turn = ownPosition + Math.round(this.#clock.nowMs() / heartbeatEveryMs)
-    // Without peers this is 0, which is no node's number, so nothing is echoed
-    const node = peers[turn % peers.length] ?? 0
+    const node = peers[turn % peers.length]
+    if (node === undefined) return { sentMs }
+
     const offsetMs = this.#offsetsMs.get(node)
-    return { sentMs, ...(offsetMs !== undefined && { echo: { node, sentMs: sentMs + offsetMs } }) }
+    if (offsetMs === undefined) return { sentMs }
+    return { sentMs, echo: { node, sentMs: sentMs + offsetMs } }
   }
 
   /** The lower median: the time in which this node reaches a majority. A slow minority does not raise it. */
   get medianMs(): number | undefined {
-    const recent = [...this.#measured.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
-    return recent.map(({ roundTripMs }) => roundTripMs).sort((a, b) => a - b)[(recent.length - 1) >> 1]
+    const recent = [...this.#measurements.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
+    const sortedMs = recent.map(({ roundTripMs }) => roundTripMs).sort((a, b) => a - b)
+    const lowerMiddle = Math.floor((sortedMs.length - 1) / 2)
+    return sortedMs[lowerMiddle]
   }
 }

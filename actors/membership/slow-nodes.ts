@@ -16,12 +16,12 @@ import { nextWaitMs } from '../../src/core/base/back-off.ts'
 type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
 
 /**
- * `key` is the field of a node's report that measures the part. A part is slow if it takes longer than `leastMs`, and
- * `slowFactor` times as long as on a majority of the members.
+ * The parts of a node that can be slow. `key` is the field of a node's report that measures the part. A part is slow if
+ * it takes longer than `thresholdMs`, and `slowFactor` times as long as on a majority of the members.
  */
 const measures = [
-  { part: 'disk', key: 'syncMs', leastMs: slowSyncMs },
-  { part: 'network', key: 'roundTripMs', leastMs: 250 },
+  { part: 'disk', key: 'syncMs', thresholdMs: slowSyncMs },
+  { part: 'network', key: 'roundTripMs', thresholdMs: 250 },
 ] as const
 const slowFactor = 4
 /**
@@ -38,7 +38,7 @@ const recoveryMs = { first: 120_000, max: 3_600_000 } as const
 export class SlowNodes {
   /** The duration of this node's recent syncs; undefined until its storage is open. */
   readonly #syncMs: () => number | undefined
-  readonly #node: LocalNode
+  readonly #localNode: LocalNode
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #roundTrips: RoundTrips
@@ -56,7 +56,7 @@ export class SlowNodes {
 
   constructor(node: LocalNode, syncMs: () => number | undefined, clock: Clock, logger: Logger) {
     this.#syncMs = syncMs
-    this.#node = node
+    this.#localNode = node
     this.#clock = clock
     this.#logger = logger
     this.#roundTrips = new RoundTrips(node.number, clock)
@@ -79,7 +79,7 @@ export class SlowNodes {
 
   /** Makes the field `latency` of the next heartbeat. */
   report(): LatencyReport {
-    const peers = this.#members.filter((node) => node !== this.#node.number && this.#node.isAlive(node))
+    const peers = this.#members.filter((node) => node !== this.#localNode.number && this.#localNode.isAlive(node))
     return {
       ...this.#roundTrips.report(peers),
       roundTripMs: this.#roundTrips.medianMs,
@@ -90,10 +90,10 @@ export class SlowNodes {
 
   /** To be called before every regular heartbeat. */
   poll(): void {
-    if (this.#node.isPartitioned) return
+    if (this.#localNode.isPartitioned) return
 
     const members = this.#members
-    const alive = members.filter((node) => this.#node.isAlive(node))
+    const alive = members.filter((node) => this.#localNode.isAlive(node))
     const majority = Math.floor(members.length / 2) + 1
     this.#updateDeclaration(this.#findOwnSlowPart(alive, majority))
     this.#treatedAsSlow = this.#chooseSlowNodes(alive, majority)
@@ -101,12 +101,12 @@ export class SlowNodes {
 
   /** The part in which a majority is much quicker than this node at the moment. */
   #findOwnSlowPart(alive: readonly NodeId[], majority: number): SlowPart | undefined {
-    const own = this.report()
-    const slow = measures.find(({ key, leastMs }) => {
-      const ownMs = own[key] ?? 0
+    const ownReport = this.report()
+    const slow = measures.find(({ key, thresholdMs }) => {
+      const ownMs = ownReport[key] ?? 0
       const timesMs = alive.flatMap((node) => this.#reports.get(node)?.[key] ?? [])
       const muchQuicker = timesMs.filter((timeMs) => slowFactor * timeMs < ownMs)
-      return ownMs > leastMs && muchQuicker.length >= majority
+      return ownMs > thresholdMs && muchQuicker.length >= majority
     })
     return slow?.part
   }
@@ -118,24 +118,26 @@ export class SlowNodes {
 
     const declared = alive.flatMap((node) => {
       const part = this.#reports.get(node)!.slow
-      return part === undefined ? [] : [[node, part] as const]
+      return part === undefined ? [] : [{ node, part }]
     })
     // A node that only waits for its recovery must not take the place of one that is slow now.
-    declared.sort(([a], [b]) => Number(this.#isSlowNow(b)) - Number(this.#isSlowNow(a)))
+    const slowNow = declared.filter(({ node }) => this.#isSlowNow(node))
+    const recovering = declared.filter(({ node }) => !this.#isSlowNow(node))
 
     // A majority must remain to do the work, so dead nodes count against the limit.
     const slowNodesMax = Math.max(0, alive.length - majority)
-    return new Map(declared.slice(0, slowNodesMax))
+    const chosen = [...slowNow, ...recovering].slice(0, slowNodesMax)
+    return new Map(chosen.map(({ node, part }) => [node, part]))
   }
 
-  /** Whether the part that a node has declared slow still exceeds `leastMs`. */
+  /** Whether the part that a node has declared slow still exceeds `thresholdMs`. */
   #isSlowNow(node: NodeId): boolean {
     const report = this.#reports.get(node)
-    return measures.some(({ part, key, leastMs }) => part === report?.slow && (report[key] ?? 0) > leastMs)
+    return measures.some(({ part, key, thresholdMs }) => part === report?.slow && (report[key] ?? 0) > thresholdMs)
   }
 
   get #members(): NodeId[] {
-    return this.#node.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
+    return this.#localNode.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
   }
 
   /** @param part what the latest check has found to be slow. */

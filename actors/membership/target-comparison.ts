@@ -11,7 +11,7 @@ import type { Bus } from '../../cluster/ports.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { NodeId } from '../../src/core/model/ids.ts'
-import { inventoryOf } from './inventories.ts'
+import { decodeListing } from './inventories.ts'
 import { viewDeadlineMs } from './timers.ts'
 
 export const compareEveryMs = 10_000
@@ -47,7 +47,7 @@ export class TargetComparison {
 
   /** To be called every `compareEveryMs`, with this node's targets and the other nodes that take work. */
   async compare(targets: readonly WorkItem[], others: readonly ComparedNode[]): Promise<void> {
-    // A sum does not depend on the order of the targets
+    // A sum does not depend on the order of the targets. `>>> 0` keeps it to 32 bits
     this.checksum = targets.reduce((sum, { keyHash }) => (sum + keyHash) >>> 0, 0)
     await Promise.all(others.map((node) => this.#compareWith(node, targets)))
   }
@@ -65,18 +65,25 @@ export class TargetComparison {
     const isUnchanged = node.checksum !== undefined && inputs === difference.confirmedInputs
     difference.rounds++
     // Nodes discover a change at slightly different times, so most differences last only one round
-    if (difference.rounds === 1 || isUnchanged) return
+    const isFirstRound = difference.rounds === 1
+    if (isFirstRound || isUnchanged) return
 
     try {
-      // A request without a known checksum always gets a listing
-      const listing = await sendRequest(this.#bus, subjects.inventory(node.number), null, viewDeadlineMs)
-      const isConfirmed = difference.update(targets, inventoryOf(listing!), node)
+      // A request without a known checksum always gets a listing, which is the encoded inventory
+      const knownChecksum = null
+      const listing = await sendRequest(this.#bus, subjects.inventory(node.number), knownChecksum, viewDeadlineMs)
+      const isConfirmed = difference.update(targets, decodeListing(listing!), node)
       difference.confirmedInputs = isConfirmed ? inputs : null
     } catch (thrown) {
       // The last result stays in use until the next round
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
   }
+}
+
+/** Whether a target has a local address, such as localhost:9100, or names its node in a label. */
+function isTiedToMachine({ local, nodeLabel }: WorkItem): boolean {
+  return local !== undefined || nodeLabel !== undefined
 }
 
 /** What one other node lacks. */
@@ -93,11 +100,13 @@ class Difference {
   /** Returns false while a target awaits confirmation. */
   update(targets: readonly WorkItem[], { keys }: Inventory, node: ComparedNode): boolean {
     // While configurations differ, the polls of inventories.ts show who has a target. Only targets that are tied to a
-    // machine (`local` or `nodeLabel`) are compared here then, and those that the node already lacked before.
-    const isCompared = ({ keyHash, local, nodeLabel }: WorkItem): boolean =>
-      node.isConfiguredAlike || local !== undefined || nodeLabel !== undefined || this.#confirmations.has(keyHash)
+    // machine are compared here then, and those that the node already lacked before.
+    const isCompared = (target: WorkItem): boolean =>
+      node.isConfiguredAlike || isTiedToMachine(target) || this.#confirmations.has(target.keyHash)
     const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))
-    this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
+
+    const previousCounts = this.#confirmations
+    this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (previousCounts.get(keyHash) ?? 0) + 1]))
 
     const confirmed = lacking.filter(({ keyHash }) => this.#confirmations.get(keyHash)! >= confirmationsMin)
     const missing = new Set(confirmed.map(({ keyHash }) => keyHash))

@@ -28,11 +28,11 @@ type OwnersFile = Readonly<{ nodes: readonly NamedOwner[] }>
 
 const format: StateFormat<OwnersFile> = { shape: object({ nodes: list(namedOwnerShape) }) }
 
-const keptBySingleServerMs = 86_400_000
+const keptBySingleServerMs = 24 * 3_600_000
 
 export function writeTargetOwners(disk: Disk, path: string, table: ClusterTable): void {
   disk.makeDirectory(directoryOf(path))
-  writeState(disk, path, format, { nodes: namedOwnersOf(table) })
+  writeState(disk, path, format, { nodes: listNamedOwners(table) })
 }
 
 /** The value is null if the file is missing. A damaged file gives a problem. */
@@ -52,27 +52,32 @@ export function expireTargetOwners(disk: Disk, dataDirectory: string, nowMs: num
 }
 
 /** Lists each node by its name with the hashes of its records, and then the nodes that a restored hive still awaits. */
-function namedOwnersOf(table: ClusterTable): NamedOwner[] {
+function listNamedOwners(table: ClusterTable): NamedOwner[] {
   const { nodes, localInstances = [], awaitedOwners = [] } = table
   const members = currentNodes(table)
-  const successorOf = (node: ClusterNode): ClusterNode =>
-    (hasLeft(node) ? members.find((member) => isOnMachineOf(placeOf(node), placeOf(member))) : undefined) ?? node
 
   // A member on the machine of a drained node inherits that node's records and names
-  const byName = Map.groupBy([...members, ...nodes.filter(hasLeft)], (node) => successorOf(node).name)
-  const owners = Array.from(byName, ([name, same]) => ({
-    name,
-    formerNames: [...new Set(same.flatMap((node) => [...(node.formerNames ?? []), node.name]))].filter(
-      (one) => one !== name,
-    ),
-    hashes: localInstances.filter(({ node }) => same.some(({ number }) => number === node)).map(({ hash }) => hash),
-  }))
+  const successorOf = (node: ClusterNode): ClusterNode => {
+    if (!hasLeft(node)) return node
+    return members.find((member) => isOnMachineOf(machineFacts(node), machineFacts(member))) ?? node
+  }
+  const nodesByOwnerName = Map.groupBy([...members, ...nodes.filter(hasLeft)], (node) => successorOf(node).name)
+
+  const owners = Array.from(nodesByOwnerName, ([ownerName, mergedNodes]) => {
+    const names = new Set(mergedNodes.flatMap((node) => [...(node.formerNames ?? []), node.name]))
+    const records = localInstances.filter(({ node }) => mergedNodes.some(({ number }) => number === node))
+    return {
+      name: ownerName,
+      formerNames: [...names].filter((name) => name !== ownerName),
+      hashes: records.map(({ hash }) => hash),
+    }
+  })
   const stillAwaited = awaitedOwners.map((owner) => ({ ...owner, hashes: unrecordedHashes(table, owner) }))
   return [...owners, ...stillAwaited]
 }
 
 /** What `isOnMachineOf` needs to know about a node. */
-function placeOf(node: ClusterNode): Parameters<typeof isOnMachineOf>[0] {
+function machineFacts(node: ClusterNode): Parameters<typeof isOnMachineOf>[0] {
   return {
     number: node.number,
     name: node.name,
@@ -81,7 +86,7 @@ function placeOf(node: ClusterNode): Parameters<typeof isOnMachineOf>[0] {
   }
 }
 
-/** Leaves out what `promhive cluster assign` has given to another node meanwhile. */
+/** An awaited node's hashes, except those that `promhive cluster assign` has given to another node meanwhile. */
 function unrecordedHashes({ localInstances = [] }: ClusterTable, { hashes }: NamedOwner): number[] {
   const recorded = new Set(localInstances.map(({ hash }) => hash))
   return hashes.filter((hash) => !recorded.has(hash))
@@ -98,16 +103,18 @@ export function withRestoredTargets(
   { isFounder }: Readonly<{ isFounder: boolean }>,
 ): ClusterTable {
   const { awaitedOwners = [], localInstances = [] } = table
-  const owner = awaitedOwners.find(({ name }) => name === node.name) ?? (isFounder ? awaitedOwners[0] : undefined)
+  const [oldestOwner] = awaitedOwners
+  const ownerWithSameName = awaitedOwners.find(({ name }) => name === node.name)
+  const owner = ownerWithSameName ?? (isFounder ? oldestOwner : undefined)
   if (owner === undefined) return table
 
   const records = unrecordedHashes(table, owner).map((hash) => ({ hash, node: node.number }))
   const entry = withFormerNames(node, [...owner.formerNames, owner.name])
-  const others = awaitedOwners.filter((other) => other !== owner)
+  const stillAwaited = awaitedOwners.filter((other) => other !== owner)
   return {
     ...table,
-    nodes: table.nodes.map((one) => (one.number === node.number ? entry : one)),
+    nodes: table.nodes.map((listed) => (listed.number === node.number ? entry : listed)),
     localInstances: withRecords(localInstances, records),
-    awaitedOwners: others.length === 0 ? undefined : others,
+    awaitedOwners: stillAwaited.length === 0 ? undefined : stillAwaited,
   }
 }

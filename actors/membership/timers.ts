@@ -30,14 +30,15 @@ export const lostMs = 60 * heartbeatEveryMs
 /** A disk whose syncs take longer than this is slow. */
 export const slowSyncMs = 1_000
 
-// Leadership. These are leases: they decide whether a query may skip asking NATS for the end of a log.
+// Leadership. These times act as leases. A shard's leader has every record that it has acked, so its queries need not
+// ask NATS for the end of the shard's log. That is safe only while no other node acks the shard's records.
 
 /**
- * How long at most a new leader holds an ack until its predecessor steps down. A partitioned predecessor has stepped
- * down by then. A predecessor whose heartbeats still claim the shard is connected, so it receives the records too.
+ * How long at most a new leader holds an ack back until its predecessor steps down. A partitioned predecessor has
+ * stepped down by then. A predecessor whose heartbeats still claim the shard is connected, and gets the records too.
  */
 export const claimedMsMax = unresponsiveMs + heartbeatEveryMs
-/** How long a former leader keeps sending acks, so that writers get them while its successor holds its own. */
+/** How long a former leader keeps sending acks, so that writers get acks while the new leader still holds them back. */
 export const ackGraceMs = claimedMsMax + marginMs
 /** How long a new leader may still lack records that its predecessor acknowledged. */
 export const settledMs = ackGraceMs + marginMs
@@ -73,7 +74,7 @@ export const viewDeadlineMs = 3 * replyMs
 export const shortViewDeadlineMs = replyMs + 300
 /** How long a read waits for a replica to apply records or to finish a split. */
 export const appliedWaitMs = 2_000
-/** For requests that carry spooled records (hints) or labels, or that let a replica catch up first. */
+/** For requests that carry spooled records or labels, or that let a replica catch up first. */
 export const requestDeadlineMs = appliedWaitMs + 3 * replyMs
 /** For queries and snapshots. Pings end such a request earlier if the node fails (peers.ts). */
 export const longDeadlineMs = 600_000

@@ -19,7 +19,7 @@ export class UnreachedNodes {
   /** For each node, when the first of its consecutive failed requests was sent. */
   readonly #failingSinceMs = new Map<number, number>()
   /** The nodes that were found dead. */
-  readonly #down = new Set<number>()
+  readonly #deadNodes = new Set<number>()
   #isPolling = false
 
   constructor(clock: Clock, logger: Logger) {
@@ -32,20 +32,22 @@ export class UnreachedNodes {
    * arrives.
    */
   has(node: NodeId): boolean {
-    return this.#down.has(node)
+    return this.#deadNodes.has(node)
   }
 
   /** For how long a node that was found dead may not have been working; 0 for other nodes. */
   idleMs(node: NodeId): number {
+    if (!this.has(node)) return 0
     // Polls begin only when this node has noticed that it is partitioned
     const unnoticedMs = partitionedMs + heartbeatEveryMs
-    return this.has(node) ? this.#clock.monotonicMs() - this.#failingSinceMs.get(node)! + unnoticedMs : 0
+    const failingForMs = this.#clock.monotonicMs() - this.#failingSinceMs.get(node)!
+    return failingForMs + unnoticedMs
   }
 
   /** Forgets a node's failures, for example because its heartbeat has arrived. */
   forgetFailures(node: NodeId): void {
     this.#failingSinceMs.delete(node)
-    this.#down.delete(node)
+    this.#deadNodes.delete(node)
   }
 
   /**
@@ -55,12 +57,14 @@ export class UnreachedNodes {
     membership: Pick<Membership, 'isPartitioned' | 'table' | 'diskOf'>,
     findOthers: FindOthers | null,
   ): Promise<void> {
-    this.isIsolated &&= membership.isPartitioned
+    if (this.isIsolated && !membership.isPartitioned) this.isIsolated = false
     if (this.#isPolling || findOthers === null || !membership.isPartitioned) return
 
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
-    const { connectedToNats, unresponsive } = await findOthers().finally(() => (this.#isPolling = false))
+    const { connectedToNats, unresponsive } = await findOthers().finally(() => {
+      this.#isPolling = false
+    })
     // The partition may have ended during the requests
     if (!membership.isPartitioned) return
 
@@ -69,22 +73,23 @@ export class UnreachedNodes {
     const hasAllShards = membership.table.rows.every(({ ready }, shard) =>
       [...ready, ...nodesWithFiles(membership, shard)].some((node) => !unresponsive.includes(node)),
     )
-    const isAtLeastHalf = 2 * unresponsive.length <= nodes.length
-    const mayTakeOver = connectedToNats === 0 && (hasAllShards || isAtLeastHalf)
-    this.isIsolated = connectedToNats === 0 && !mayTakeOver
+    const reachesHalfOfHive = unresponsive.length <= nodes.length / 2
+    const isAnyConnectedToNats = connectedToNats > 0
+    const mayTakeOver = !isAnyConnectedToNats && (hasAllShards || reachesHalfOfHive)
+    this.isIsolated = !isAnyConnectedToNats && !mayTakeOver
 
     for (const { number, name } of nodes) {
       const failingSinceMs = this.#failingSinceMs.get(number)
       // Members that are connected to NATS take over the work of dead nodes, so no failure counts here then
-      if (connectedToNats > 0 || !unresponsive.includes(number)) this.forgetFailures(number)
+      if (isAnyConnectedToNats || !unresponsive.includes(number)) this.forgetFailures(number)
       else if (failingSinceMs === undefined) this.#failingSinceMs.set(number, startMs)
-      else if (mayTakeOver && this.#clock.monotonicMs() - failingSinceMs > unresponsiveMs) this.#markDown(number, name)
+      else if (mayTakeOver && this.#clock.monotonicMs() - failingSinceMs > unresponsiveMs) this.#markDead(number, name)
     }
   }
 
-  #markDown(node: NodeId, name: string): void {
+  #markDead(node: NodeId, name: string): void {
     if (this.has(node)) return
-    this.#down.add(node)
+    this.#deadNodes.add(node)
     this.#logger.warn({ node: name }, 'NATS is down, and a node does not respond: others do its work')
   }
 }

@@ -41,7 +41,13 @@ import { otherNodes } from '../../protocols/http/node-states.ts'
 import { heartbeatEveryMs, lostMs } from './timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
 import { OlderProbes } from './older-probes.ts'
-import { unwrittenMs, WorkingNodes, type LocalNode, type WorkingNodesDependencies } from './working-nodes.ts'
+import {
+  noWorkChecksum,
+  unwrittenMs,
+  WorkingNodes,
+  type LocalNode,
+  type WorkingNodesDependencies,
+} from './working-nodes.ts'
 import { movingMs, OwnWork, type Restart } from './work-share.ts'
 import {
   allWorkOn,
@@ -70,10 +76,10 @@ const costsEveryMs = 30_000
 
 export class WorkAssigner {
   readonly work: OwnWork
-  readonly nodes: WorkingNodes
+  readonly workingNodes: WorkingNodes
   /** The items in this node's configuration, including those that other nodes do. */
-  known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
-  readonly #node: LocalNode
+  knownWork: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
+  readonly #localNode: LocalNode
   readonly #deps: WorkAssignerDependencies
   readonly #liveness: Liveness
   readonly #offeredJobs: OfferedJobs
@@ -88,24 +94,24 @@ export class WorkAssigner {
   #costsReportedMs = -Infinity
 
   constructor(node: LocalNode, deps: WorkAssignerDependencies) {
-    this.#node = node
+    this.#localNode = node
     this.#deps = deps
     this.#liveness = deps.liveness
     this.work = new OwnWork(node.number, deps.clock, () => this.#mayHaveMissedMove)
-    this.nodes = new WorkingNodes(node, deps)
+    this.workingNodes = new WorkingNodes(node, deps)
     this.#offeredJobs = new OfferedJobs({
       ...deps,
       node,
-      known: () => this.known,
-      candidates: () => this.nodes.candidates,
+      knownWork: () => this.knownWork,
+      candidates: () => this.workingNodes.candidates,
     })
 
-    const items = () => [...this.#targets, ...this.known.groups()]
-    this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
+    const items = () => [...this.#targets, ...this.knownWork.groups()]
+    this.#inventories = new Inventories(node.number, deps.bus, items, () => this.updateShare())
     this.#comparison = new TargetComparison(deps.bus)
     this.#olderProbes = new OlderProbes(node.number, deps.savedTable)
     this.#labelRecords = new LabelRecords(deps.localTable)
-    this.#localTargetLists = new LocalTargetLists(node.number, deps.bus, () => this.known.targets())
+    this.#localTargetLists = new LocalTargetLists(node.number, deps.bus, () => this.knownWork.targets())
   }
 
   stop(): void {
@@ -115,15 +121,15 @@ export class WorkAssigner {
 
   /** Whether this node's heartbeats have just been interrupted, while another node was there to take its work. */
   get #mayHaveMissedMove(): boolean {
-    const { table, number } = this.#node
-    const isOtherUp = otherNodes(table, number).some((other) => this.nodes.isUp(other.number))
+    const { table, number } = this.#localNode
+    const isOtherUp = otherNodes(table, number).some((other) => this.workingNodes.isUp(other.number))
     return isOtherUp && this.#liveness.connectedForMs < movingMs
   }
 
   /** Sets the checksum of the configuration that this node has applied, and announces it. */
   configure(checksum: string): void {
-    if (checksum === this.nodes.appliedChecksum) return
-    this.nodes.appliedChecksum = checksum
+    if (checksum === this.workingNodes.appliedChecksum) return
+    this.workingNodes.appliedChecksum = checksum
     this.#deps.sendHeartbeat()
     this.poll()
   }
@@ -134,14 +140,15 @@ export class WorkAssigner {
     if (costs !== undefined) this.#noteCosts(costs)
 
     // What was known about the sender before this heartbeat
-    const previousChecksum = this.nodes.configurationOf(number)
+    const previousChecksum = this.workingNodes.configurationOf(number)
     const lastWorkedMs = this.#liveness.lastWorkedWallMs(number)
 
     this.#liveness.noteHeartbeat(heartbeat)
     this.#deps.backlogged.noteHeartbeat(heartbeat)
 
     // A starting process has no configuration yet, and sends an empty checksum
-    const hasRestarted = previousChecksum !== '' && this.nodes.configurationOf(number) === ''
+    const hasRestarted =
+      previousChecksum !== noWorkChecksum && this.workingNodes.configurationOf(number) === noWorkChecksum
     if (hasRestarted) this.#takeOverFromRestarted(number, lastWorkedMs)
     if (hasTakenAllWork(heartbeat, previousChecksum)) this.#takeShareBackFrom(number)
   }
@@ -156,15 +163,15 @@ export class WorkAssigner {
   #takeOverFromRestarted(node: NodeId, lastWorkedMs: number): void {
     // A long gap is not made up for, and the next `poll` moves the work
     const isGapShort = this.#deps.clock.nowMs() - lastWorkedMs < lostMs
-    if (isGapShort) this.assign({ node, stoppedMs: lastWorkedMs - unwrittenMs })
+    if (isGapShort) this.updateShare({ node, stoppedMs: lastWorkedMs - unwrittenMs })
   }
 
   /** After a reload, a node of release 0.1 does all work until the others' heartbeats repeat its new checksum. */
   #takeShareBackFrom(node: NodeId): void {
     // Giving up all work first causes a handover, which pauses the rule groups here until that node has stopped them
-    this.work.update(allWorkOn(node, this.#node.table.work))
+    this.work.update(allWorkOn(node, this.#localNode.table.work))
     this.#deps.sendHeartbeat()
-    this.assign()
+    this.updateShare()
   }
 
   /**
@@ -172,25 +179,25 @@ export class WorkAssigner {
    * so.
    */
   get #usesFullKeys(): boolean {
-    return this.nodes.candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
+    return this.workingNodes.candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
   }
 
   get #targets(): readonly WorkItem[] {
-    return this.#usesFullKeys ? this.known.targets().map(withFullKey) : this.known.targets()
+    return this.#usesFullKeys ? this.knownWork.targets().map(withFullKey) : this.knownWork.targets()
   }
 
   /** Makes the part of the next heartbeat that concerns work. */
   report(): WorkReport {
-    const { number } = this.#node
+    const { number } = this.#localNode
     const { full, backlogged } = this.#deps
     // Updates whether this node's spool has a backlog. Doing so here lets all nodes learn of a change together.
     backlogged.poll()
 
-    const { candidates, ownChecksum } = this.nodes
+    const { candidates, ownChecksum } = this.workingNodes
     const isIdleForFullDisk = full.has(number) && !candidates.includes(number)
     // An empty checksum says that a node takes no work, even to releases that know nothing of full disks
-    const checksum = isIdleForFullDisk ? '' : ownChecksum
-    const offeredJobs = this.#offeredJobs.own
+    const checksum = isIdleForFullDisk ? noWorkChecksum : ownChecksum
+    const offeredJobs = this.#offeredJobs.ownJobs
     const costs = this.#takeCostsIfDue()
 
     return {
@@ -199,6 +206,7 @@ export class WorkAssigner {
       placesByLabels: true,
       targets: this.#comparison.checksum,
       ...checksumForOlder(checksum, candidates, this.#liveness),
+      // `unseen` is the name on the wire for the jobs that this node leaves to others
       ...(offeredJobs.length > 0 && { unseen: offeredJobs }),
       ...(backlogged.has(number) && { isBacklogged: true }),
       ...(costs && { costs }),
@@ -208,20 +216,27 @@ export class WorkAssigner {
   /** The costs of this node's work by slot, once in `costsEveryMs`. */
   #takeCostsIfDue(): WorkCosts | undefined {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#costsReportedMs < costsEveryMs || this.known.costs === undefined) return undefined
+    if (nowMs - this.#costsReportedMs < costsEveryMs || this.knownWork.costs === undefined) return undefined
     this.#costsReportedMs = nowMs
 
-    const { groups, targets } = this.known.costs()
-    const slots = this.#node.table.work.length
-    // With full keys, the costs of targets would be attributed to the wrong slots
-    return { groups: costsBySlot(groups, slots), targets: this.#usesFullKeys ? [] : costsBySlot(targets, slots) }
+    const { groups, targets } = this.knownWork.costs()
+    return {
+      groups: costsBySlot(groups, this.#slotCount),
+      // With full keys, the costs of targets would be attributed to the wrong slots
+      targets: this.#usesFullKeys ? [] : costsBySlot(targets, this.#slotCount),
+    }
+  }
+
+  get #slotCount(): number {
+    return this.#localNode.table.work.length
   }
 
   /** The cost of the work in each slot, by which the planner balances the nodes. */
   get weights(): SlotWeights {
-    const slots = this.#node.table.work.length
-    const { groups, targets } = this.#costs
-    return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.#targets, slots) }
+    return {
+      groups: this.#costs.groups.weights(this.knownWork.groups(), this.#slotCount),
+      targets: this.#costs.targets.weights(this.#targets, this.#slotCount),
+    }
   }
 
   /**
@@ -232,24 +247,26 @@ export class WorkAssigner {
     const moved = this.work.movedSlots
     if (moved.size === 0) return moved
 
-    const slots = this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)
-    return new Set(slots.filter((slot) => moved.has(slot)))
+    const slotsOfGroups = this.knownWork.groups().map(({ keyHash }) => keyHash % this.#slotCount)
+    return new Set(slotsOfGroups.filter((slot) => moved.has(slot)))
   }
 
   /** Refreshes what is known of the candidates' items, and reassigns the work. To be called every second. */
   poll(): void {
     // A node counts as a candidate even before its first heartbeat has brought its checksum
-    const heard = this.nodes.candidates.filter((node) => this.nodes.configurationOf(node) !== undefined)
-    this.#pollInventories(heard)
-    this.nodes.poll()
-    this.assign()
-    this.#checkTargetsIfDue(heard)
+    const candidatesWithChecksum = this.workingNodes.candidates.filter(
+      (node) => this.workingNodes.configurationOf(node) !== undefined,
+    )
+    this.#pollInventories(candidatesWithChecksum)
+    this.workingNodes.poll()
+    this.updateShare()
+    this.#checkTargetsIfDue(candidatesWithChecksum)
     // During an upgrade, another machine may scrape a newly labelled target until its record is written
-    if (!this.#followsNodeLabels) this.#recordNodeLabels(this.known.targets())
+    if (!this.#followsNodeLabels) this.#recordNodeLabels(this.knownWork.targets())
   }
 
   #pollInventories(candidates: readonly NodeId[]): void {
-    const checksums = new Set(candidates.map((node) => this.nodes.configurationOf(node)))
+    const checksums = new Set(candidates.map((node) => this.workingNodes.configurationOf(node)))
     const configurationsDiffer = checksums.size > 1
     const sendsNoListing = (node: NodeId): boolean => sharesByChecksum(this.#liveness.latestOf(node))
     this.#inventories.poll(configurationsDiffer ? candidates : [], sendsNoListing)
@@ -257,12 +274,12 @@ export class WorkAssigner {
 
   #checkTargetsIfDue(candidates: readonly NodeId[]): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#comparedMs < compareEveryMs || this.#node.isPartitioned) return
+    if (nowMs - this.#comparedMs < compareEveryMs || this.#localNode.isPartitioned) return
     // Inventories with full keys would match none of the keys that the comparison uses
     if (this.#usesFullKeys) return
     this.#comparedMs = nowMs
 
-    const targets = this.known.targets()
+    const targets = this.knownWork.targets()
     this.#compareTargets(targets, candidates)
     this.#recordLocalTargets(targets)
     this.#recordNodeLabels(targets)
@@ -270,16 +287,17 @@ export class WorkAssigner {
 
   /** Copies each target's choice of a node by the label `__promhive_node__` into a record. */
   #recordNodeLabels(targets: readonly WorkItem[]): void {
-    if (!this.#node.isPartitioned) void this.#labelRecords.poll(this.#node.table, this.#assignment(), targets)
+    if (!this.#localNode.isPartitioned)
+      void this.#labelRecords.poll(this.#localNode.table, this.#buildAssignment(), targets)
   }
 
   #compareTargets(targets: readonly WorkItem[], candidates: readonly NodeId[]): void {
     const others = candidates
-      .filter((number) => number !== this.#node.number)
+      .filter((number) => number !== this.#localNode.number)
       .map((number) => ({
         number,
         checksum: this.#liveness.latestOf(number)?.targets,
-        isConfiguredAlike: this.nodes.configurationOf(number) === this.nodes.appliedChecksum,
+        isConfiguredAlike: this.workingNodes.configurationOf(number) === this.workingNodes.appliedChecksum,
       }))
     void this.#comparison.compare(targets, others)
   }
@@ -289,12 +307,13 @@ export class WorkAssigner {
    * the next call tries again.
    */
   #recordLocalTargets(targets: readonly WorkItem[]): void {
-    const { number, table } = this.#node
-    const assignment = this.#assignment()
-    const scraped = targets.filter((target) => {
-      // A target that names its node must not decide for other targets with its `instance`
-      if (!isPinned(assignment, target) || target.nodeLabel !== undefined) return false
-      if (table.nodes.some((node) => isNamedAfter(target, node))) return false
+    const { number, table } = this.#localNode
+    const assignment = this.#buildAssignment()
+    const scrapedTargets = targets.filter((target) => {
+      if (!isPinned(assignment, target)) return false
+      // A target that names its own node is left out, or its record would bind all targets with its `instance`
+      const namesNode = target.nodeLabel !== undefined || table.nodes.some((node) => isNamedAfter(target, node))
+      if (namesNode) return false
       const { node, reason } = ownerOf(assignment, target)
       return node === number && reason === 'own-machine'
     })
@@ -303,60 +322,68 @@ export class WorkAssigner {
     // Older nodes, and probes taken over from them, need a record for each target's labels, not only for its `instance`
     const recordsLabels = !this.#allPinByInstance || olderProbes.length > 0
 
-    const step = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
-      const localInstances = withScraped(records, number, [...scraped, ...olderProbes], { recordsLabels })
-      return localInstances && { localInstances }
+    const computeChange = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
+      const localInstances = withScraped(records, number, [...scrapedTargets, ...olderProbes], { recordsLabels })
+      return localInstances === null ? null : { localInstances }
     }
-    if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})
+    const needsChange = computeChange(table) !== null
+    if (needsChange) this.#deps.localTable.change(computeChange, heartbeatEveryMs).catch(() => {})
   }
 
   /** Whether all members run a release that ties local targets to machines by their `instance`. */
   get #allPinByInstance(): boolean {
-    return allSupport(this.#node.table, 'localInstances')
+    return allSupport(this.#localNode.table, 'localInstances')
   }
 
   /** Whether all members run a release that obeys the label `__promhive_node__`. */
   get #followsNodeLabels(): boolean {
-    return allSupport(this.#node.table, 'nodeLabels')
+    return allSupport(this.#localNode.table, 'nodeLabels')
   }
 
   /** The number of targets that no other member knows; undefined while this node takes no work. */
   get soleTargetCount(): number | undefined {
-    const { number } = this.#node
-    if (!this.nodes.candidates.includes(number)) return undefined
-    return soleTargets(this.#assignment(), number, this.known.targets()).length
+    const { number } = this.#localNode
+    if (!this.workingNodes.candidates.includes(number)) return undefined
+    return soleTargets(this.#buildAssignment(), number, this.knownWork.targets()).length
   }
 
   get localTargets(): LocalTargetHome[] {
-    return localTargetHomes(this.#assignment(), this.#node.number, this.#configuredTargets)
+    return localTargetHomes(this.#buildAssignment(), this.#localNode.number, this.#configuredTargets)
   }
 
   get unscrapedTargets(): UnscrapedTarget[] {
-    const assignment = this.#assignment()
-    return this.#configuredTargets.flatMap((target) => asUnscraped(assignment, this.#node.number, target) ?? [])
+    const assignment = this.#buildAssignment()
+    return this.#configuredTargets.flatMap((target) => asUnscraped(assignment, this.#localNode.number, target) ?? [])
   }
 
   /** The known targets, except the one by which each node reads its own metrics. */
   get #configuredTargets(): WorkItem[] {
-    return this.known.targets().filter(({ job }) => job !== ownMetricsJob)
+    return this.knownWork.targets().filter(({ job }) => job !== ownMetricsJob)
   }
 
-  /** Collects the members' targets, and returns a function that plans their assignment on the newest table. */
+  /**
+   * Prepares `promhive cluster assign`, which gives the local targets with these instances to a node. Collects the
+   * members' targets, and returns a function that plans the new records on the newest table.
+   */
   async prepareAssignment(
     node: NodeId,
     instances: readonly string[],
   ): Promise<(table: ClusterTable) => AssignmentPlan> {
-    const targets = await this.#localTargetLists.ofMembers(this.#node.table, this.#assignment().nodes, instances)
-    return (table) => planAssignment(this.#assignment(table), node, instances, targets)
+    const targets = await this.#localTargetLists.fetchFromMembers(
+      this.#localNode.table,
+      this.#buildAssignment().nodes,
+      instances,
+    )
+    return (table) => planAssignment(this.#buildAssignment(table), node, instances, targets)
   }
 
   /** Recomputes this node's share of the work. @param restart the restart of another node, if that is the cause. */
-  assign(restart?: Restart): void {
-    this.work.update(this.#assignment(), (node) => this.nodes.stoppedMs(node), restart)
+  updateShare(restart?: Restart): void {
+    this.work.update(this.#buildAssignment(), (node) => this.workingNodes.stoppedMs(node), restart)
   }
 
-  #assignment(table = this.#node.table): Assignment {
-    const nodes = table.nodes.map((node) => this.#factsOf(node))
+  #buildAssignment(table = this.#localNode.table): Assignment {
+    const nodes = table.nodes.map((node) => this.#collectFacts(node))
     return {
       slots: table.work,
       nodes,
@@ -369,9 +396,10 @@ export class WorkAssigner {
     }
   }
 
-  #factsOf(node: ClusterNode): NodeFacts {
+  #collectFacts(node: ClusterNode): NodeFacts {
     const { number, name, formerNames, address } = node
-    const condition = this.nodes.conditionOf(node)
+    const condition = this.workingNodes.conditionOf(node)
+    const offersToWork = condition.absence === undefined
     return {
       ...condition,
       name,
@@ -379,8 +407,8 @@ export class WorkAssigner {
       host: machineOf(address),
       assumesEqualTargets: assumesEqualTargets(this.#liveness.latestOf(number)),
       missingTargets: this.#comparison.missingOn(number),
-      inventory: this.#inventories.of(number),
-      failingJobs: condition.absence === undefined ? this.#offeredJobs.of(number) : [],
+      inventory: this.#inventories.get(number),
+      failingJobs: offersToWork ? this.#offeredJobs.offeredBy(number) : [],
     }
   }
 }
@@ -392,7 +420,8 @@ function rulesForLocalTargets(
 ): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
   // If the hive runs NATS itself, a node of a release up to 0.7 (`assumesEqualTargets`) keeps loopback targets on the
   // first node. Otherwise it places such targets by slot, and all nodes must do the same.
-  const prefersFirstNode = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
+  const hiveRunsNats = nats !== undefined
+  const prefersFirstNode = hiveRunsNats && nodes.some(({ host }) => host !== 'localhost')
   const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some((node) => node.assumesEqualTargets)
 
   // On a single machine, a local target means the same program to all nodes. A restored hive may await more machines

@@ -30,6 +30,10 @@ export const movingMs = 10_000
  * scrapes or evaluations. It is long because discovery may take a while to find a target.
  */
 const historyMs = 60_000
+/** The time at which a node stopped working, if it has not stopped. */
+const notStopped = Infinity
+/** The `job` of every rule group. */
+const ruleGroupJob = ''
 
 /**
  * A node that has restarted too quickly to become unresponsive, and the wall time at which its previous process stopped
@@ -43,8 +47,8 @@ type PastAssignment = {
   readonly endMs: number
   readonly endWallMs: number
   /**
-   * For each node that took work under the assignment: the wall time at which it stopped working; Infinity if it worked
-   * until the assignment ended.
+   * For each node that took work under the assignment: the wall time at which it stopped working; `notStopped` if it
+   * worked until the assignment ended.
    */
   readonly stoppedMs: ReadonlyMap<NodeId, number>
   /**
@@ -57,62 +61,66 @@ type PastAssignment = {
 }
 
 export class OwnWork implements WorkShare {
-  readonly #node: NodeId
+  readonly #localNode: NodeId
   readonly #clock: Clock
   readonly #mayHaveMissedMove: () => boolean
   readonly #handlers = new Set<() => void>()
   #current: Assignment = { slots: [], nodes: [] }
   /** Oldest first. */
-  #past: PastAssignment[] = []
+  #pastAssignments: PastAssignment[] = []
 
   /** @param mayHaveMissedMove whether other nodes may have taken this node's work without its knowledge. */
   constructor(node: NodeId, clock: Clock, mayHaveMissedMove: () => boolean = () => false) {
     this.#mayHaveMissedMove = mayHaveMissedMove
-    this.#node = node
+    this.#localNode = node
     this.#clock = clock
   }
 
   isOwn(item: WorkItem): boolean {
-    const isOwner = this.#ownerOf(this.#current, item) === this.#node
-    const recent = this.#past.filter(({ isHandingOver }) => isHandingOver)
+    const isOwner = this.#ownerOf(this.#current, item) === this.#localNode
+    const recent = this.#pastAssignments.filter(({ isHandingOver }) => isHandingOver)
+    // A target is scraped by both its old and its new owner during the handover
     if (!item.isExclusive)
-      return isOwner || recent.some(({ assignment }) => this.#ownerOf(assignment, item) === this.#node)
+      return isOwner || recent.some(({ assignment }) => this.#ownerOf(assignment, item) === this.#localNode)
 
     // A rule group waits for the end of the handover, unless its previous owner had already stopped working
     const mayRunElsewhere = ({ assignment, stoppedMs }: PastAssignment): boolean => {
       const owner = this.#ownerOf(assignment, item)
-      const wasStillWorking = stoppedMs.get(owner) === Infinity
-      return owner !== this.#node && wasStillWorking
+      const wasStillWorking = stoppedMs.get(owner) === notStopped
+      return owner !== this.#localNode && wasStillWorking
     }
     return isOwner && !recent.some(mayRunElsewhere)
   }
 
   /** The wall time since which a newly taken item may have missed scrapes or evaluations; Infinity for other items. */
   missedFromMs(item: WorkItem): number {
-    const last = this.#lastElsewhere(item, historyMs)
-    if (last === undefined) return Infinity
-    const owner = this.#ownerOf(last.assignment, item)
+    const past = this.#lastAssignmentElsewhere(item, historyMs)
+    if (past === undefined) return Infinity
+    const owner = this.#ownerOf(past.assignment, item)
     // The gap begins at the move, or earlier if the previous owner had stopped or restarted before it
-    return Math.min(
-      last.endWallMs,
-      last.stoppedMs.get(owner) ?? Infinity,
-      last.restart?.node === owner ? last.restart.stoppedMs : Infinity,
-    )
+    const stoppedMs = past.stoppedMs.get(owner) ?? notStopped
+    const restartedMs = past.restart?.node === owner ? past.restart.stoppedMs : notStopped
+    return Math.min(past.endWallMs, stoppedMs, restartedMs)
   }
 
   /** For an item that this node runs: whether it is being handed over to another node, or has just come from one. */
   isMoving(item: WorkItem): boolean {
-    return this.#ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
+    return (
+      this.#ownerOf(this.#current, item) !== this.#localNode ||
+      this.#lastAssignmentElsewhere(item, movingMs) !== undefined
+    )
   }
 
   /** Whether another node may be scraping one of this node's targets, or may just have done so. */
   mayRunElsewhere(item: WorkItem): boolean {
     if (item.job === ownMetricsJob || isPinned(this.#current, item)) return false
-    if (this.#ownerOf(this.#current, item) !== this.#node || this.#mayHaveMissedMove()) return true
+    if (this.#ownerOf(this.#current, item) !== this.#localNode || this.#mayHaveMissedMove()) return true
 
-    // A previous owner that had stopped before the move does no scrapes of a handover
-    const last = this.#lastElsewhere(item, movingMs)
-    return last?.stoppedMs.get(this.#ownerOf(last.assignment, item)) === Infinity
+    const past = this.#lastAssignmentElsewhere(item, movingMs)
+    if (past === undefined) return false
+    // The previous owner scrapes during the handover, unless it had stopped before the move
+    const previousOwner = this.#ownerOf(past.assignment, item)
+    return past.stoppedMs.get(previousOwner) === notStopped
   }
 
   /**
@@ -127,18 +135,19 @@ export class OwnWork implements WorkShare {
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason(item: WorkItem): string | undefined {
     if (item.job === ownMetricsJob) return undefined
-    const unscraped = asUnscraped(this.#current, this.#node, item)
+    const unscraped = asUnscraped(this.#current, this.#localNode, item)
     if (unscraped !== undefined) return unscrapedError(unscraped)
 
-    // Rule groups have the job ''
-    const isTarget = item.job !== ''
+    const isTarget = item.job !== ruleGroupJob
     return ownerText(this.#current, ownerOf(this.#current, item), isTarget)
   }
 
   /** Why nobody scrapes a target or records it as down; undefined in all other cases. */
   whyUnowned(item: WorkItem): string | undefined {
-    const unscraped = item.job === ownMetricsJob ? undefined : asUnscraped(this.#current, this.#node, item)
-    return unscraped === undefined || unscraped.isRecordedDown ? undefined : unscrapedError(unscraped)
+    if (item.job === ownMetricsJob) return undefined
+    const unscraped = asUnscraped(this.#current, this.#localNode, item)
+    if (unscraped === undefined || unscraped.isRecordedDown) return undefined
+    return unscrapedError(unscraped)
   }
 
   /**
@@ -150,24 +159,23 @@ export class OwnWork implements WorkShare {
 
     const { node, reason } = ownerOf(this.#current, item)
     // The scrapes of a handover would reach the program on the wrong machine
-    if (node !== this.#node) return 'skip'
+    if (node !== this.#localNode) return 'skip'
     return reason === 'unscraped' || reason === 'unknown-machine' ? 'record-down' : 'scrape'
   }
 
   /** Each node owns the job for its own metrics, which it reads from within its process. */
   #ownerOf(assignment: Assignment, item: WorkItem): NodeId {
-    return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item).node
+    return item.job === ownMetricsJob ? this.#localNode : ownerOf(assignment, item).node
   }
 
   /** The slots whose node in the table has changed within `movingMs`. */
   get movedSlots(): ReadonlySet<number> {
     const sinceMs = this.#clock.monotonicMs() - movingMs
-    const recent = this.#past.filter(({ endMs }) => endMs > sinceMs)
-    return new Set(
-      recent.flatMap(({ assignment: { slots } }) =>
-        [...slots.keys()].filter((i) => slots[i] !== this.#current.slots[i]),
-      ),
-    )
+    const recent = this.#pastAssignments.filter(({ endMs }) => endMs > sinceMs)
+    const moved = new Set<number>()
+    for (const { assignment } of recent)
+      for (const [slot, node] of assignment.slots.entries()) if (node !== this.#current.slots[slot]) moved.add(slot)
+    return moved
   }
 
   onChange(handler: () => void): () => void {
@@ -177,10 +185,10 @@ export class OwnWork implements WorkShare {
 
   /**
    * Does nothing if the assignment is unchanged.
-   * @param stoppedMs the wall time at which a node stopped working; Infinity if it works.
+   * @param stoppedMs the wall time at which a node stopped working; `notStopped` if it works.
    * @param restart the restart of another node, if that causes the change.
    */
-  update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity, restart?: Restart): void {
+  update(next: Assignment, stoppedMs: (node: NodeId) => number = () => notStopped, restart?: Restart): void {
     const assignment = this.#current
     if (isSameAssignment(assignment, next)) return
 
@@ -192,7 +200,7 @@ export class OwnWork implements WorkShare {
       restart,
       isHandingOver: true,
     }
-    this.#past = [...this.#past.filter(({ endMs }) => ended.endMs - endMs < historyMs), ended]
+    this.#pastAssignments = [...this.#pastAssignments.filter(({ endMs }) => ended.endMs - endMs < historyMs), ended]
     this.#current = next
     this.#notify()
 
@@ -203,10 +211,10 @@ export class OwnWork implements WorkShare {
   }
 
   /** The latest assignment under which the item was not this node's, if it ended less than `withinMs` ago. */
-  #lastElsewhere(item: WorkItem, withinMs: number): PastAssignment | undefined {
+  #lastAssignmentElsewhere(item: WorkItem, withinMs: number): PastAssignment | undefined {
     const sinceMs = this.#clock.monotonicMs() - withinMs
-    return this.#past.findLast(
-      ({ assignment, endMs }) => endMs > sinceMs && this.#ownerOf(assignment, item) !== this.#node,
+    return this.#pastAssignments.findLast(
+      ({ assignment, endMs }) => endMs > sinceMs && this.#ownerOf(assignment, item) !== this.#localNode,
     )
   }
 
@@ -230,12 +238,13 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
 }
 
 function isSameList<T>(a: readonly T[], b: readonly T[], isSame: (a: T, b: T) => boolean = Object.is): boolean {
-  return a.length === b.length && a.every((one, i) => isSame(one, b[i]!))
+  return a.length === b.length && a.every((element, i) => isSame(element, b[i]!))
 }
 
 function hasSameFacts(a: NodeFacts, b: NodeFacts): boolean {
   const facts = Object.keys({ ...a, ...b }) as (keyof NodeFacts)[]
-  return facts.every((fact) =>
-    fact === 'failingJobs' || fact === 'formerNames' ? isSameList(a[fact] ?? [], b[fact] ?? []) : a[fact] === b[fact],
-  )
+  return facts.every((fact) => {
+    const isList = fact === 'failingJobs' || fact === 'formerNames'
+    return isList ? isSameList(a[fact] ?? [], b[fact] ?? []) : a[fact] === b[fact]
+  })
 }

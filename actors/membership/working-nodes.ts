@@ -36,16 +36,19 @@ export type IdleReason = Absence | 'backlogged'
 /** A node that crashes may lose the samples of this much time before the crash, because writes are batched. */
 export const unwrittenMs = 3_000
 
+/** Heartbeats carry the checksum of a node's configuration. This checksum says that the node takes no work. */
+export const noWorkChecksum = ''
+
 export class WorkingNodes {
-  /** The checksum of the configuration that this node has applied; '' while it starts. */
-  appliedChecksum = ''
-  readonly #node: LocalNode
+  /** The checksum of the configuration that this node has applied; `noWorkChecksum` while it starts. */
+  appliedChecksum = noWorkChecksum
+  readonly #localNode: LocalNode
   readonly #deps: WorkingNodesDependencies
   /** For each node that is known to take no work: since when, by the monotonic clock. */
   #idleSinceMs = new Map<NodeId, number>()
 
   constructor(node: LocalNode, deps: WorkingNodesDependencies) {
-    this.#node = node
+    this.#localNode = node
     this.#deps = deps
   }
 
@@ -59,7 +62,7 @@ export class WorkingNodes {
   }
 
   get #conditions(): NodeCondition[] {
-    return this.#node.table.nodes.map((node) => this.conditionOf(node))
+    return this.#localNode.table.nodes.map((node) => this.conditionOf(node))
   }
 
   conditionOf(node: ClusterNode): NodeCondition {
@@ -71,21 +74,22 @@ export class WorkingNodes {
       absence: this.#absenceOf(node),
       isFull: this.#deps.full.has(number),
       isLongAbsent: hasLeft(node) || idleMs >= lostMs,
-      isSlow: this.#node.slowPartOf(number) !== undefined,
+      isSlow: this.#localNode.slowPartOf(number) !== undefined,
     }
   }
 
-  /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
+  /** The checksum of a node's configuration, or `noWorkChecksum`; undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
-    return node === this.#node.number ? this.ownChecksum : this.#deps.liveness.latestOf(node)?.checksum
+    return node === this.#localNode.number ? this.ownChecksum : this.#deps.liveness.latestOf(node)?.checksum
   }
 
   /**
-   * The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong
-   * clock. work-assigner.ts also sends '' in the heartbeats of a node that is idle because of a full disk.
+   * The checksum of this node's configuration; `noWorkChecksum` if it is starting, is fenced or has a wrong clock.
+   * work-assigner.ts also sends `noWorkChecksum` in the heartbeats of a node that is idle because of a full disk.
    */
   get ownChecksum(): string {
-    return this.#node.fence !== null || this.#deps.liveness.clocks.problem !== null ? '' : this.appliedChecksum
+    const mustNotWork = this.#localNode.fence !== null || this.#deps.liveness.clocks.problem !== null
+    return mustNotWork ? noWorkChecksum : this.appliedChecksum
   }
 
   /** Whether a node is neither dead nor shutting down. It may still be idle for another reason. */
@@ -101,10 +105,10 @@ export class WorkingNodes {
 
     const checksum = this.configurationOf(number)
     // A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all
-    if (checksum === undefined) return this.#node.isPartitioned ? 'unheard' : undefined
-    if (checksum !== '') return undefined
+    if (checksum === undefined) return this.#localNode.isPartitioned ? 'unheard' : undefined
+    if (checksum !== noWorkChecksum) return undefined
 
-    // The empty checksum only says that the node takes no work, but not why
+    // The checksum only says that the node takes no work, but not why
     if (this.#deps.full.has(number)) return 'full'
     return this.#deps.liveness.clocks.isWrong(number) ? 'wrong-clock' : 'not-ready'
   }
@@ -114,9 +118,12 @@ export class WorkingNodes {
     const { clock, unreached, full } = this.#deps
     const { candidates } = this
     // Without NATS, a node may have returned since its last heartbeat, so only the polls by HTTP count
-    const isCertain = (node: NodeId): boolean => !this.#node.isPartitioned || unreached.has(node) || full.has(node)
+    const isStateKnown = (node: NodeId): boolean =>
+      !this.#localNode.isPartitioned || unreached.has(node) || full.has(node)
 
-    const idle = this.#node.table.nodes.filter(({ number }) => !candidates.includes(number) && isCertain(number))
+    const idle = this.#localNode.table.nodes.filter(
+      ({ number }) => !candidates.includes(number) && isStateKnown(number),
+    )
     const nowMs = clock.monotonicMs()
     this.#idleSinceMs = new Map(idle.map(({ number }) => [number, this.#idleSinceMs.get(number) ?? nowMs]))
   }
@@ -124,7 +131,7 @@ export class WorkingNodes {
   /** Why the new samples of a node do not reach the hive's rules; undefined if they do, or if that is unknown. */
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     const { full, backlogged } = this.#deps
-    // `#absenceOf` misses a full node whose checksum is not empty, such as this node itself
+    // `#absenceOf` misses a full node that still has its real checksum, such as this node itself
     if (this.#idleSinceMs.has(node.number)) return full.has(node.number) ? 'full' : this.#absenceOf(node)
     return backlogged.has(node.number) ? 'backlogged' : undefined
   }

@@ -14,7 +14,7 @@ export interface SendWork {
  * Sends to one Alertmanager, a batch at a time.
  *
  *   idle ──work──▶ sending ──done, queue empty──▶ idle          sending ──done, more queued──▶ sending
- *   stop ──▶ draining: sends batches until the queue is empty, or none if the queue is not to be drained ──▶ stopped (final)
+ *   stop ──▶ draining: sends the remaining batches, if `drain` is set ──▶ stopped (final)
  *
  * The event `work` says that alerts were queued. `drain` says whether a stop first sends the queued alerts.
  */

@@ -42,7 +42,7 @@ export type NotifierDependencies<R> = Readonly<{
 }>
 
 /** The label `alertmanager` in the metrics of the Alertmanager in this process. */
-const ownLabel = 'embedded'
+const embeddedLabelValue = 'embedded'
 
 /** How to reach one separate Alertmanager. `relabel` is its entry's alert_relabel_configs; null if there are none. */
 export type AlertmanagerConnection = Readonly<{
@@ -64,18 +64,24 @@ type Entry<R> = {
   readonly relabel: Relabel
   /** The entry's `alert_relabel_configs`, for the alerts; null if there are none. */
   readonly relabelAlerts: Relabel | null
-  /** By URL. */
-  readonly alertmanagers: Map<string, SendQueue>
+  /** By the URL of the Alertmanager. */
+  readonly queues: Map<string, SendQueue>
   /** The URLs that lead to the Alertmanager in this process. They have no queue, or it would get each alert twice. */
   ownUrls: readonly string[]
   /** The URLs that `relabel` has dropped. */
   dropped: readonly string[]
 }
 
+/** An entry's options as text that is easy to compare. The key is left out, because a reload may change it. */
+function describeDefinition<R>(options: AlertmanagerOptions<R>): string {
+  // Secrets are masked in JSON, so the AWS key is revealed to detect a change of it
+  return JSON.stringify({ ...options, key: '', secretKey: options.sigv4?.secretKey.reveal() })
+}
+
 /**
  * Sends alerts to every Alertmanager of every entry. Source: prometheus notifier/manager.go, alertmanagerset.go.
  *
- *   alerts ──external labels, global relabelling──▶ per entry: relabelling ──▶ per Alertmanager: queue ──▶ POST /api/v2/alerts
+ *   alerts ──external labels, global relabelling──▶ per entry: relabelling ──▶ per Alertmanager: queue ──▶ POST
  */
 export class Notifier<R> {
   readonly #deps: NotifierDependencies<R>
@@ -85,14 +91,14 @@ export class Notifier<R> {
   #externalLabels: Labels = emptyLabels
   /** The global `alert_relabel_configs`. */
   #relabel: Relabel = (labels) => labels
-  #stopped = false
+  #isStopped = false
   /** Alertmanagers and clients that are finishing their work. `stop` waits for them. */
   readonly #closing = new Set<Promise<void>>()
 
   constructor(deps: NotifierDependencies<R>) {
     this.#deps = deps
     this.#metrics = new NotifierMetrics(deps.metrics, deps.flags.queueCapacity)
-    if (deps.own !== null) this.#metrics.add(ownLabel)
+    if (deps.own !== null) this.#metrics.add(embeddedLabelValue)
   }
 
   /**
@@ -100,27 +106,28 @@ export class Notifier<R> {
    * until `setTargets`.
    */
   apply(options: AlertingOptions<R>): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     const relabel = this.#deps.compileRelabel(options.alertRelabelConfigs)
-    const before = [...this.#entries.values()]
-    const next = new Map<string, Entry<R>>()
-    const kept = new Set<Entry<R>>()
-    for (const entry of options.alertmanagers) {
-      // Secrets are masked in JSON, so the AWS key is revealed to detect a change of it
-      const definition = JSON.stringify({ ...entry, key: '', secretKey: entry.sigv4?.secretKey.reveal() })
-      const same = before.find((old) => old.definition === definition && !kept.has(old))
-      if (same !== undefined) {
-        kept.add(same)
-        same.options = entry
+    const previousEntries = [...this.#entries.values()]
+    const entries = new Map<string, Entry<R>>()
+    const reusedEntries = new Set<Entry<R>>()
+    for (const entryOptions of options.alertmanagers) {
+      const definition = describeDefinition(entryOptions)
+      const unchanged = previousEntries.find(
+        (previous) => previous.definition === definition && !reusedEntries.has(previous),
+      )
+      if (unchanged !== undefined) {
+        reusedEntries.add(unchanged)
+        unchanged.options = entryOptions
       }
-      next.set(entry.key, same ?? this.#open(entry, definition))
+      entries.set(entryOptions.key, unchanged ?? this.#open(entryOptions, definition))
     }
 
-    for (const old of before) if (!kept.has(old)) this.#close(old)
-    this.#entries = next
+    for (const previous of previousEntries) if (!reusedEntries.has(previous)) this.#close(previous)
+    this.#entries = entries
     this.#externalLabels = options.externalLabels
     this.#relabel = relabel
-    this.#countDiscovered()
+    this.#updateDiscoveredGauge()
   }
 
   /**
@@ -129,26 +136,26 @@ export class Notifier<R> {
    */
   setTargets(key: string, groups: readonly TargetGroup[]): void {
     const entry = this.#entries.get(key)
-    if (entry === undefined || this.#stopped) return
+    if (entry === undefined || this.#isStopped) return
     const { active, dropped, problems } = alertmanagerTargets(groups, entry.options, entry.relabel)
     for (const problem of problems)
       this.#deps.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
     entry.dropped = dropped
     entry.ownUrls = active.filter((url) => this.#deps.own?.listensAt?.(url) === true)
 
-    const wanted = new Set(active).difference(new Set(entry.ownUrls))
-    for (const url of wanted) if (!entry.alertmanagers.has(url)) entry.alertmanagers.set(url, this.#connect(entry, url))
-    for (const [url, alertmanager] of entry.alertmanagers) {
-      if (wanted.has(url)) continue
-      entry.alertmanagers.delete(url)
-      void this.#retire(alertmanager)
+    const wantedUrls = new Set(active).difference(new Set(entry.ownUrls))
+    for (const url of wantedUrls) if (!entry.queues.has(url)) entry.queues.set(url, this.#connect(entry, url))
+    for (const [url, queue] of entry.queues) {
+      if (wantedUrls.has(url)) continue
+      entry.queues.delete(url)
+      void this.#retire(queue)
     }
-    this.#countDiscovered()
+    this.#updateDiscoveredGauge()
   }
 
   /** Queues alerts for all Alertmanagers, and returns at once. After `stop`, alerts are lost. */
   send(alerts: readonly OutgoingAlert[]): void {
-    if (this.#stopped || alerts.length === 0) return
+    if (this.#isStopped || alerts.length === 0) return
     const relabelled = relabelAlerts(alerts, this.#externalLabels, this.#relabel)
     if (relabelled.length === 0) return
     this.#sendToOwn(relabelled)
@@ -156,10 +163,11 @@ export class Notifier<R> {
     // An expired alert is one that its rule has not confirmed for long. Separate Alertmanagers have resolved it by
     // timeout, and would fire it anew. So only the embedded one gets it, which merely extends the alert if it is still
     // firing there.
-    const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
+    const unexpired = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
-      const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)
-      if (own.length > 0) for (const alertmanager of entry.alertmanagers.values()) alertmanager.add(own)
+      const entryAlerts =
+        entry.relabelAlerts === null ? unexpired : relabelAlerts(unexpired, emptyLabels, entry.relabelAlerts)
+      if (entryAlerts.length > 0) for (const queue of entry.queues.values()) queue.add(entryAlerts)
     }
   }
 
@@ -171,18 +179,21 @@ export class Notifier<R> {
     const { own, clock } = this.#deps
     if (own === null) return
 
-    const naming = [...this.#entries.values()].filter(({ ownUrls }) => ownUrls.length > 0)
-    // Null stands for no relabelling. The set keeps several entries without one from sending the alerts twice
-    const relabellings = naming.length === 0 ? [null] : new Set(naming.map((entry) => entry.relabelAlerts))
+    const noRelabelling = null
+    const namingEntries = [...this.#entries.values()].filter(({ ownUrls }) => ownUrls.length > 0)
+    // Because this is a set, several entries without relabelling send the alerts only once
+    const relabellings = new Set(namingEntries.map((entry) => entry.relabelAlerts))
+    if (relabellings.size === 0) relabellings.add(noRelabelling)
+
     for (const relabel of relabellings) {
-      const batch = relabel === null ? alerts : relabelAlerts(alerts, emptyLabels, relabel)
+      const batch = relabel === noRelabelling ? alerts : relabelAlerts(alerts, emptyLabels, relabel)
       if (batch.length === 0) continue
 
       const startedMs = clock.monotonicMs()
       const isAccepted = own.take(batch)
-      if (isAccepted) this.#metrics.observeLatency(ownLabel, (clock.monotonicMs() - startedMs) / 1000)
+      if (isAccepted) this.#metrics.observeLatency(embeddedLabelValue, (clock.monotonicMs() - startedMs) / 1000)
       const counter = isAccepted ? this.#metrics.sent : this.#metrics.errors
-      counter.labels(ownLabel).inc(batch.length)
+      counter.labels(embeddedLabelValue).inc(batch.length)
     }
   }
 
@@ -190,7 +201,7 @@ export class Notifier<R> {
   alertmanagers(): Readonly<{ active: readonly string[]; dropped: readonly string[] }> {
     const entries = [...this.#entries.values()]
     return {
-      active: entries.flatMap((entry) => [...entry.ownUrls, ...entry.alertmanagers.keys()]),
+      active: entries.flatMap((entry) => [...entry.ownUrls, ...entry.queues.keys()]),
       dropped: entries.flatMap((entry) => entry.dropped),
     }
   }
@@ -200,8 +211,8 @@ export class Notifier<R> {
    * endpoint to which alerts are posted.
    */
   connections(): AlertmanagerConnection[] {
-    return [...this.#entries.values()].flatMap(({ alertmanagers, client, options, relabelAlerts: relabel }) =>
-      Array.from(alertmanagers.keys(), (url) => ({
+    return [...this.#entries.values()].flatMap(({ queues, client, options, relabelAlerts: relabel }) =>
+      Array.from(queues.keys(), (url) => ({
         url,
         client,
         http: options.http,
@@ -216,7 +227,7 @@ export class Notifier<R> {
    * are closed.
    */
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     for (const entry of this.#entries.values()) this.#close(entry)
     this.#entries.clear()
     await Promise.all(this.#closing)
@@ -231,7 +242,7 @@ export class Notifier<R> {
       client: options.sigv4 === null ? client : signed(client, options.sigv4),
       relabel: compileRelabel(options.relabelConfigs),
       relabelAlerts: options.alertRelabelConfigs.length === 0 ? null : compileRelabel(options.alertRelabelConfigs),
-      alertmanagers: new Map(),
+      queues: new Map(),
       ownUrls: [],
       dropped: [],
     }
@@ -255,18 +266,18 @@ export class Notifier<R> {
   }
 
   #close(entry: Entry<R>): void {
-    const stops = Array.from(entry.alertmanagers.values(), (alertmanager) => this.#retire(alertmanager))
-    entry.alertmanagers.clear()
+    const stops = Array.from(entry.queues.values(), (queue) => this.#retire(queue))
+    entry.queues.clear()
     void this.#trackClosing(Promise.all(stops).then(() => entry.client.close()))
   }
 
   /** Stops a queue, and then removes its metrics. */
-  #retire(alertmanager: SendQueue): Promise<void> {
+  #retire(queue: SendQueue): Promise<void> {
     return this.#trackClosing(
-      alertmanager.stop().then(() => {
-        // another entry may send to the same URL
-        const isUsed = [...this.#entries.values()].some((entry) => entry.alertmanagers.has(alertmanager.url))
-        if (!isUsed) this.#metrics.remove(alertmanager.url)
+      queue.stop().then(() => {
+        // Another entry may send to the same URL
+        const isUsed = [...this.#entries.values()].some((entry) => entry.queues.has(queue.url))
+        if (!isUsed) this.#metrics.remove(queue.url)
       }),
     )
   }
@@ -280,9 +291,9 @@ export class Notifier<R> {
     return settled
   }
 
-  #countDiscovered(): void {
+  #updateDiscoveredGauge(): void {
     let count = this.#deps.own === null ? 0 : 1
-    for (const entry of this.#entries.values()) count += entry.alertmanagers.size
+    for (const entry of this.#entries.values()) count += entry.queues.size
     this.#metrics.discovered.set(count)
   }
 }

@@ -10,12 +10,12 @@ import type { Logger } from '../../src/core/base/logger.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import type { HttpClient } from '../../src/core/ports/http.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import type { ActorHandle } from '../runtime/supervised.ts'
+import { noDeadline, type ActorHandle } from '../runtime/supervised.ts'
 import type { SendWork } from './machine.ts'
 import { sendLoop } from './machine.ts'
 
 /** The size limit of a response. Alertmanagers send only a few bytes. */
-const responseBytesMax = 1 << 20
+const responseBytesMax = 1024 * 1024
 
 export type SendQueueDependencies = Readonly<{
   runtime: ActorRuntime
@@ -67,7 +67,7 @@ export class SendQueue implements SendWork {
       metrics.dropped.labels(url).inc(dropped)
       logger.warn({ alertmanager: url, count: dropped }, 'Alert notification queue full, dropping alerts')
     }
-    this.#showLength()
+    this.#updateLengthGauge()
     // One waiting message is enough, because the machine sends everything that is queued, and also checks the queue
     // after a restart.
     if (this.#actor.waitingMessages === 0) this.#actor.send({ type: 'work' })
@@ -75,7 +75,7 @@ export class SendQueue implements SendWork {
 
   /** Resolves when all alerts have been sent or, if the queue is not to be drained, dropped. */
   async stop(): Promise<void> {
-    await this.#actor.stop(Infinity)
+    await this.#actor.stop(noDeadline)
   }
 
   hasAlerts(): boolean {
@@ -84,7 +84,8 @@ export class SendQueue implements SendWork {
 
   drop(): void {
     const { metrics, logger, url } = this.#deps
-    const count = this.#queue.take(Infinity).length
+    const allAlerts = this.#queue.take(Infinity)
+    const count = allAlerts.length
     if (count === 0) return
     metrics.dropped.labels(url).inc(count)
     logger.warn({ alertmanager: url, count }, 'Alert notification queue not drained on shutdown, dropping alerts')
@@ -93,11 +94,11 @@ export class SendQueue implements SendWork {
   async sendBatch(): Promise<void> {
     const { metrics, logger, url, flags, clock } = this.#deps
     const alerts = this.#queue.take(flags.batchSize)
-    this.#showLength()
-    const started = clock.monotonicMs()
+    this.#updateLengthGauge()
+    const startedMs = clock.monotonicMs()
     try {
       await this.#post(alerts)
-      metrics.observeLatency(url, (clock.monotonicMs() - started) / 1000)
+      metrics.observeLatency(url, (clock.monotonicMs() - startedMs) / 1000)
       metrics.sent.labels(url).inc(alerts.length)
     } catch (thrown) {
       metrics.errors.labels(url).inc(alerts.length)
@@ -120,7 +121,7 @@ export class SendQueue implements SendWork {
       throw new PromhiveError('UNAVAILABLE', `bad response status ${status}`, { url, status })
   }
 
-  #showLength(): void {
+  #updateLengthGauge(): void {
     this.#deps.metrics.queueLength.labels(this.url).set(this.#queue.length)
   }
 }

@@ -11,59 +11,63 @@ import { RouteActor, type RouteDependencies } from './route.ts'
 
 export class Dispatcher {
   readonly tree: Route
-  readonly #routes: ReadonlyMap<Route, RouteActor>
+  readonly #actors: ReadonlyMap<Route, RouteActor>
 
   /**
-   * @param before the dispatcher that a reload replaces. Routes with the same matchers and receiver keep their
+   * @param previous the dispatcher that a reload replaces. Routes with the same matchers and receiver keep their
    * schedules.
    */
-  constructor(tree: Route, deps: RouteDependencies, before: Dispatcher | null) {
+  constructor(tree: Route, deps: RouteDependencies, previous: Dispatcher | null) {
     this.tree = tree
-    const old = Map.groupBy(before === null ? [] : before.#routes.values(), (actor) => takeoverKey(actor.route))
-    const routes = new Map<Route, RouteActor>()
-    for (const route of tree.all())
-      routes.set(route, new RouteActor(route, deps, old.get(takeoverKey(route))?.shift() ?? null))
-    this.#routes = routes
+    const previousActors = previous === null ? [] : previous.#actors.values()
+    const previousByKey = Map.groupBy(previousActors, (actor) => takeoverKey(actor.route))
+
+    const actors = new Map<Route, RouteActor>()
+    for (const route of tree.all()) {
+      const predecessor = previousByKey.get(takeoverKey(route))?.shift() ?? null
+      actors.set(route, new RouteActor(route, deps, predecessor))
+    }
+    this.#actors = actors
   }
 
   /** Adds the alerts of one request. All of them are in their groups before a group is flushed. */
   add(alerts: Iterable<Alert>): void {
-    const touched = new Set<RouteActor>()
+    const changedActors = new Set<RouteActor>()
     for (const alert of alerts) {
       for (const route of this.tree.match(alert.identity.labels)) {
-        const actor = this.#routes.get(route)!
+        const actor = this.#actors.get(route)!
         actor.add(alert)
-        touched.add(actor)
+        changedActors.add(actor)
       }
     }
-    // Only this schedules the flushes of new groups
-    for (const actor of touched) actor.commit()
+    // `commit` schedules the flushes of new groups
+    for (const actor of changedActors) actor.commit()
   }
 
   /** All groups, in no particular order. */
   all(): AlertGroup[] {
-    return Array.from(this.#routes.values(), (actor) => actor.groups()).flat()
+    return Array.from(this.#actors.values(), (actor) => actor.groups()).flat()
   }
 
   /** Flushes the group with this key ahead of its schedule. Resolves to false if there is no such group. */
   async flushNow(key: string): Promise<boolean> {
-    const found = await Promise.all(Array.from(this.#routes.values(), (actor) => actor.flushNow(key)))
-    return found.includes(true)
+    const wasFound = await Promise.all(Array.from(this.#actors.values(), (actor) => actor.flushNow(key)))
+    return wasFound.includes(true)
   }
 
   /** Forgets all alerts. */
   discard(): void {
-    for (const actor of this.#routes.values()) actor.discard()
+    for (const actor of this.#actors.values()) actor.discard()
   }
 
   /** Releases the previous dispatcher's routes. To be called when all its alerts have been added to this one. */
-  forgetBefore(): void {
-    for (const actor of this.#routes.values()) actor.forgetBefore()
+  forgetPrevious(): void {
+    for (const actor of this.#actors.values()) actor.forgetPrevious()
   }
 
   /** Starts no more flushes. Resolves when running ones have ended, or at the deadline. */
   async stop(deadlineMs: number): Promise<void> {
-    await Promise.all(Array.from(this.#routes.values(), (actor) => actor.stop(deadlineMs)))
+    await Promise.all(Array.from(this.#actors.values(), (actor) => actor.stop(deadlineMs)))
   }
 }
 

@@ -10,19 +10,22 @@ export class DueQueue<T extends { readonly dueMs: number }> {
 
   add(entry: T): void {
     const heap = this.#heap
-    let at = heap.push(entry) - 1
-    while (at > 0) {
-      const above = (at - 1) >> 1
-      if (heap[above]!.dueMs <= entry.dueMs) break
-      heap[at] = heap[above]!
-      at = above
+    let index = heap.length
+    heap.push(entry)
+    // Move the entry up until its parent is not due later
+    while (index > 0) {
+      const parent = (index - 1) >> 1
+      if (heap[parent]!.dueMs <= entry.dueMs) break
+      heap[index] = heap[parent]!
+      index = parent
     }
-    heap[at] = entry
+    heap[index] = entry
   }
 
   /** Rebuilds the heap without the entry, which takes time in proportion to the number of entries. */
   remove(entry: T): void {
-    for (const other of this.#heap.splice(0)) if (other !== entry) this.add(other)
+    const entries = this.#heap.splice(0)
+    for (const other of entries) if (other !== entry) this.add(other)
   }
 
   /** Removes and returns the entry that is due first. */
@@ -31,15 +34,18 @@ export class DueQueue<T extends { readonly dueMs: number }> {
     const first = heap[0]
     const last = heap.pop()
     if (heap.length === 0 || last === undefined) return first
-    let at = 0
+
+    // Move the last entry down from the root until no child is due earlier
+    let index = 0
     for (;;) {
-      let below = 2 * at + 1
-      if (below + 1 < heap.length && heap[below + 1]!.dueMs < heap[below]!.dueMs) below++
-      if (below >= heap.length || heap[below]!.dueMs >= last.dueMs) break
-      heap[at] = heap[below]!
-      at = below
+      let child = 2 * index + 1
+      const sibling = child + 1
+      if (sibling < heap.length && heap[sibling]!.dueMs < heap[child]!.dueMs) child = sibling
+      if (child >= heap.length || heap[child]!.dueMs >= last.dueMs) break
+      heap[index] = heap[child]!
+      index = child
     }
-    heap[at] = last
+    heap[index] = last
     return first
   }
 }

@@ -28,7 +28,9 @@ export type RouteDependencies = Readonly<{
 }>
 
 /** A timer cannot run for more than a few weeks, so longer waits are split into days. */
-const timerMsMax = 86_400_000
+const timerMsMax = 24 * 3_600_000
+/** The `dueMs` of a new group, which has no schedule yet. */
+const unscheduled = Infinity
 /** The most flushes that one call of `flushDue` starts. */
 const groupsPerSlice = 32
 
@@ -44,19 +46,19 @@ export class RouteActor implements RouteWork {
   readonly route: Route
   readonly #deps: RouteDependencies
   /** By `labelsKey` of the group's labels. */
-  readonly #groups = new Map<string, Entry>()
+  readonly #entries = new Map<string, Entry>()
   /** The groups that wait for their next flush. A group is not in it while it is being flushed. */
   readonly #queue = new DueQueue<AlertGroup>()
   /** New alerts since the last `commit`, by group. */
-  readonly #joined = new Map<Entry, Alert[]>()
+  readonly #joinedAlerts = new Map<Entry, Alert[]>()
   readonly #actor: ActorHandle<typeof routeMachine>
   /** The same route before a reload. Its groups continue with their schedule. */
-  #before: RouteActor | null
+  #previous: RouteActor | null
 
-  constructor(route: Route, deps: RouteDependencies, before: RouteActor | null) {
+  constructor(route: Route, deps: RouteDependencies, previous: RouteActor | null) {
     this.route = route
     this.#deps = deps
-    this.#before = before
+    this.#previous = previous
     this.#actor = deps.runtime.start({
       id: `route ${route.id}`,
       kind: 'route',
@@ -67,77 +69,81 @@ export class RouteActor implements RouteWork {
   }
 
   groups(): AlertGroup[] {
-    return Array.from(this.#groups.values(), ({ group }) => group)
+    return Array.from(this.#entries.values(), ({ group }) => group)
   }
 
   /** Adds an alert. After all alerts of a request, `commit` must be called. */
   add(alert: Alert): void {
     const labels = this.route.groupLabels(alert.identity.labels)
     const key = labelsKey(labels)
-    let entry = this.#groups.get(key)
-    if (entry === undefined)
-      this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }))
-    // False if the group already had the alert, and has only updated it
-    if (!entry.group.add(alert)) return
-    const joined = this.#joined.get(entry)
-    if (joined === undefined) this.#joined.set(entry, [alert])
+    let entry = this.#entries.get(key)
+    if (entry === undefined) {
+      entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }
+      this.#entries.set(key, entry)
+    }
+
+    const isNewInGroup = entry.group.add(alert)
+    if (!isNewInGroup) return
+    const joined = this.#joinedAlerts.get(entry)
+    if (joined === undefined) this.#joinedAlerts.set(entry, [alert])
     else joined.push(alert)
   }
 
   /** Records the alerts that `add` has added, and schedules the first flush of each new group. */
   commit(): void {
-    if (this.#joined.size === 0) return
+    if (this.#joinedAlerts.size === 0) return
     const { clock, decisions, events, pipeline } = this.#deps
     const nowMs = clock.nowMs()
-    for (const [entry, alerts] of this.#joined) {
+    for (const [entry, alerts] of this.#joinedAlerts) {
       const { group } = entry
-      // A `dueMs` of Infinity marks a new group, which has no schedule yet. It keeps a key of an older release if
-      // firing alerts were notified under that key
-      if (group.dueMs === Infinity) pipeline.chooseKey(group)
+      // A new group keeps the key that an older release gave it, if firing alerts were notified under that key
+      if (group.dueMs === unscheduled) pipeline.chooseKey(group)
+
       // Resolved alerts are not recorded as having joined: senders repeat one for 15 minutes, and it rejoins its group
       // after each flush
       const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map(({ identity }) => identity)
       if (firing.length > 0) decisions.note(group.key, 'joined', nowMs, firing)
       if (events !== null) for (const alert of alerts) events.record(alertGrouped(group, alert, nowMs))
-      if (group.dueMs === Infinity) this.#begin(entry, alerts, nowMs)
+
+      if (group.dueMs === unscheduled) this.#scheduleNewGroup(entry, alerts, nowMs)
     }
-    this.#joined.clear()
+    this.#joinedAlerts.clear()
   }
 
   /** Schedules a new group. If the group existed before a reload, it continues with that schedule. */
-  #begin(entry: Entry, alerts: readonly Alert[], nowMs: number): void {
+  #scheduleNewGroup(entry: Entry, alerts: readonly Alert[], nowMs: number): void {
     const { clock, startMs } = this.#deps
     const { group } = entry
     const monotonicMs = clock.monotonicMs()
     const firstDueMs = (): number => Math.max(this.#firstDueMs(group, alerts, nowMs, monotonicMs), startMs)
-    const old = this.#before?.entryOf(group)
-    if (old !== undefined && old.group.dueMs !== Infinity) {
-      const { flushedMs } = old
-      const { groupWaitMs, groupIntervalMs } = this.route
-      const hasShorterWait = groupWaitMs < old.group.route.groupWaitMs
-      const hasShorterInterval = groupIntervalMs < old.group.route.groupIntervalMs
-      // Only a shortened setting changes the schedule, and it never delays a flush.
-      let dueMs = Infinity
-      if (flushedMs === null && (hasShorterWait || hasShorterInterval)) dueMs = firstDueMs()
-      else if (flushedMs !== null && hasShorterInterval) dueMs = nextFlushMs(flushedMs, groupIntervalMs, monotonicMs)
-      group.dueMs = Math.min(old.group.dueMs, dueMs)
-      entry.flushedMs = flushedMs
-      // A flush that began before the reload must finish first, or the same notification could be sent twice.
-      if (old.flushing === null) this.#enqueue(group)
-      else {
-        entry.flushing = old.flushing.then(() => {
-          entry.flushing = null
-          this.#enqueue(group)
-        })
-      }
+    const previousEntry = this.#previous?.entryOf(group)
+    if (previousEntry === undefined || previousEntry.group.dueMs === unscheduled) {
+      group.dueMs = firstDueMs()
+      this.#enqueue(group)
       return
     }
-    group.dueMs = firstDueMs()
-    this.#enqueue(group)
+
+    // After a reload, only a shortened setting changes the schedule, and it never delays a flush
+    const { flushedMs } = previousEntry
+    const { groupWaitMs, groupIntervalMs } = this.route
+    const hasShorterWait = groupWaitMs < previousEntry.group.route.groupWaitMs
+    const hasShorterInterval = groupIntervalMs < previousEntry.group.route.groupIntervalMs
+    let newDueMs = Infinity
+    if (flushedMs === null && (hasShorterWait || hasShorterInterval)) newDueMs = firstDueMs()
+    else if (flushedMs !== null && hasShorterInterval) newDueMs = nextFlushMs(flushedMs, groupIntervalMs, monotonicMs)
+    group.dueMs = Math.min(previousEntry.group.dueMs, newDueMs)
+    entry.flushedMs = flushedMs
+
+    if (previousEntry.flushing === null) return this.#enqueue(group)
+    // A flush that began before the reload must finish first, or the same notification could be sent twice
+    entry.flushing = previousEntry.flushing.then(() => {
+      entry.flushing = null
+      this.#enqueue(group)
+    })
   }
 
   entryOf(group: AlertGroup): Entry | undefined {
-    return this.#groups.get(labelsKey(group.labels))
+    return this.#entries.get(labelsKey(group.labels))
   }
 
   #enqueue(group: AlertGroup): void {
@@ -153,7 +159,7 @@ export class RouteActor implements RouteWork {
    * from its last notification, so that peers stay synchronized and nobody is notified early.
    */
   #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number, monotonicMs: number): number {
-    const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)
+    const startsAtMs = alerts.reduce((earliestMs, { startsAt }) => Math.min(earliestMs, startsAt.ms), nowMs)
     const waitMs = startsAtMs + this.route.groupWaitMs - nowMs
     if (waitMs >= 0) return monotonicMs + waitMs
     const notifiedMs = this.#deps.pipeline.lastNotifiedMs(group)
@@ -164,12 +170,12 @@ export class RouteActor implements RouteWork {
    * Flushes a group ahead of its schedule. Resolves when the flush is done, or to false if there is no such group.
    */
   async flushNow(key: string): Promise<boolean> {
-    const entry = [...this.#groups.values()].find(({ group }) => group.key === key)
+    const entry = [...this.#entries.values()].find(({ group }) => group.key === key)
     if (entry === undefined) return false
     // Another request may have started a flush as well
     while (entry.flushing !== null) await entry.flushing
     const { group } = entry
-    // That flush may have emptied and removed the group
+    // The awaited flush may have emptied and removed the group
     if (this.entryOf(group) !== entry) return true
     this.#queue.remove(group)
     group.dueMs = this.#deps.clock.monotonicMs()
@@ -179,41 +185,52 @@ export class RouteActor implements RouteWork {
 
   /** Forgets all alerts. A group that is being flushed is removed when its flush ends. */
   discard(): void {
-    for (const { group } of this.#groups.values()) group.forget([...group.alerts()])
-    for (let group; (group = this.#queue.take()) !== undefined;) this.#groups.delete(labelsKey(group.labels))
+    for (const { group } of this.#entries.values()) group.forget([...group.alerts()])
+    while (this.#queue.first !== undefined) {
+      const group = this.#queue.take()!
+      this.#entries.delete(labelsKey(group.labels))
+    }
   }
 
   /** Releases the route from before a reload. To be called when all alerts have been added again. */
-  forgetBefore(): void {
-    this.#before = null
+  forgetPrevious(): void {
+    this.#previous = null
   }
 
   untilDueMs(): number | null {
     const { first } = this.#queue
-    return first === undefined ? null : Math.min(timerMsMax, Math.max(0, first.dueMs - this.#deps.clock.monotonicMs()))
+    if (first === undefined) return null
+    const waitMs = Math.max(0, first.dueMs - this.#deps.clock.monotonicMs())
+    return Math.min(timerMsMax, waitMs)
   }
 
   /** Starts flushes for some of the due groups. The others follow after other routes had their turn. */
   flushDue(): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    for (let i = 0; i < groupsPerSlice && this.#queue.first !== undefined && this.#queue.first.dueMs <= nowMs; i++) {
-      void this.#flush(this.entryOf(this.#queue.take()!)!)
+    for (let i = 0; i < groupsPerSlice; i++) {
+      const group = this.#queue.first
+      const isDue = group !== undefined && group.dueMs <= nowMs
+      if (!isDue) return
+      this.#queue.take()
+      void this.#flush(this.entryOf(group)!)
     }
   }
 
   #flush(entry: Entry): Promise<void> {
     assert(entry.flushing === null, 'a group is flushed twice at once')
-    return (entry.flushing = this.#deps.pipeline.flush(entry.group).then(() => this.#flushed(entry)))
+    entry.flushing = this.#deps.pipeline.flush(entry.group).then(() => this.#afterFlush(entry))
+    return entry.flushing
   }
 
-  #flushed(entry: Entry): void {
+  #afterFlush(entry: Entry): void {
     const { group } = entry
     assert(this.entryOf(group) === entry, 'a group was replaced during its flush')
     entry.flushing = null
     if (group.size === 0) {
-      this.#groups.delete(labelsKey(group.labels))
+      this.#entries.delete(labelsKey(group.labels))
       return
     }
+
     const { clock, pipeline } = this.#deps
     const nowMs = clock.monotonicMs()
     entry.flushedMs = group.dueMs
@@ -226,7 +243,7 @@ export class RouteActor implements RouteWork {
   }
 
   async drained(): Promise<void> {
-    for (const { flushing } of this.#groups.values()) await flushing
+    for (const { flushing } of this.#entries.values()) await flushing
   }
 
   async stop(deadlineMs: number): Promise<void> {
@@ -236,5 +253,6 @@ export class RouteActor implements RouteWork {
 
 /** The first time that is a whole number of intervals after `lastMs`, and has not passed. */
 function nextFlushMs(lastMs: number, intervalMs: number, nowMs: number): number {
-  return lastMs + Math.max(1, Math.ceil((nowMs - lastMs) / intervalMs)) * intervalMs
+  const intervals = Math.max(1, Math.ceil((nowMs - lastMs) / intervalMs))
+  return lastMs + intervals * intervalMs
 }

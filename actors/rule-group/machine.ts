@@ -60,6 +60,9 @@ function contextFor(decision: Decision): Pick<Context, 'schedule' | 'action' | '
  *   lookingBack ──failed──▶ lookingAgain ──a second later──▶ lookingBack, or waiting after the last attempt
  *
  *   stop ──▶ stopped (final): from evaluating and answering when they are done, and otherwise at once
+ *
+ * `answering` is an extra evaluation that a user has requested. `lookingBack` runs a lookup, and `lookingAgain` waits
+ * to retry it.
  */
 export const ruleGroup = setup({
   types: {
@@ -82,7 +85,10 @@ export const ruleGroup = setup({
       if (decision.action === 'evaluate' && decision.missedSlots > 0) work.missed(decision.missedSlots)
       return contextFor(decision)
     }),
-    countFailure: assign(({ context: { lookup } }) => ({ lookup: { ...lookup!, failures: lookup!.failures + 1 } })),
+    countFailure: assign(({ context }) => {
+      const lookup = context.lookup!
+      return { lookup: { ...lookup, failures: lookup.failures + 1 } }
+    }),
     endLookup: assign(({ context: { schedule, lookup, nowMs } }, foundMs: number | null) => ({
       schedule: afterLookup(schedule, lookup!, foundMs, nowMs()),
       lookup: null,
@@ -133,7 +139,6 @@ export const ruleGroup = setup({
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },
-    // An extra evaluation on request
     answering: {
       on: { stop: { actions: 'endEarly' } },
       exit: 'answer',
@@ -158,6 +163,7 @@ export const ruleGroup = setup({
       after: {
         [lookupRetryMs]: [
           { guard: 'mayRetryLookup', target: 'lookingBack' },
+          // The lookup is given up, and ends as if it had found no slot
           { target: 'waiting', actions: { type: 'endLookup', params: null } },
         ],
       },

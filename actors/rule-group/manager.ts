@@ -11,7 +11,7 @@ import type { Logger } from '../../src/core/base/logger.ts'
 import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import type { Tracer } from '../../src/core/base/span.ts'
 import type { Appender } from '../../src/core/model/appender.ts'
-import { compareText } from '../../src/core/model/labels.ts'
+import { compareText, emptyLabels } from '../../src/core/model/labels.ts'
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { OutgoingAlert } from '../../src/alerting/notifier/alert.ts'
@@ -42,11 +42,12 @@ import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { WorkShare } from '../membership/membership.ts'
-import type { Pauses } from '../runtime/pauses.ts'
+import { allItems, notPaused, type Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import type { ActorHandle } from '../runtime/supervised.ts'
+import { noDeadline, type ActorHandle } from '../runtime/supervised.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
+import type { Progress } from './schedule.ts'
 import { SelectorChecks, type SelectorSource } from './selector-checks.ts'
 import { onIncomplete, onUnavailable, withRetries } from '../../src/alerting/rules/retries.ts'
 
@@ -92,14 +93,15 @@ const takeoverMs = 8_000
 const movedWaitMs = 2_000
 /** How often expiring alerts and missed evaluations are looked for between slots. */
 const pollEveryMs = 5_000
+const noQueryOffsetMs = 0
 
 /**
  * A group of this node. `actor` decides when to evaluate, and is null until the manager starts. `state` holds and
  * evaluates the rules, and is replaced after the actor has failed.
  */
-type Running = {
+type RunningGroup = {
   state: GroupState
-  /** The result of `definitionOf`, by which a reload recognizes an unchanged group. */
+  /** The result of `describeDefinition`, by which a reload recognizes an unchanged group. */
   readonly definition: string
   /** Whether the group continues after evaluations of another node, or of this node before its restart. */
   readonly isTakenOver: boolean
@@ -108,13 +110,13 @@ type Running = {
   actor: ActorHandle<typeof ruleGroup> | null
 }
 
-/** A group that this node should run under new options. `state` is null if the running group is unchanged. */
-type Wanted = Readonly<{ definition: string; isTakenOver: boolean; state: GroupState | null }>
+/** A group that this node should run under new options. `newState` is null if the running group is unchanged. */
+type WantedGroup = Readonly<{ definition: string; isTakenOver: boolean; newState: GroupState | null }>
 /**
  * For each pair of a group name and a path ending (as a `groupKey`), the number of configured groups that match it. A
  * count of 1 means that the ending identifies the group.
  */
-type Namesakes = ReadonlyMap<string, number>
+type EndingCounts = ReadonlyMap<string, number>
 
 /**
  * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed
@@ -124,21 +126,21 @@ type Namesakes = ReadonlyMap<string, number>
 export class RuleManager {
   readonly #deps: RuleManagerDependencies
   readonly #environment: RuleEnvironment
-  readonly #selectors: SelectorChecks | undefined
-  readonly #groups = new Map<string, Running>()
+  readonly #selectorChecks: SelectorChecks | undefined
+  readonly #groups = new Map<string, RunningGroup>()
   /** One for each removed group whose series have yet to be marked stale. */
   readonly #stalenessTimers = new Set<Timer>()
   /** Groups that have moved to another node, until their last evaluation has ended. */
-  readonly #released = new Set<Promise<void>>()
+  readonly #movedGroupStops = new Set<Promise<void>>()
   /** Reloads and the stop are carried out one after the other. */
   readonly #changes = new Serial()
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
-  #namesakes: Namesakes = new Map()
+  #endingCounts: EndingCounts = new Map()
   readonly #unsubscribeFromShare: (() => void) | undefined
-  #poll: Timer | null = null
+  #pollTimer: Timer | null = null
   #isStarted = false
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
@@ -156,14 +158,17 @@ export class RuleManager {
       store,
       ownAlertmanager,
     } = deps
+    // A single server gets a timer, to limit the wait for writes. In a hive, queries are retried instead while shards
+    // are unavailable, and those of recording rules (`wholeQuery`) also while samples are missing.
+    const waitingOptions: Partial<Pick<RuleEnvironment, 'after' | 'query' | 'wholeQuery'>> =
+      share === undefined
+        ? { after: (delayMs, task) => clock.after(delayMs, task) }
+        : { query: withRetries(query, onUnavailable, clock), wholeQuery: withRetries(query, onIncomplete, clock) }
+
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
-      // A single server gets a timer, to limit the wait for writes. In a hive, queries are retried instead while shards
-      // are unavailable, and those of recording rules (`wholeQuery`) also while samples are missing.
-      ...(share === undefined
-        ? { after: (delayMs, task) => clock.after(delayMs, task) }
-        : { query: withRetries(query, onUnavailable, clock), wholeQuery: withRetries(query, onIncomplete, clock) }),
+      ...waitingOptions,
       selectLast,
       appender,
       logger,
@@ -173,30 +178,32 @@ export class RuleManager {
       warmUpAt: deps.warmUpAt,
       lookbackMs: deps.lookbackMs,
       ownAlertmanager,
-      nameOf: (group) => sharedName(group, this.#namesakes),
+      nameOf: (group) => sharedName(group, this.#endingCounts),
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),
       ...(tracer !== undefined && { tracer }),
-      // No external labels and no query offset, until `#apply` overwrites them
-      settings: ruleSettings([], 0),
+      // `#apply` overwrites these settings
+      settings: ruleSettings(emptyLabels, noQueryOffsetMs),
       // Limits how many rules are evaluated concurrently
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       alertMemory: new AlertMemory(deps.alertBytes, deps.tenantLabel),
       slices: () => this.#newYielder(),
-      // 0 means that the group is not paused
-      pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
+      pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? notPaused,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }
 
-    this.#selectors =
+    this.#selectorChecks =
       deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
     this.#unsubscribeFromShare = deps.share?.onChange(() => {
-      this.#release((group) => !deps.share!.isOwn(groupItem(group)))
+      this.#stopMovedGroups((group) => !deps.share!.isOwn(groupItem(group)))
       // Applying the same options again starts the groups that this node has gained. Their expressions have been parsed
       // before, so this cannot fail.
-      void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
+      void this.#changes.run(async () => {
+        if (this.#options === null) return
+        return this.#apply(this.#options)
+      })
     })
   }
 
@@ -213,29 +220,30 @@ export class RuleManager {
   start(): void {
     this.#isStarted = true
     for (const group of this.#groups.values()) this.#startActor(group)
-    if (this.#poll === null) this.#pollLater()
-    this.#selectors?.start()
+    if (this.#pollTimer === null) this.#schedulePoll()
+    this.#selectorChecks?.start()
   }
 
   /**
    * Between slots, resends alerts that are about to expire, and evaluates a group again if a downtime left its last
    * evaluation without samples.
    */
-  #pollLater(): void {
+  #schedulePoll(): void {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
-    if (this.#stopped) return
-    this.#poll = clock.after(pollEveryMs, () => {
+    if (this.#isStopped) return
+    this.#pollTimer = clock.after(pollEveryMs, () => {
       // Nothing is resent after this node has stalled, because another node may have resolved the alerts meanwhile.
       const isOnTime = clock.monotonicMs() - startMs < 2 * pollEveryMs
       if (isOnTime) for (const { state } of this.#groups.values()) state.sendExpiring()
       for (const group of this.#groups.values()) void this.#runIfMissed(group)
-      this.#pollLater()
+      this.#schedulePoll()
     })
   }
 
-  async #runIfMissed({ state, actor }: Running): Promise<void> {
-    const phaseMs = actor?.snapshot()?.context.schedule.phaseMs ?? 0
+  async #runIfMissed({ state, actor }: RunningGroup): Promise<void> {
+    const schedule = actor?.snapshot()?.context.schedule
+    const phaseMs = schedule?.phaseMs ?? 0
     const slotMs = slotBefore(this.#deps.clock.nowMs(), state.intervalMs, phaseMs)
     if (await state.hasMissed(slotMs)) actor?.send({ type: 'evaluate', done: () => {} })
   }
@@ -245,31 +253,32 @@ export class RuleManager {
    * a restart.
    */
   stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     this.#unsubscribeFromShare?.()
-    this.#poll?.cancel()
-    this.#selectors?.stop()
+    this.#pollTimer?.cancel()
+    this.#selectorChecks?.stop()
     for (const timer of this.#stalenessTimers) timer.cancel()
     this.#stalenessTimers.clear()
     for (const { state } of this.#groups.values()) state.cancel()
     return this.#changes.run(async () => {
-      await Promise.all([...Array.from(this.#groups.values(), (group) => this.#stopGroup(group)), ...this.#released])
+      const stops = Array.from(this.#groups.values(), (group) => this.#stopGroup(group))
+      await Promise.all([...stops, ...this.#movedGroupStops])
     })
   }
 
   /** The groups for the API, sorted by file and name. */
   groups(): readonly RuleGroupStatus[] {
-    const all = Array.from(this.#groups.values(), ({ state }) => this.#statusOf(state))
-    return all.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
+    const statuses = Array.from(this.#groups.values(), ({ state }) => this.#statusOf(state))
+    return statuses.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
   }
 
-  /** The rules and the findings of their checks, for the list of blind spots; null before the first check. */
+  /** The rules and their selectors that have lost all series, for the list of blind spots; null before any check. */
   checked(): ReturnType<SelectorChecks['checked']> {
-    return this.#selectors?.checked() ?? null
+    return this.#selectorChecks?.checked() ?? null
   }
 
   #statusOf(state: GroupState): RuleGroupStatus {
-    const status = this.#selectors?.marked(state.status(), state.options) ?? state.status()
+    const status = this.#selectorChecks?.withEmptySelectors(state.status(), state.options) ?? state.status()
     const ownerReason = this.#deps.share?.ownerReason?.(groupItem(state.options))
     return ownerReason === undefined ? status : { ...status, ownerReason }
   }
@@ -286,44 +295,32 @@ export class RuleManager {
 
   /** Evaluates groups now; see `evaluateNow` in protocols/bus/control.ts. */
   async evaluateNow({ file, name }: RuleGroupAddress): Promise<readonly RuleGroupStatus[]> {
-    const asked = this.#named(name, file)
-    await Promise.all(
-      asked.map(
-        ({ actor }) =>
-          new Promise<void>((done) => {
-            if (actor?.send({ type: 'evaluate', done }) !== true) done()
-            // A group that is stopped drops the requests in its mailbox.
-            else void actor.ended.then(done)
-          }),
-      ),
-    )
-    return asked.map(({ state }) => this.#statusOf(state))
+    const requested = this.#findGroups(name, file)
+    await Promise.all(requested.map(requestEvaluation))
+    return requested.map(({ state }) => this.#statusOf(state))
   }
 
-  /**
-   * Pauses or resumes the rule group named `order.of` in the file `order.one`; see `pauseGroup` in
-   * protocols/bus/control.ts.
-   */
+  /** Pauses or resumes a rule group; see `pauseGroup` in protocols/bus/control.ts. */
   pause(order: Pause): readonly RuleGroupStatus[] {
-    // Stores the order
-    this.#deps.pauses?.take([{ ...order, one: this.#endingOf(order.of, order.one) }])
-    return this.#named(order.of, order.one).map(({ state }) => this.#statusOf(state))
+    const { of: name, one: file } = order
+    // Stores the order, with the file named in the same way on all nodes
+    this.#deps.pauses?.take([{ ...order, one: this.#pathEndingForPause(name, file) }])
+    return this.#findGroups(name, file).map(({ state }) => this.#statusOf(state))
   }
 
-  /** The running groups with this name and file. @param file '' for all files. */
-  #named(name: string, file: string): Running[] {
-    const ending = this.#endingOf(name, file)
-    return [...this.#groups.values()].filter(
-      ({ state: { options } }) => options.name === name && (file === '' || pathEndings(options.file).includes(ending)),
-    )
+  /** The running groups with this name and file. @param file `allItems` for any file. */
+  #findGroups(name: string, file: string): RunningGroup[] {
+    const ending = this.#pathEndingForPause(name, file)
+    const isInFile = (group: RuleGroup): boolean => file === allItems || pathEndings(group.file).includes(ending)
+    return [...this.#groups.values()].filter(({ state: { options } }) => options.name === name && isInFile(options))
   }
 
   /**
    * The path ending by which a pause names a file. A PrometheusRule resource keeps its whole path: that is the same on
    * all nodes, and another namespace may use its name at any time.
    */
-  #endingOf(name: string, file: string): string {
-    return file.startsWith(resourceFilePrefix) ? file : shortestEnding(name, file, this.#namesakes)
+  #pathEndingForPause(name: string, file: string): string {
+    return file.startsWith(resourceFilePrefix) ? file : shortestEnding(name, file, this.#endingCounts)
   }
 
   /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */
@@ -332,61 +329,63 @@ export class RuleManager {
     let startMs = clock.monotonicMs()
     return () => {
       if (clock.monotonicMs() - startMs < sliceMs) return undefined
-      return clock.sleep(0).then(() => void (startMs = clock.monotonicMs()))
+      return clock.sleep(0).then(() => {
+        startMs = clock.monotonicMs()
+      })
     }
   }
 
   async #apply(options: RuleManagerOptions): Promise<void> {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     const { share, clock } = this.#deps
     const yieldIfDue = this.#newYielder()
-    const configured = new Set(options.groups.map(groupKey))
-    const prepared = await takeSlices(this.#prepare(options), clock, () => !this.#stopped)
+    const configuredKeys = new Set(options.groups.map(groupKey))
+    const prepared = await takeSlices(this.#prepare(options), clock, () => !this.#isStopped)
     if (prepared === null) return
 
-    const { wanted, namesakes, addresses } = prepared.value
-    this.#namesakes = namesakes
+    const { wanted, endingCounts, addresses } = prepared.value
+    this.#endingCounts = endingCounts
     // Tells the store which rules exist. The options are the same object if only the ownership has changed
     if (options !== this.#options) this.#deps.store.records.configure(addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
 
     // Stop the groups that have moved to other nodes, and then those that were changed or removed
-    this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
-    const isUnchanged = (key: string): boolean => wanted.get(key)?.state === null
+    this.#stopMovedGroups((group) => configuredKeys.has(groupKey(group)) && !wanted.has(groupKey(group)))
+    const isUnchanged = (key: string): boolean => wanted.get(key)?.newState === null
     const leaving = [...this.#groups].filter(([key]) => !isUnchanged(key))
     const lastSlotsMs = new Map<string, number | undefined>()
-    const endings: Promise<void>[] = []
+    const stops: Promise<void>[] = []
     for (const [key, group] of leaving) {
       await yieldIfDue()
       if (share !== undefined) lastSlotsMs.set(key, group.actor?.snapshot()?.context.schedule.slotMs)
-      endings.push(this.#stopGroup(group))
+      stops.push(this.#stopGroup(group))
     }
-    await Promise.all(endings)
+    await Promise.all(stops)
 
     // A changed group passes its state to its successor, and the series of a removed one end
     for (const [key, { state }] of leaving) {
       await yieldIfDue()
-      const successor = wanted.get(key)?.state
-      if (successor !== undefined && successor !== null) successor.replace(state)
-      else if (!configured.has(key)) this.#endSeriesLater(state)
+      const successor = wanted.get(key)?.newState ?? null
+      if (successor !== null) successor.replace(state)
+      else if (!configuredKeys.has(key)) this.#endSeriesLater(state)
       this.#groups.delete(key)
-      if (successor === undefined) this.#environment.metrics.removeGroup(key)
+      if (!wanted.has(key)) this.#environment.metrics.removeGroup(key)
     }
 
     // Start the new and the changed groups
-    for (const [key, { state, ...group }] of wanted) {
+    for (const [key, { newState: state, ...group }] of wanted) {
       if (state === null) continue
       await yieldIfDue()
       // Restores the alerts from the rules' records
       state.load()
-      const running: Running = { ...group, state, replacedSlotMs: lastSlotsMs.get(key), actor: null }
+      const running: RunningGroup = { ...group, state, replacedSlotMs: lastSlotsMs.get(key), actor: null }
       this.#groups.set(key, running)
       if (this.#isStarted) this.#startActor(running)
     }
 
-    const own = Array.from(this.#groups.values(), ({ state }) => state.options)
-    this.#selectors?.configure(options, own)
+    const localGroups = Array.from(this.#groups.values(), ({ state }) => state.options)
+    this.#selectorChecks?.configure(options, localGroups)
   }
 
   /**
@@ -395,14 +394,17 @@ export class RuleManager {
    */
   *#prepare(
     options: RuleManagerOptions,
-  ): Steps<{ wanted: Map<string, Wanted>; namesakes: Namesakes; addresses: RuleAddress[] }> {
+  ): Steps<{ wanted: Map<string, WantedGroup>; endingCounts: EndingCounts; addresses: RuleAddress[] }> {
     const { share, flags } = this.#deps
     const previousKeys = new Set(this.#options?.groups.map(groupKey))
-    const namesakes = namesakesOf(options.groups)
+    const endingCounts = countEndings(options.groups)
     const addresses: RuleAddress[] = []
-    for (const group of options.groups) appendAll(addresses, yield* addressSteps(group, sharedName(group, namesakes)))
+    for (const group of options.groups) {
+      const groupAddresses = yield* addressSteps(group, sharedName(group, endingCounts))
+      appendAll(addresses, groupAddresses)
+    }
 
-    const wanted = new Map<string, Wanted>()
+    const wanted = new Map<string, WantedGroup>()
     for (const group of options.groups) {
       yield
       const key = groupKey(group)
@@ -410,26 +412,25 @@ export class RuleManager {
 
       const intervalMs = group.intervalMs ?? options.intervalMs
       const isFirstConfiguration = this.#options === null
-      // The group does not run here, and no reload has just added it, so another process may have evaluated it
-      const isTakenOver =
-        share !== undefined && (isFirstConfiguration || previousKeys.has(key)) && !this.#groups.has(key)
+      const isAddedByReload = !isFirstConfiguration && !previousKeys.has(key)
       const running = this.#groups.get(key)
+      // In a hive, another process may have evaluated any group that is neither new nor running here
+      const isTakenOver = share !== undefined && !isAddedByReload && running === undefined
       // Whether the group searches for alerts of earlier evaluations (src/alerting/rules/older-alert-search.ts)
       const mayHaveRun = isFirstConfiguration || flags.restoreNewRuleGroups || isTakenOver
 
       // The groups of an unchanged file are the same objects, so their definition need not be computed again
-      const definition =
-        running?.state.options === group && running.state.intervalMs === intervalMs
-          ? running.definition
-          : definitionOf(group, intervalMs)
-      const rules = running?.definition === definition ? null : yield* openRules(group, this.#environment)
-      wanted.set(key, {
-        definition,
-        isTakenOver,
-        state: rules && new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules),
-      })
+      const hasSameOptions = running?.state.options === group && running.state.intervalMs === intervalMs
+      const definition = hasSameOptions ? running.definition : describeDefinition(group, intervalMs)
+
+      let newState: GroupState | null = null
+      if (running?.definition !== definition) {
+        const rules = yield* openRules(group, this.#environment)
+        newState = new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules)
+      }
+      wanted.set(key, { definition, isTakenOver, newState })
     }
-    return { wanted, namesakes, addresses }
+    return { wanted, endingCounts, addresses }
   }
 
   /** The offset of a group's slots within its interval. In a hive, it must be the same on all nodes. */
@@ -441,25 +442,25 @@ export class RuleManager {
    * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this bypasses
    * `#changes`. An evaluation that outlasts `movedWaitMs` is cancelled, and the new owner repeats it.
    */
-  #release(hasMoved: (group: RuleGroup) => boolean): void {
+  #stopMovedGroups(hasMoved: (group: RuleGroup) => boolean): void {
     for (const [key, group] of this.#groups) {
       if (!hasMoved(group.state.options)) continue
       this.#groups.delete(key)
       const timer = this.#deps.clock.after(movedWaitMs, () => group.state.cancel())
-      const ending = this.#stopGroup(group).then(() => {
+      const stopping = this.#stopGroup(group).then(() => {
         timer.cancel()
-        this.#released.delete(ending)
+        this.#movedGroupStops.delete(stopping)
         // The group has moved back meanwhile, and uses its records and metrics again
         if (this.#groups.has(key)) return
         group.state.release()
         this.#environment.metrics.removeGroup(key)
       })
-      this.#released.add(ending)
+      this.#movedGroupStops.add(stopping)
     }
   }
 
   /** Starts the actor that schedules a group's evaluations, unless the group has one. */
-  #startActor(group: Running): void {
+  #startActor(group: RunningGroup): void {
     if (group.actor !== null) return
     const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
@@ -485,22 +486,20 @@ export class RuleManager {
           intervalMs,
           phaseMs,
           nowMs: () => clock.nowMs(),
-          before:
-            failed?.snapshot.context.schedule ??
-            (group.replacedSlotMs === undefined ? null : { slotMs: group.replacedSlotMs, evaluations: 0 }),
+          before: failed?.snapshot.context.schedule ?? progressBeforeReload(group),
           takenOverMs,
           isShared,
         }
       },
       stopEvent: { type: 'stop' },
       // While the group is evaluating, requests wait in the mailbox
-      busy: (snapshot) => !snapshot.matches('waiting'),
+      isBusy: (snapshot) => !snapshot.matches('waiting'),
       onFailure: () => group.state.cancel(),
     })
   }
 
-  async #stopGroup(group: Running): Promise<void> {
-    await group.actor?.stop(Infinity)
+  async #stopGroup(group: RunningGroup): Promise<void> {
+    await group.actor?.stop(noDeadline)
     group.state.close()
   }
 
@@ -519,7 +518,22 @@ export class RuleManager {
   }
 }
 
-function namesakesOf(groups: readonly RuleGroup[]): Namesakes {
+/** Resolves when the group has done an extra evaluation, or cannot do one. */
+function requestEvaluation({ actor }: RunningGroup): Promise<void> {
+  return new Promise((done) => {
+    const wasSent = actor?.send({ type: 'evaluate', done }) === true
+    if (!wasSent) return done()
+    // A group that is stopped drops the requests in its mailbox
+    void actor.ended.then(done)
+  })
+}
+
+/** The progress of the group's previous version; null unless a reload has replaced one. */
+function progressBeforeReload({ replacedSlotMs }: RunningGroup): Progress | null {
+  return replacedSlotMs === undefined ? null : { slotMs: replacedSlotMs, evaluations: 0 }
+}
+
+function countEndings(groups: readonly RuleGroup[]): EndingCounts {
   const counts = new Map<string, number>()
   for (const { name, file } of groups)
     for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name })))
@@ -528,18 +542,19 @@ function namesakesOf(groups: readonly RuleGroup[]): Namesakes {
 }
 
 /** Names a group in the same way on all nodes. */
-function sharedName({ name, file }: RuleGroup, namesakes: Namesakes): string {
-  return groupKey({ file: shortestEnding(name, file, namesakes), name })
+function sharedName({ name, file }: RuleGroup, endingCounts: EndingCounts): string {
+  return groupKey({ file: shortestEnding(name, file, endingCounts), name })
 }
 
 /**
  * The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories.
  */
-function shortestEnding(name: string, file: string, namesakes: Namesakes): string {
-  return pathEndings(file).find((ending) => (namesakes.get(groupKey({ file: ending, name })) ?? 0) <= 1) ?? file
+function shortestEnding(name: string, file: string, endingCounts: EndingCounts): string {
+  const countMatches = (ending: string): number => endingCounts.get(groupKey({ file: ending, name })) ?? 0
+  return pathEndings(file).find((ending) => countMatches(ending) <= 1) ?? file
 }
 
 /** A text that is equal for groups with the same definition. The position in the file does not matter. */
-function definitionOf(group: RuleGroup, intervalMs: number): string {
+function describeDefinition(group: RuleGroup, intervalMs: number): string {
   return JSON.stringify({ ...group, intervalMs, rules: group.rules.map((rule) => ({ ...rule, position: null })) })
 }

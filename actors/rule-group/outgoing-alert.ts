@@ -6,7 +6,7 @@ import type { SentAlert } from '../../src/alerting/rules/alerting-rule.ts'
  * Converts an alert of a rule to what Alertmanagers get.
  * @param expr the rule's expression.
  * @param rule names the rule in the same way on all nodes. If given, the alert gets an `origin`, which the embedded
- * Alertmanager uses.
+ * Alertmanager stores, so that the rule can restore the alert from there.
  */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
   const { labels, activeAtMs, beganAtMs, seenAtMs, hasExpired } = alert

@@ -91,18 +91,19 @@ export function waitMs({ slotMs, intervalMs }: Schedule, nowMs: number): number 
 export function nextDecision(schedule: Schedule, nowMs: number, { canCatchUp }: { canCatchUp: boolean }): Decision {
   const { slotMs, intervalMs, catchUpUntilMs } = schedule
   const latestMs = latestSlot(schedule, nowMs)
-  // The timer was early, or the clock was corrected a little. No slot is evaluated twice for that
+  // No new slot is due if the timer was early, or if the clock was corrected a little
   if (latestMs <= slotMs && !wasClockSetBack(schedule, nowMs)) return { action: 'wait', schedule }
 
-  if (catchUpUntilMs !== null && slotMs < catchUpUntilMs) return evaluate(schedule, slotMs + intervalMs, 0)
+  const isCatchingUp = catchUpUntilMs !== null && slotMs < catchUpUntilMs
+  if (isCatchingUp) return decideToEvaluate(schedule, { slotMs: slotMs + intervalMs, missedSlots: 0 })
 
   const skippedSlots = Math.round((latestMs - slotMs) / intervalMs) - 1
-  if (skippedSlots <= 0) return evaluate({ ...schedule, isBehind: false }, latestMs, 0)
+  if (skippedSlots <= 0) return decideToEvaluate({ ...schedule, isBehind: false }, { slotMs: latestMs, missedSlots: 0 })
 
   const behind = { ...schedule, isBehind: true }
-  // A group that is behind again before it was on time is too slow, unless its evaluations show otherwise
+  // A group that was already behind at its last decision is too slow to catch up, unless its evaluations are quick
   const isTooSlow = schedule.isBehind && !canCatchUp
-  if (!schedule.isShared || isTooSlow) return evaluate(behind, latestMs, skippedSlots)
+  if (!schedule.isShared || isTooSlow) return decideToEvaluate(behind, { slotMs: latestMs, missedSlots: skippedSlots })
   // Another node may have evaluated some of the skipped slots
   return { action: 'lookUp', schedule: behind, lookup: lookupBefore(nowMs) }
 }
@@ -115,13 +116,12 @@ export const mayRetry = ({ failures }: Lookup): boolean => failures < lookupAtte
  */
 export function afterLookup(schedule: Schedule, { sinceMs }: Lookup, foundMs: number | null, nowMs: number): Schedule {
   const { slotMs, evaluations } = schedule
-  // The last slot that counts as evaluated
-  let doneMs = foundMs === null || isExtraEvaluation(schedule, foundMs) ? slotMs : foundMs
-  // Before the first evaluation, `slotMs` is only an estimate. After it, going back would evaluate a slot twice
-  if (evaluations > 0) doneMs = Math.max(doneMs, slotMs)
+  let lastEvaluatedMs = foundMs === null || isExtraEvaluation(schedule, foundMs) ? slotMs : foundMs
+  // Before this node's first evaluation, `slotMs` is only an estimate. Later, going back would evaluate a slot twice
+  if (evaluations > 0) lastEvaluatedMs = Math.max(lastEvaluatedMs, slotMs)
   return {
     ...schedule,
-    slotMs: latestSlot(schedule, Math.max(doneMs, sinceMs)),
+    slotMs: latestSlot(schedule, Math.max(lastEvaluatedMs, sinceMs)),
     catchUpUntilMs: latestSlot(schedule, nowMs),
   }
 }
@@ -131,7 +131,10 @@ export function extraEvaluationMs(schedule: Schedule, nowMs: number): number {
   return wasClockSetBack(schedule, nowMs) ? nowMs : Math.max(nowMs, schedule.slotMs + 1)
 }
 
-function evaluate(schedule: Schedule, slotMs: number, missedSlots: number): Decision {
+function decideToEvaluate(
+  schedule: Schedule,
+  { slotMs, missedSlots }: { slotMs: number; missedSlots: number },
+): Decision {
   const evaluations = schedule.evaluations + 1
   return { action: 'evaluate', schedule: { ...schedule, slotMs, evaluations, hasRunHere: true }, missedSlots }
 }

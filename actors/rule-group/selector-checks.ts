@@ -55,7 +55,10 @@ export type SelectorChecksDependencies = SelectorSource &
 
 const intervalsPerPeriod = 30
 const roundsPerPeriod = 15
-const periodMsRange = [15_000, 900_000] as const
+const periodMsMin = 15_000
+const periodMsMax = 15 * 60_000
+/** The `labelsKey` of the empty owner, which groups without a tenant have. */
+const noOwnerKey = ''
 /** Diagnosing why a selector is empty takes dozens of reads, so diagnoses above this limit wait for the next round. */
 const diagnosesPerRoundMax = 100
 /** The time that discovery needs after a start, before the first scrapes. */
@@ -63,37 +66,41 @@ const discoveryMs = 10_000
 
 /** What is checked for the rules of one owner: needs by expression, and watches by `matchersKey`. */
 type OwnerChecks = Readonly<{ owner: Labels; needs: Map<string, SeriesNeed>; watches: Map<string, SelectorWatch> }>
-type Configuration = Readonly<{ options: RuleManagerOptions; own: readonly RuleGroup[] }>
-type VanishedMetric = readonly [group: RuleGroup, rule: RuleOptions, metric: string]
+type Configuration = Readonly<{ options: RuleManagerOptions; localGroups: readonly RuleGroup[] }>
+type VanishedMetric = Readonly<{ group: RuleGroup; rule: RuleOptions; metric: string }>
 
 export class SelectorChecks {
   readonly #deps: SelectorChecksDependencies
-  readonly #vanished: Numbers
+  readonly #vanishedGauge: Numbers
   readonly #abort = new AbortController()
   /** The latest configuration. */
-  #wanted: Configuration | null = null
-  /** The configuration for which `#owners` and `#recorders` were made. */
-  #applied: Configuration | null = null
+  #latestConfiguration: Configuration | null = null
+  /** The configuration for which `#checksByOwner` and `#ownerKeysByMetric` were made. */
+  #appliedConfiguration: Configuration | null = null
   /** By `labelsKey` of the owner. */
-  #owners = new Map<string, OwnerChecks>()
-  /** For each recorded metric, the keys of the owners whose rules record it, on any node. The key '' means no owner. */
-  #recorders = new Map<string, Set<string>>()
+  #checksByOwner = new Map<string, OwnerChecks>()
+  /** For each recorded metric, the keys of the owners whose rules record it, on any node. */
+  #ownerKeysByMetric = new Map<string, Set<string>>()
   /** The findings of the last round. */
   #vanishedMetrics: VanishedMetric[] = []
+  /** A regression is the reason why a selector that once had series has none now. */
   #regressions: RuleRegression[] = []
   #timer: Timer | null = null
 
   constructor(deps: SelectorChecksDependencies) {
     this.#deps = deps
     const help = 'Is 1 for each rule that needs a metric which has vanished while its targets are up.'
-    this.#vanished = deps.metrics.gauge(vanishedMetricsName, help, ['rule_group', 'rule', 'metric'])
+    this.#vanishedGauge = deps.metrics.gauge(vanishedMetricsName, help, ['rule_group', 'rule', 'metric'])
     // Updating the gauge at each collection lets a user's dismissal take effect before the next round
-    deps.metrics.collect(() => (this.#setGauge(), []))
+    deps.metrics.collect(() => {
+      this.#setGauge()
+      return []
+    })
   }
 
-  /** Takes effect with the next round. @param own the groups that this node evaluates. */
-  configure(options: RuleManagerOptions, own: readonly RuleGroup[]): void {
-    this.#wanted = { options, own }
+  /** Takes effect with the next round. @param localGroups the groups that this node evaluates. */
+  configure(options: RuleManagerOptions, localGroups: readonly RuleGroup[]): void {
+    this.#latestConfiguration = { options, localGroups }
   }
 
   start(): void {
@@ -108,15 +115,15 @@ export class SelectorChecks {
 
   /** What the list of blind spots needs; null before the first round. */
   checked(): CheckedRules | null {
-    if (this.#applied === null) return null
-    const { options, own } = this.#applied
-    return { all: options.groups, own, regressions: this.#regressions, periodMs: this.#periodMs() }
+    if (this.#appliedConfiguration === null) return null
+    const { options, localGroups } = this.#appliedConfiguration
+    return { all: options.groups, own: localGroups, regressions: this.#regressions, periodMs: this.#periodMs() }
   }
 
   /** Adds the empty selectors to the status of a group. */
-  marked(status: RuleGroupStatus, group: RuleGroup): RuleGroupStatus {
+  withEmptySelectors(status: RuleGroupStatus, group: RuleGroup): RuleGroupStatus {
     const rules = status.rules.map((rule, i) => {
-      const emptySelectors = this.#findings(group, group.rules[i]!)
+      const emptySelectors = this.#findEmptySelectors(group, group.rules[i]!)
       return emptySelectors.length === 0 ? rule : { ...rule, emptySelectors }
     })
     return { ...status, rules }
@@ -126,43 +133,45 @@ export class SelectorChecks {
    * Returns the findings about the selectors that leave a rule without a result.
    * @param find returns the finding about one selector, or null. `isRecorded` says that a rule records its metric.
    */
-  #unmet<T>(
+  #findUnmetNeeds<T>(
     group: RuleGroup,
     rule: RuleOptions,
     find: (watch: SelectorWatch, need: SelectorNeed, isRecorded: boolean) => T | null,
   ): T[] {
     const ownerKey = labelsKey(group.owner ?? [])
-    const checks = this.#owners.get(ownerKey)
+    const checks = this.#checksByOwner.get(ownerKey)
     const need = areSelectorsChecked(rule) ? checks?.needs.get(rule.expr) : undefined
     if (need === undefined) return []
     return unmet(need, (selector) => {
-      const recorders = this.#recorders.get(exactName(selector.matchers))
+      const recorders = this.#ownerKeysByMetric.get(exactName(selector.matchers))
       // Rules without an owner see all recorded metrics. A tenant sees its own, and those recorded without an owner
-      const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
-      return find(checks!.watches.get(matchersKey(selector.matchers))!, selector, isRecorded)
+      const isRecorded =
+        recorders !== undefined && (ownerKey === noOwnerKey || recorders.has(noOwnerKey) || recorders.has(ownerKey))
+      const watch = checks!.watches.get(matchersKey(selector.matchers))!
+      return find(watch, selector, isRecorded)
     })
   }
 
   /** The empty selectors that leave a rule without a result, each listed once. */
-  #findings(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
+  #findEmptySelectors(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
     const { clock, lookbackMs, readsRemote } = this.#deps
-    const findings = this.#unmet(group, rule, (watch, { reachMs }, isRecorded) => {
-      const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
-      // `reachMs` is how far back the selector reads. The argument is the oldest time from which an evaluation gets
-      // samples
-      const finding = watch.finding(sampleMs - reachMs - lookbackMs, isRecorded)
-      // Only vanished metrics are reported if remote read may supply the series, or if an annotation of the rule says
-      // so
-      return finding?.vanished === undefined && (readsRemote() || reportsOnlyVanished(rule)) ? null : finding
+    const findings = this.#findUnmetNeeds(group, rule, (watch, { reachMs }, isRecorded) => {
+      const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#appliedConfiguration!.options.queryOffsetMs)
+      // `reachMs` is how far back the selector reads
+      const oldestReadMs = sampleMs - reachMs - lookbackMs
+      const finding = watch.finding(oldestReadMs, isRecorded)
+      if (finding?.vanished !== undefined) return finding
+
+      // Other findings are left out if remote read may supply the series, or if an annotation of the rule says so
+      return readsRemote() || reportsOnlyVanished(rule) ? null : finding
     })
-    return [...new Map(findings.map((finding) => [finding.selector, finding])).values()]
+    const bySelector = new Map(findings.map((finding) => [finding.selector, finding]))
+    return [...bySelector.values()]
   }
 
   #periodMs(): number {
-    return Math.min(
-      Math.max(intervalsPerPeriod * (this.#wanted?.options.intervalMs ?? 0), periodMsRange[0]),
-      periodMsRange[1],
-    )
+    const intervalMs = this.#latestConfiguration?.options.intervalMs ?? 0
+    return Math.min(Math.max(intervalsPerPeriod * intervalMs, periodMsMin), periodMsMax)
   }
 
   /**
@@ -177,49 +186,58 @@ export class SelectorChecks {
     const { clock, logger } = this.#deps
     if (this.#abort.signal.aborted) return
     this.#timer = clock.after(delayMs, () => {
-      void this.#round()
+      void this.#runRound()
         .catch((thrown: unknown) => logger.error({ err: messageOf(thrown) }, 'BUG: the check of selectors failed'))
         .then(() => this.#runAfter(untilMark(clock, this.#roundMs())))
     })
   }
 
-  async #round(): Promise<void> {
+  async #runRound(): Promise<void> {
     const { clock } = this.#deps
     const isRunning = (): boolean => !this.#abort.signal.aborted
-    const wanted = this.#wanted
-    const isNew = wanted !== null && wanted !== this.#applied
-    if (isNew) await takeSlices(this.#apply(wanted), clock, isRunning)
-    if (((await this.#checkDue()) || isNew) && isRunning()) await takeSlices(this.#publish(), clock, isRunning)
+    const latest = this.#latestConfiguration
+    const isNew = latest !== null && latest !== this.#appliedConfiguration
+    if (isNew) await takeSlices(this.#apply(latest), clock, isRunning)
+
+    const wasAnyDue = await this.#checkDue()
+    const mayHaveNewFindings = wasAnyDue || isNew
+    if (mayHaveNewFindings && isRunning()) await takeSlices(this.#publish(), clock, isRunning)
   }
 
   /** Builds the needs and watches of a configuration. Selectors that it still has keep their watches. */
   *#apply(configuration: Configuration): Steps<void> {
     const owners = new Map<string, OwnerChecks>()
-    for (const { owner = [], rules } of configuration.own) {
+    for (const { owner = [], rules } of configuration.localGroups) {
       const key = labelsKey(owner)
-      const before = this.#owners.get(key)
+      const previous = this.#checksByOwner.get(key)
       const checks: OwnerChecks = owners.get(key) ?? { owner, needs: new Map(), watches: new Map() }
       owners.set(key, checks)
       for (const { expr } of rules.filter(areSelectorsChecked)) {
-        const need = before?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
+        const need = previous?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
         checks.needs.set(expr, need)
-        for (const { matchers } of selectorNeeds(need))
-          checks.watches.set(
-            matchersKey(matchers),
-            before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers, this.#deps.expectAfterMs),
-          )
+        for (const { matchers } of selectorNeeds(need)) {
+          const selectorKey = matchersKey(matchers)
+          const watch = previous?.watches.get(selectorKey) ?? new SelectorWatch(matchers, this.#deps.expectAfterMs)
+          checks.watches.set(selectorKey, watch)
+        }
         yield
       }
     }
+
     const recorders = new Map<string, Set<string>>()
     for (const { owner = [], rules } of configuration.options.groups) {
-      for (const { kind, name } of rules)
-        if (kind === 'record') recorders.set(name, (recorders.get(name) ?? new Set<string>()).add(labelsKey(owner)))
+      for (const { kind, name } of rules) {
+        if (kind !== 'record') continue
+        const ownerKeys = recorders.get(name) ?? new Set<string>()
+        ownerKeys.add(labelsKey(owner))
+        recorders.set(name, ownerKeys)
+      }
       yield
     }
-    this.#owners = owners
-    this.#recorders = recorders
-    this.#applied = configuration
+
+    this.#checksByOwner = owners
+    this.#ownerKeysByMetric = recorders
+    this.#appliedConfiguration = configuration
   }
 
   /**
@@ -232,39 +250,43 @@ export class SelectorChecks {
     const startMs = clock.monotonicMs()
     // Rounds begin a little late, which must not postpone a check by a whole round
     const untilMs = startMs + this.#roundMs() / 2
-    const due = [...this.#owners.values()].flatMap(({ owner, watches }) => {
+    const dueChecks = [...this.#checksByOwner.values()].flatMap(({ owner, watches }) => {
       const options = { nowMs: clock.nowMs(), lookbackMs, owner, nativeAsClassic: features.nativeAsClassic }
       const stored = new StoredSeries(reads(signal), options)
       return [...watches.values()].filter(({ dueMs }) => dueMs <= untilMs).map((watch) => ({ watch, stored }))
     })
+    dueChecks.sort((a, b) => a.watch.dueMs - b.watch.dueMs)
+
     let diagnoses = 0
-    for (const { watch, stored } of due.sort((a, b) => a.watch.dueMs - b.watch.dueMs)) {
+    for (const { watch, stored } of dueChecks) {
       if (signal.aborted || diagnoses === diagnosesPerRoundMax) break
       try {
-        // True if the check had to diagnose an empty selector
-        if (await watch.check(stored, startMs, this.#periodMs())) diagnoses++
+        const wasDiagnosed = await watch.check(stored, startMs, this.#periodMs())
+        if (wasDiagnosed) diagnoses++
       } catch (thrown) {
         // Evaluations report the same failures of the storage
         const level = thrown instanceof PromhiveError || signal.aborted ? 'debug' : 'warn'
         logger[level]({ err: messageOf(thrown) }, 'Cannot check a selector of a rule')
       }
     }
-    return due.length > 0
+    return dueChecks.length > 0
   }
 
   /** Collects the findings about all rules, for the gauge and the list of blind spots. */
   *#publish(): Steps<void> {
     const vanishedMetrics: VanishedMetric[] = []
     const regressions: RuleRegression[] = []
-    for (const group of this.#applied?.own ?? [])
+    for (const group of this.#appliedConfiguration?.localGroups ?? [])
       for (const rule of group.rules) {
-        for (const { vanished } of this.#findings(group, rule))
-          if (vanished) vanishedMetrics.push([group, rule, vanished.metric])
-        // If the inputs of a recorded metric are gone, only the rule that records it is reported
-        const lost = this.#unmet(group, rule, ({ regression }, _, isRecorded) =>
+        for (const { vanished } of this.#findEmptySelectors(group, rule))
+          if (vanished) vanishedMetrics.push({ group, rule, metric: vanished.metric })
+
+        // If the inputs of a recorded metric are gone, only the rule that records it is reported. The cause `label`,
+        // a metric that has lost a label, is also reported for the rules that read the metric
+        const ruleRegressions = this.#findUnmetNeeds(group, rule, ({ regression }, _, isRecorded) =>
           isRecorded && regression?.cause !== 'label' ? null : regression,
         )
-        for (const regression of lost) regressions.push({ group, rule, regression })
+        for (const regression of ruleRegressions) regressions.push({ group, rule, regression })
         yield
       }
     this.#vanishedMetrics = vanishedMetrics
@@ -273,8 +295,9 @@ export class SelectorChecks {
   }
 
   #setGauge(): void {
-    this.#vanished.clear()
-    for (const [group, rule, metric] of this.#vanishedMetrics)
-      if (!this.#deps.isWaived(group, rule, metric)) this.#vanished.labels(groupKey(group), rule.name, metric).set(1)
+    this.#vanishedGauge.clear()
+    for (const { group, rule, metric } of this.#vanishedMetrics)
+      if (!this.#deps.isWaived(group, rule, metric))
+        this.#vanishedGauge.labels(groupKey(group), rule.name, metric).set(1)
   }
 }

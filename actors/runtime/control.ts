@@ -20,7 +20,7 @@ export const assignDeadlineMs = 300_000
 export class ControlPlane {
   readonly node: string
   readonly #deps: ControlDependencies
-  readonly #answered
+  readonly #received
   readonly #failed
   /** The number of requests that are being handled. */
   #pendingRequests = 0
@@ -29,7 +29,7 @@ export class ControlPlane {
     this.#deps = deps
     this.node = deps.node
     const { metrics } = deps
-    this.#answered = metrics.counter(
+    this.#received = metrics.counter(
       'promhive_control_requests_total',
       'Requests that this node has received over the bus.',
       ['channel'],
@@ -47,18 +47,19 @@ export class ControlPlane {
    */
   handle<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
     const { bus, logger } = this.#deps
-    const answered = this.#answered.labels(channel.name)
+    const received = this.#received.labels(channel.name)
     const failed = this.#failed.labels(channel.name)
     return serve(bus, subjectOf(this.node, channel), async (request): Promise<A> => {
-      answered.inc()
-      const open = this.#pendingRequests
-      if (open >= limits.mailboxMessagesMax) {
+      received.inc()
+      const pending = this.#pendingRequests
+      if (pending >= limits.mailboxMessagesMax) {
         failed.inc()
-        throw new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} requests are pending`, {
+        throw new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${pending} requests are pending`, {
           channel: channel.name,
-          open,
+          open: pending,
         })
       }
+
       this.#pendingRequests++
       try {
         return await handler(request)

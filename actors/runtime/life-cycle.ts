@@ -16,7 +16,8 @@ export class LifeCycle<M extends AnyStateMachine> {
   constructor(machine: M) {
     this.#machine = machine
     // XState returns a pair of the new state and the actions to run, of which there are none
-    this.#snapshot = initialTransition(this.#machine)[0]
+    const [snapshot] = initialTransition(this.#machine)
+    this.#snapshot = snapshot
   }
 
   get state(): StateValueFrom<M> {
@@ -29,8 +30,9 @@ export class LifeCycle<M extends AnyStateMachine> {
 
   /** Returns whether the state has changed. An event that the state does not expect is ignored. */
   send(event: EventFromLogic<M>): boolean {
-    const before = this.state
-    this.#snapshot = transition(this.#machine, this.#snapshot, event)[0]
-    return this.state !== before
+    const previousState = this.state
+    const [snapshot] = transition(this.#machine, this.#snapshot, event)
+    this.#snapshot = snapshot
+    return this.state !== previousState
   }
 }

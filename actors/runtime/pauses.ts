@@ -5,7 +5,7 @@
 //   ‹data›/promhive/pauses.json
 //
 // In an order, `of` is the name of the scrape pool or rule group, and `one` is the target's URL or an ending of the
-// group's file path ('' for all). `untilMs` is the end of the pause, and `orderedMs` the time of the request.
+// group's file path, or `allItems`. `untilMs` is the end of the pause, and `orderedMs` the time of the request.
 import { utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import { messageOf } from '../../src/core/base/errors.ts'
 import { isShortage } from '../../src/core/base/file-errors.ts'
@@ -17,13 +17,20 @@ import { pauseMsMax, type Pause } from '../../protocols/bus/control.ts'
 
 export type PausesDependencies = Readonly<{ disk: Disk; clock: Clock; dataDirectory: string; logger: Logger }>
 
-const kind = textOf((value) => value === 'target' || value === 'group', 'target or group') as Shape<Pause['kind']>
-const fileShape = list(object({ kind, of: text, one: text, untilMs: count, orderedMs: count }))
+/** In an order's `one`: all targets of the pool, or the rule groups with the name in all files. */
+export const allItems = ''
+/** The end of the pause of an item that is not paused. */
+export const notPaused = 0
+
+/** The JSON path by which a shape's errors name the top-level value. */
+const wholeDocument = ''
+const kindShape = textOf((value) => value === 'target' || value === 'group', 'target or group') as Shape<Pause['kind']>
+const fileShape = list(object({ kind: kindShape, of: text, one: text, untilMs: count, orderedMs: count }))
 
 export class Pauses {
   readonly #deps: PausesDependencies
   readonly #path: string
-  readonly #pauses = new Map<string, Pause>()
+  readonly #orders = new Map<string, Pause>()
   /** Whether the file lacks orders, because a write has failed. */
   #isUnsaved = false
 
@@ -32,8 +39,9 @@ export class Pauses {
     this.#path = `${deps.dataDirectory}/promhive/pauses.json`
     const { disk, logger } = deps
     try {
-      if (disk.exists(this.#path))
-        for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
+      if (!disk.exists(this.#path)) return
+      const json: unknown = JSON.parse(utf8Text(disk.read(this.#path)))
+      for (const order of fileShape(json, wholeDocument)) this.#store(order)
     } catch (thrown) {
       // The file is not damaged if the process only lacks a resource to read it now
       if (isShortage(thrown)) throw thrown
@@ -49,21 +57,21 @@ export class Pauses {
    * them.
    */
   all(): readonly Pause[] {
-    return [...this.#pauses.values()]
+    return [...this.#orders.values()]
   }
 
   /**
-   * The end of the pause of a target or rule group; 0 if it is not paused.
+   * The end of the pause of a target or rule group, or `notPaused`.
    * @param name the name of the scrape pool or of the rule group.
-   * @param ones the target's URL, or all path endings by which an order can name the group's file.
+   * @param items the target's URL, or all path endings by which an order can name the group's file.
    */
-  untilMs(of: Pause['kind'], name: string, ...ones: readonly string[]): number {
-    if (this.#pauses.size === 0) return 0
-    // Of the orders for this item and the one for all items with this name, the latest wins.
-    const [pause] = [...ones, '']
-      .flatMap((one) => this.#pauses.get(keyOf(of, name, one)) ?? [])
-      .sort((a, b) => b.orderedMs - a.orderedMs)
-    return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
+  untilMs(kind: Pause['kind'], name: string, ...items: readonly string[]): number {
+    if (this.#orders.size === 0) return notPaused
+
+    const orders = [...items, allItems].flatMap((item) => this.#orders.get(keyOf(kind, name, item)) ?? [])
+    const [latest] = orders.sort((a, b) => b.orderedMs - a.orderedMs)
+    const isPaused = latest !== undefined && latest.untilMs > this.#deps.clock.nowMs()
+    return isPaused ? latest.untilMs : notPaused
   }
 
   /**
@@ -72,29 +80,35 @@ export class Pauses {
    */
   take(orders: readonly Pause[]): void {
     const { disk, clock, dataDirectory } = this.#deps
-    const newer = orders.filter((order) => isLater(order, this.#pauses.get(keyOf(order.kind, order.of, order.one))))
+    const newer = orders.filter((order) => isLater(order, this.#orders.get(keyOfOrder(order))))
     if (newer.length === 0 && !this.#isUnsaved) return
+
     this.#isUnsaved = true
-    for (const order of newer) this.#set(order)
+    for (const order of newer) this.#store(order)
     // An order that is older than the longest allowed pause no longer matters
-    for (const [key, { orderedMs }] of this.#pauses)
-      if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
+    for (const [key, { orderedMs }] of this.#orders)
+      if (orderedMs + pauseMsMax < clock.nowMs()) this.#orders.delete(key)
+
     makeDurableDirectory(disk, `${dataDirectory}/promhive`)
     replaceFile(disk, this.#path, utf8Bytes(JSON.stringify(this.all())))
     this.#isUnsaved = false
   }
 
-  #set(pause: Pause): void {
-    this.#pauses.set(keyOf(pause.kind, pause.of, pause.one), pause)
+  #store(order: Pause): void {
+    this.#orders.set(keyOfOrder(order), order)
   }
 }
 
-/** Whether `order` supersedes `known`. On a tie, the shorter pause wins, so that all nodes agree. */
-function isLater(order: Pause, known: Pause | undefined): boolean {
-  if (known === undefined || order.orderedMs > known.orderedMs) return true
-  return order.orderedMs === known.orderedMs && order.untilMs < known.untilMs
+/** Whether `order` supersedes `stored`. On a tie, the shorter pause wins, so that all nodes agree. */
+function isLater(order: Pause, stored: Pause | undefined): boolean {
+  if (stored === undefined || order.orderedMs > stored.orderedMs) return true
+  return order.orderedMs === stored.orderedMs && order.untilMs < stored.untilMs
 }
 
-function keyOf(of: Pause['kind'], name: string, one: string): string {
-  return `${of}\xff${name}\xff${one}`
+function keyOfOrder({ kind, of: name, one: item }: Pause): string {
+  return keyOf(kind, name, item)
+}
+
+function keyOf(kind: Pause['kind'], name: string, item: string): string {
+  return `${kind}\xff${name}\xff${item}`
 }

@@ -7,7 +7,13 @@ import type { MetricsRegistry } from '../../src/core/base/metrics.ts'
 import type { Rng } from '../../src/core/base/rng.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import { xstateClock, type MachineClock } from './clock.ts'
-import { SupervisedActor, type ActorHandle, type ActorDependencies, type ActorSpec, type Known } from './supervised.ts'
+import {
+  SupervisedActor,
+  type ActorHandle,
+  type ActorDependencies,
+  type ActorSpec,
+  type AnyActor,
+} from './supervised.ts'
 
 export type RuntimeDependencies = Readonly<{
   clock: Clock
@@ -31,11 +37,11 @@ export class ActorRuntime {
   readonly #deps: RuntimeDependencies
   readonly #machineClock: MachineClock
   /** Actors in the order they were started. */
-  readonly #actors = new Set<Known>()
+  readonly #actors = new Set<AnyActor>()
   /** The dependencies that all actors of a kind share, by kind. */
-  readonly #kinds = new Map<string, ActorDependencies>()
+  readonly #dependenciesByKind = new Map<string, ActorDependencies>()
   readonly #metrics
-  #stopping = false
+  #isStopping = false
 
   constructor(deps: RuntimeDependencies) {
     this.#deps = deps
@@ -62,10 +68,14 @@ export class ActorRuntime {
   }
 
   start<M extends AnyStateMachine>(spec: ActorSpec<M>): ActorHandle<M> {
-    assert(!this.#stopping, `actor ${spec.id} started while the runtime stops`)
+    assert(!this.#isStopping, `actor ${spec.id} started while the runtime stops`)
     const { kind } = spec
-    let shared = this.#kinds.get(kind)
-    if (shared === undefined) this.#kinds.set(kind, (shared = this.#shared(kind)))
+    let shared = this.#dependenciesByKind.get(kind)
+    if (shared === undefined) {
+      shared = this.#createDependencies(kind)
+      this.#dependenciesByKind.set(kind, shared)
+    }
+
     this.#metrics.running.labels(kind).inc()
     const actor = new SupervisedActor(spec, shared)
     this.#actors.add(actor)
@@ -73,25 +83,25 @@ export class ActorRuntime {
     return actor
   }
 
-  #shared(kind: string): ActorDependencies {
+  #createDependencies(kind: string): ActorDependencies {
     const { clock, random, logger } = this.#deps
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
     // Creates the series, with the value 0
     snapshotFailures.labels(kind)
-    const taken = messages.labels(kind)
+    const messagesOfKind = messages.labels(kind)
     const refusedOfKind = refused.labels(kind)
-    const again = restarts.labels(kind)
+    const restartsOfKind = restarts.labels(kind)
     return {
       clock,
       machineClock: this.#machineClock,
       random,
       logger: logger.child({ component: kind }),
       counts: {
-        messages: () => taken!.inc(),
-        refused: () => refusedOfKind!.inc(),
-        restarted: () => again!.inc(),
+        messages: () => messagesOfKind.inc(),
+        refused: () => refusedOfKind.inc(),
+        restarted: () => restartsOfKind.inc(),
       },
-      ended: (actor) => {
+      onEnded: (actor) => {
         running.labels(kind).inc(-1)
         this.#actors.delete(actor)
       },
@@ -116,21 +126,23 @@ export class ActorRuntime {
    * @returns ids of the actors that had not ended by the deadline.
    */
   async stop(deadlineMs: number): Promise<string[]> {
-    this.#stopping = true
+    this.#isStopping = true
     const { clock } = this.#deps
     const endMs = clock.monotonicMs() + deadlineMs
-    const late: string[] = []
+    const lateIds: string[] = []
+    const stopActor = async (actor: AnyActor): Promise<void> => {
+      const remainingMs = Math.max(0, endMs - clock.monotonicMs())
+      const hasEndedByItself = await actor.stop(remainingMs)
+      if (!hasEndedByItself && clock.monotonicMs() >= endMs) lateIds.push(actor.id)
+    }
+
     const actors = [...this.#actors].reverse()
     while (actors.length > 0) {
-      const together = [actors.shift()!]
-      while (actors.length > 0 && actors[0]!.kind === together[0]!.kind) together.push(actors.shift()!)
-      await Promise.all(
-        together.map(async (actor) => {
-          if (!(await actor.stop(Math.max(0, endMs - clock.monotonicMs()))) && clock.monotonicMs() >= endMs)
-            late.push(actor.id)
-        }),
-      )
+      const first = actors.shift()!
+      const batch = [first]
+      while (actors[0]?.kind === first.kind) batch.push(actors.shift()!)
+      await Promise.all(batch.map(stopActor))
     }
-    return late
+    return lateIds
   }
 }

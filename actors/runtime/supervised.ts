@@ -1,7 +1,8 @@
 // Runs one state machine with a bounded mailbox, and restarts it after a failure.
 //
 //   running ──machine fails──▶ waiting ──back-off──▶ running         running ──final state──▶ done
-//   stop ──▶ done if the machine finishes on its stop event | stopped by force after the deadline, or if it has no stop event
+//   stop ──▶ done, if the machine finishes on its stop event
+//        └─▶ stopped by force, after the deadline, or at once if the machine has no stop event
 //
 // The back-off grows with each failure (back-off.ts), and is reset after a period without any. On a restart, the
 // `input` function gets the state in which the machine failed, and whether it had also failed shortly before, because
@@ -23,11 +24,15 @@ import { limits } from '../../src/core/base/limits.ts'
 import { backOffMs, restartDefault, type RestartPolicy } from '../../src/core/base/back-off.ts'
 import type { MachineClock } from './clock.ts'
 
+/** Deadlines for `stop`: wait as long as the machine needs, or do not wait. */
+export const noDeadline = Infinity
+export const immediately = 0
+
 /**
- * The state a machine failed in. `again`: the machine had also failed shortly before, so the state itself may be the
- * reason.
+ * The state a machine failed in. `isRepeated` says that the machine had also failed shortly before, so the state itself
+ * may be the reason.
  */
-export type FailedState<M extends AnyStateMachine> = Readonly<{ snapshot: SnapshotFrom<M>; again: boolean }>
+export type FailedState<M extends AnyStateMachine> = Readonly<{ snapshot: SnapshotFrom<M>; isRepeated: boolean }>
 
 export type ActorSpec<M extends AnyStateMachine> = Readonly<{
   /** Name of the actor in log messages and on status pages. */
@@ -40,7 +45,7 @@ export type ActorSpec<M extends AnyStateMachine> = Readonly<{
   /** How many events may wait in the actor's mailbox. Default: limits.mailboxMessagesMax. */
   messagesMax?: number
   /** While true, events wait in the mailbox. */
-  busy?: (snapshot: SnapshotFrom<M>) => boolean
+  isBusy?: (snapshot: SnapshotFrom<M>) => boolean
   /** The event that asks the machine to shut down gracefully. */
   stopEvent?: EventFromLogic<M>
   /** Whether an actor that is stopped while it waits for its restart is started once more, to finish its work. */
@@ -62,11 +67,11 @@ export type ActorDependencies = Readonly<{
   logger: Logger
   counts: Readonly<{ messages: () => void; refused: () => void; restarted: () => void }>
   /** Tells the runtime that an actor has ended. */
-  ended: (actor: Known) => void
+  onEnded: (actor: AnyActor) => void
 }>
 
 /** An actor as the runtime sees it, without the type of its machine. */
-export interface Known {
+export interface AnyActor {
   readonly id: string
   readonly kind: string
   readonly status: ActorStatus
@@ -74,12 +79,12 @@ export interface Known {
   readonly waitingMessages: number
   /** Name of the machine's current state, or names where there are several. */
   readonly state: string
-  /** @returns whether the actor ended by itself before the deadline. Infinity: there is no deadline. */
+  /** @returns whether the actor ended by itself before the deadline, which counts from now. */
   stop(deadlineMs: number): Promise<boolean>
 }
 
 /** An actor as the code that started it sees it. */
-export interface ActorHandle<M extends AnyStateMachine> extends Known {
+export interface ActorHandle<M extends AnyStateMachine> extends AnyActor {
   /** The machine's state; null while there is none. */
   snapshot(): SnapshotFrom<M> | null
   /**
@@ -103,15 +108,15 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   /** Failures in a row. */
   #failures = 0
   /** The state in which the machine last failed. */
-  #failed: SnapshotFrom<M> | null = null
+  #failedSnapshot: SnapshotFrom<M> | null = null
   #startedMs = 0
   /** The wait for the restart after a failure. */
-  #timer: Timer | null = null
-  /** Whether `#pump` is running. An event that the machine causes meanwhile only joins the mailbox. */
-  #pumping = false
-  #stopping = false
+  #restartTimer: Timer | null = null
+  /** Whether `#deliverEvents` is running. An event that the machine causes meanwhile only joins the mailbox. */
+  #isDelivering = false
+  #isStopping = false
   /** The callbacks that resolve the promises of `ended`; null while there are none. */
-  #waiters: (() => void)[] | null = null
+  #endWaiters: (() => void)[] | null = null
 
   constructor(spec: ActorSpec<M>, deps: ActorDependencies) {
     this.#spec = spec
@@ -133,7 +138,11 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     return typeof value === 'string' ? value : JSON.stringify(value)
   }
   get ended(): Promise<void> {
-    return this.#hasEnded ? Promise.resolve() : new Promise((resolve) => (this.#waiters ??= []).push(resolve))
+    if (this.#hasEnded) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#endWaiters ??= []
+      this.#endWaiters.push(resolve)
+    })
   }
   get #hasEnded(): boolean {
     return this.status === 'done' || this.status === 'stopped'
@@ -143,33 +152,36 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   }
 
   send(event: EventFromLogic<M>): boolean {
-    if (this.#hasEnded || this.waitingMessages >= (this.#spec.messagesMax ?? limits.mailboxMessagesMax)) {
+    const messagesMax = this.#spec.messagesMax ?? limits.mailboxMessagesMax
+    if (this.#hasEnded || this.waitingMessages >= messagesMax) {
       this.#deps.counts.refused()
       return false
     }
-    ;(this.#mailbox ??= []).push(event)
-    this.#pump()
+    this.#mailbox ??= []
+    this.#mailbox.push(event)
+    this.#deliverEvents()
     return true
   }
 
   async stop(deadlineMs: number): Promise<boolean> {
     if (this.#hasEnded) return this.status === 'done'
     const { stopEvent, finishes } = this.#spec
-    this.#timer?.cancel()
+    this.#restartTimer?.cancel()
     if (finishes === true && this.status === 'waiting') this.start()
-    this.#stopping = true
-    let timely = false
+    this.#isStopping = true
+
+    let hasEndedInTime = false
     if (this.#actor !== null && stopEvent !== undefined) {
       this.#actor.send(stopEvent)
-      timely = await this.#endsWithin(deadlineMs)
+      hasEndedInTime = await this.#endsWithin(deadlineMs)
     }
-    if (!timely) await this.#end('stopped')
-    return timely
+    if (!hasEndedInTime) await this.#end('stopped')
+    return hasEndedInTime
   }
 
   #endsWithin(deadlineMs: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = deadlineMs === Infinity ? null : this.#deps.clock.after(deadlineMs, () => resolve(false))
+      const timer = deadlineMs === noDeadline ? null : this.#deps.clock.after(deadlineMs, () => resolve(false))
       void this.ended.then(() => {
         timer?.cancel()
         resolve(this.status === 'done')
@@ -181,24 +193,27 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
   start(): void {
     const { machine, input } = this.#spec
     const { clock, machineClock } = this.#deps
-    if (this.#stopping || this.#hasEnded) return
+    if (this.#isStopping || this.#hasEnded) return
+
     let actor: Actor<M>
     try {
       // XState derives the type of the options from the machine, which is generic here.
       const create = createActor as unknown as (logic: M, options: Readonly<Record<string, unknown>>) => Actor<M>
-      const given = input(this.#failed === null ? null : { snapshot: this.#failed, again: this.#failures > 1 })
-      actor = create(machine, { clock: machineClock, input: given })
+      const failed =
+        this.#failedSnapshot === null ? null : { snapshot: this.#failedSnapshot, isRepeated: this.#failures > 1 }
+      actor = create(machine, { clock: machineClock, input: input(failed) })
     } catch (thrown) {
       return this.#fail(thrown)
     }
-    this.#failed = null
+
+    this.#failedSnapshot = null
     this.#actor = actor
     this.status = 'running'
     this.#startedMs = clock.monotonicMs()
     actor.subscribe({
       next: () => {
         // Delivery is deferred, because the machine is still in the middle of its transition.
-        if (this.waitingMessages > 0) queueMicrotask(() => this.#pump())
+        if (this.waitingMessages > 0) queueMicrotask(() => this.#deliverEvents())
       },
       error: (thrown) => {
         if (this.#actor === actor) this.#fail(thrown)
@@ -211,29 +226,33 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     actor.start()
     // The machine may have failed or finished during its start
     if (this.#actor !== actor) return
-    this.#pump()
+    this.#deliverEvents()
   }
 
   #fail(thrown: unknown): void {
     const { clock, random, logger, counts } = this.#deps
     const { onFailure, restart } = this.#spec
     const policy = restart === undefined ? restartDefault : { ...restartDefault, ...restart }
-    this.#failed = this.#actor?.getSnapshot() ?? this.#failed
+    this.#failedSnapshot = this.#actor?.getSnapshot() ?? this.#failedSnapshot
     this.#actor = null
     // When a machine fails, XState leaves the actors that it invoked running, so they are stopped here.
-    const { children } = (this.#failed ?? { children: {} }) as Pick<AnyMachineSnapshot, 'children'>
+    const { children } = (this.#failedSnapshot ?? { children: {} }) as Pick<AnyMachineSnapshot, 'children'>
     for (const name in children) children[name]?.send({ type: 'xstate.stop' })
-    if (this.status === 'running' && clock.monotonicMs() - this.#startedMs >= policy.quietMs) this.#failures = 0
+
+    const hasRunForLong = this.status === 'running' && clock.monotonicMs() - this.#startedMs >= policy.quietMs
+    if (hasRunForLong) this.#failures = 0
     const delayMs = backOffMs(policy, this.#failures, random)
     this.#failures++
+
     const stack = thrown instanceof Error ? thrown.stack : undefined
     const logFields = { actor: this.id, err: messageOf(thrown), stack }
     try {
       onFailure?.(thrown)
-    } catch (again) {
-      logger.error({ actor: this.id, err: messageOf(again) }, 'Cannot tidy up after an actor that failed')
+    } catch (cleanupError) {
+      logger.error({ actor: this.id, err: messageOf(cleanupError) }, 'Cannot tidy up after an actor that failed')
     }
-    if (this.#stopping || this.#hasEnded) {
+
+    if (this.#isStopping || this.#hasEnded) {
       logger.error(logFields, 'Actor failed and has ended')
       return void this.#end('stopped')
     }
@@ -241,39 +260,40 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
     this.status = 'waiting'
     counts.restarted()
     logger.error({ ...logFields, restart_in: `${Math.round(delayMs)}ms` }, 'Actor failed')
-    this.#timer = clock.after(delayMs, () => this.start())
+    this.#restartTimer = clock.after(delayMs, () => this.start())
   }
 
   /** Hands waiting events to the machine until it is busy. */
-  #pump(): void {
-    if (this.#pumping) return
-    this.#pumping = true
+  #deliverEvents(): void {
+    if (this.#isDelivering) return
+    this.#isDelivering = true
     try {
-      while (this.#actor !== null && this.status === 'running' && !this.#stopping && this.waitingMessages > 0) {
-        if (this.#spec.busy?.(this.#actor.getSnapshot()) === true) break
+      while (this.#actor !== null && this.status === 'running' && !this.#isStopping && this.waitingMessages > 0) {
+        if (this.#spec.isBusy?.(this.#actor.getSnapshot()) === true) break
         const event = this.#mailbox!.shift()!
         this.#deps.counts.messages()
         this.#actor.send(event)
       }
     } finally {
-      this.#pumping = false
+      this.#isDelivering = false
     }
   }
 
   async #end(status: 'done' | 'stopped'): Promise<void> {
     if (this.#hasEnded) return this.ended
     this.status = status
-    this.#timer?.cancel()
+    this.#restartTimer?.cancel()
     this.#mailbox = null
     const actor = this.#actor
     this.#actor = null
     actor?.stop()
-    this.#deps.ended(this)
+
+    this.#deps.onEnded(this)
     try {
       this.#spec.onEnd?.(status)
     } catch (thrown) {
       this.#deps.logger.error({ actor: this.id, err: messageOf(thrown) }, 'Cannot tidy up after an actor that ended')
     }
-    for (const waiter of this.#waiters?.splice(0) ?? []) waiter()
+    for (const waiter of this.#endWaiters?.splice(0) ?? []) waiter()
   }
 }

@@ -25,7 +25,7 @@ export function summarizeScrapes(
 ): ScrapeSummary {
   // If the whole hive runs on one machine, each port counts as a host of its own
   const isOnOneMachine = nodes.every(({ address }) => isLoopbackUrl(address))
-  const hostOf = isOnOneMachine ? (url: string) => URL.parse(url)?.host ?? url : machineOf
+  const hostOf = isOnOneMachine ? hostWithPort : machineOf
   // The default name of a node contains its host name
   const hiveMachines = new Set(nodes.flatMap(({ name, address }) => [splitHostPort(name).host, hostOf(address)]))
   const isOnHiveMachine = ({ target: { url } }: LastScrape): boolean => hiveMachines.has(hostOf(url))
@@ -36,7 +36,7 @@ export function summarizeScrapes(
   for (const scrape of scrapes) {
     const { target, health, lastScrapeMs } = scrape
     // Ignore local addresses, at which another node would reach a different program
-    if (!isOnOneMachine && (isLoopbackUrl(target.url) || target.unixSocket !== '')) continue
+    if (!isOnOneMachine && hasLocalAddress(scrape)) continue
     if (health === 'down') failed.push(scrape)
     if (health !== 'up' || isOnHiveMachine(scrape)) continue
 
@@ -46,8 +46,17 @@ export function summarizeScrapes(
     if (reachedHosts.size > 1) return { suspicious: [], outcome: 'some-succeed' }
   }
 
+  if (!hasSucceeded) return { suspicious: failed, outcome: failed.every(isOnHiveMachine) ? 'none' : 'all-fail' }
+
   // At most one host was reached recently. Failures on that host are not caused by the route to it
-  if (hasSucceeded)
-    return { suspicious: failed.filter(({ target }) => !reachedHosts.has(hostOf(target.url))), outcome: 'some-succeed' }
-  return { suspicious: failed, outcome: failed.every(isOnHiveMachine) ? 'none' : 'all-fail' }
+  const failedOnOtherHosts = failed.filter(({ target }) => !reachedHosts.has(hostOf(target.url)))
+  return { suspicious: failedOnOtherHosts, outcome: 'some-succeed' }
+}
+
+function hasLocalAddress({ target }: LastScrape): boolean {
+  return isLoopbackUrl(target.url) || target.unixSocket !== ''
+}
+
+function hostWithPort(url: string): string {
+  return URL.parse(url)?.host ?? url
 }

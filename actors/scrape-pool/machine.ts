@@ -32,7 +32,9 @@ export type PoolInput = Readonly<{
  *
  *   scraping ──sync | reload──▶ scraping
  *   scraping ──paused──▶ scraping (resumes after a turn of the event loop)
- *   scraping ──dissolve──▶ dissolving (the job was removed from the configuration, and its targets' series are marked stale)
+ *   scraping ──dissolve──▶ dissolving
+ *
+ * A job is dissolved when it is removed from the configuration. The series of its targets are then marked stale.
  */
 export const scrapePool = setup({
   types: {
@@ -50,12 +52,13 @@ export const scrapePool = setup({
       }
       if (isRestart) pool.recover(groups() ?? [])
       pauseIfUnfinished()
-      receive((event) => {
-        const todo = event as PoolEvent
-        if (todo.type === 'sync') pool.sync(todo.groups)
-        else if (todo.type === 'reload') pool.reload(todo.job)
-        else if (todo.type === 'dissolve') pool.dissolve()
-        else if (todo.type === 'resume') {
+
+      receive((received) => {
+        const event = received as PoolEvent
+        if (event.type === 'sync') pool.sync(event.groups)
+        else if (event.type === 'reload') pool.reload(event.job)
+        else if (event.type === 'dissolve') pool.dissolve()
+        else if (event.type === 'resume') {
           isPaused = false
           pool.resume()
         }

@@ -31,9 +31,9 @@ import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { configuredStatus, unownedStatus } from './target-status.ts'
 import type { WorkShare } from '../membership/membership.ts'
-import type { Pauses } from '../runtime/pauses.ts'
+import { allItems, notPaused, type Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import type { ActorHandle } from '../runtime/supervised.ts'
+import { immediately, type ActorHandle } from '../runtime/supervised.ts'
 import type { LastScrape } from './failed-scrapes.ts'
 import { scrapePool } from './machine.ts'
 import { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
@@ -69,17 +69,21 @@ export type ScrapeManagerSetup = Readonly<{
 /** `pool` holds the targets, and is read directly. Changes go through `actor`, which decides when to apply them. */
 type Job = { options: ScrapeOptions; pool: ScrapePool; actor: ActorHandle<typeof scrapePool>; client: HttpClient }
 
+/** Filters that select everything. */
+const allPools = ''
+const allMetrics = ''
+
 export class ScrapeManager {
   readonly #setup: ScrapeManagerSetup
   readonly #deps: ScrapeDependencies
   /** What all pools share to decide which targets this node scrapes, and when. A slot is a scheduled scrape time. */
-  readonly #slotting: SlotDependencies
+  readonly #slotDeps: SlotDependencies
   readonly #jobs = new Map<string, Job>()
   /** Jobs that were removed from the configuration, and whose series have yet to be marked stale. */
   #dissolving: Job[] = []
   #failureLogs = new Map<string, FailureLog & { close(): void }>()
   /** The newest target groups by job. Jobs may not be configured yet. */
-  #groups = new Map<string, readonly TargetGroup[]>()
+  #targetGroups = new Map<string, readonly TargetGroup[]>()
   /** Jobs with new target groups, which are synced when `#reloadTimer` fires. */
   readonly #awaitingReloadInterval = new Set<string>()
   readonly #unsubscribeFromShare: (() => void) | null
@@ -90,7 +94,7 @@ export class ScrapeManager {
   #sliceEndMs: number | null = null
   /** Counts the changes of this node's share of the targets, so that pools notice when to check ownership again. */
   #shareChanges = 0
-  #stopped = false
+  #isStopped = false
 
   constructor(setup: ScrapeManagerSetup) {
     this.#setup = setup
@@ -105,15 +109,14 @@ export class ScrapeManager {
       memory,
       userAgent: setup.userAgent,
     }
-    this.#slotting = {
+    this.#slotDeps = {
       timers: new SlotTimers(setup.clock),
       steps: new SlotSteps(),
       seed: setup.offsetSeed,
       share: setup.share ?? null,
       isOwnPushgateway: setup.isOwnPushgateway,
       shareChanges: () => this.#shareChanges,
-      // 0 means that the target is not paused
-      pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? 0,
+      pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? notPaused,
     }
     this.#unsubscribeFromShare = setup.share?.onChange(() => this.#syncAll()) ?? null
     setup.metrics.collect(() => this.#metadataMetrics())
@@ -125,14 +128,14 @@ export class ScrapeManager {
    * applied. Calls must not overlap. After `stop`, no further job is applied.
    */
   async applyConfig(jobs: readonly ScrapeOptions[]): Promise<void> {
-    if (this.#stopped) return
-    const before = this.#failureLogs
+    if (this.#isStopped) return
+    const previousLogs = this.#failureLogs
     this.#openFailureLogs(jobs)
     try {
-      await takeSlices(this.#applySteps(jobs), this.#setup.clock, () => !this.#stopped)
+      await takeSlices(this.#applySteps(jobs), this.#setup.clock, () => !this.#isStopped)
     } finally {
       // Each job writes to its previous log until it is applied
-      for (const log of before.values()) log.close()
+      for (const log of previousLogs.values()) log.close()
     }
   }
 
@@ -142,22 +145,23 @@ export class ScrapeManager {
     const removed = [...this.#jobs].filter(([name]) => !names.has(name))
     for (const [name, job] of removed) {
       this.#jobs.delete(name)
+      // To dissolve a job is to stop its scrapes, and to mark its series stale
       job.actor.send({ type: 'dissolve' })
       this.#dissolving.push(job)
       yield
     }
-    this.#tidyDissolved()
+    this.#removeDissolvedJobs()
 
     const problems: string[] = []
     for (const options of jobs) {
-      const known = this.#jobs.get(options.jobName)
+      const existing = this.#jobs.get(options.jobName)
       try {
-        if (known === undefined) {
+        if (existing === undefined) {
           metrics.scrapePools.inc()
-          this.#jobs.set(options.jobName, this.#start(options))
-        } else this.#reload(known, options)
+          this.#jobs.set(options.jobName, this.#startJob(options))
+        } else this.#reloadJob(existing, options)
       } catch (thrown) {
-        if (known === undefined) metrics.scrapePoolsFailed.inc()
+        if (existing === undefined) metrics.scrapePoolsFailed.inc()
         else metrics.poolReloadsFailed.inc()
         problems.push(`${options.jobName}: ${messageOf(thrown)}`)
         this.#setup.logger.error(
@@ -169,7 +173,7 @@ export class ScrapeManager {
     }
 
     // The groups of removed jobs are deleted last, because discovery reports them until the configuration is applied
-    for (const [name] of removed) this.#groups.delete(name)
+    for (const [name] of removed) this.#targetGroups.delete(name)
     if (problems.length > 0)
       throw new PromhiveError('CONFIG_INVALID', `cannot apply scrape configuration: ${problems.join('; ')}`)
   }
@@ -179,9 +183,9 @@ export class ScrapeManager {
    * reload interval. Unchanged groups should be the same objects, because then they are not processed again.
    */
   updateTargets(jobName: string, groups: readonly TargetGroup[]): void {
-    const first = !this.#groups.has(jobName)
-    this.#groups.set(jobName, groups)
-    if (first) {
+    const isFirstUpdate = !this.#targetGroups.has(jobName)
+    this.#targetGroups.set(jobName, groups)
+    if (isFirstUpdate) {
       this.#syncSoon([jobName])
       return
     }
@@ -191,18 +195,17 @@ export class ScrapeManager {
       const jobs = [...this.#awaitingReloadInterval]
       this.#awaitingReloadInterval.clear()
       this.#syncSoon(jobs)
-      this.#tidyDissolved()
+      this.#removeDissolvedJobs()
     })
   }
 
   /** Stops all scraping. Nothing is written afterwards. */
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     this.#unsubscribeFromShare?.()
     this.#reloadTimer?.cancel()
     const jobs = [...this.#jobs.values(), ...this.#dissolving]
-    // With a deadline of 0, the actors stop at once
-    await Promise.all(jobs.map((job) => job.actor.stop(0)))
+    await Promise.all(jobs.map((job) => job.actor.stop(immediately)))
     this.#jobs.clear()
     this.#dissolving = []
     for (const log of this.#failureLogs.values()) log.close()
@@ -220,67 +223,58 @@ export class ScrapeManager {
 
   /** What discovery has last found for a pool. */
   targetGroups(pool: string): readonly TargetGroup[] {
-    return this.#groups.get(pool) ?? []
+    return this.#targetGroups.get(pool) ?? []
   }
 
-  /**
-   * Active targets, sorted by pool and URL. In a hive, they include those that nobody scrapes.
-   * @param pool '' for all pools.
-   */
-  activeTargets(pool = ''): readonly ActiveTarget[] {
-    return this.#poolsNamed(pool).flatMap((name) => {
-      const targets = this.#jobs.get(name)!.pool
-      const scraped = targets.active().map((scrape) => this.#status(name, scrape))
-      const unowned = Array.from(targets.unowned(), ([target, why]) => unownedStatus(name, target, why))
-      return unowned.length === 0
-        ? scraped
-        : [...scraped, ...unowned].sort((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
+  /** Active targets, sorted by pool and URL. In a hive, they include those that nobody scrapes. */
+  activeTargets(poolName = allPools): readonly ActiveTarget[] {
+    return this.#poolsNamed(poolName).flatMap((name) => {
+      const { pool } = this.#jobs.get(name)!
+      const scraped = pool.active().map((scrape) => this.#targetStatus(name, scrape))
+      const unowned = Array.from(pool.unowned(), ([target, why]) => unownedStatus(name, target, why))
+      if (unowned.length === 0) return scraped
+      return [...scraped, ...unowned].sort((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
     })
   }
 
   /** Scrapes targets of a pool now; see `scrapeNow` in protocols/bus/control.ts. */
   async scrapeNow({ scrapePool, scrapeUrl }: TargetAddress): Promise<readonly ActiveTarget[]> {
     const scraped = (await this.#jobs.get(scrapePool)?.pool.scrapeNow(scrapeUrl)) ?? []
-    return scraped.map((scrape) => this.#status(scrapePool, scrape))
+    return scraped.map((scrape) => this.#targetStatus(scrapePool, scrape))
   }
 
-  /**
-   * Pauses or resumes the targets of pool `order.of` with the URL `order.one` ('' for all); see `pauseTargets` in
-   * protocols/bus/control.ts.
-   */
+  /** Pauses or resumes targets of a pool; see `pauseTargets` in protocols/bus/control.ts. */
   pause(order: Pause): readonly ActiveTarget[] {
+    const { of: poolName, one: url } = order
     // Stores the order
     this.#setup.pauses?.take([order])
-    const paused = this.#jobs.get(order.of)?.pool.active() ?? []
-    return paused
-      .filter(({ target }) => order.one === '' || order.one === target.url)
-      .map((scrape) => this.#status(order.of, scrape))
+    const scrapes = this.#jobs.get(poolName)?.pool.active() ?? []
+    return scrapes
+      .filter(({ target }) => url === allItems || url === target.url)
+      .map((scrape) => this.#targetStatus(poolName, scrape))
   }
 
-  /** @param pool '' for all pools. */
-  droppedTargets(pool = ''): readonly DroppedTarget[] {
-    return this.#poolsNamed(pool).flatMap((name) =>
-      this.#jobs
-        .get(name)!
-        .pool.dropped()
-        .map((discoveredLabels) => ({ scrapePool: name, discoveredLabels })),
-    )
+  droppedTargets(poolName = allPools): readonly DroppedTarget[] {
+    return this.#poolsNamed(poolName).flatMap((name) => {
+      const { pool } = this.#jobs.get(name)!
+      return pool.dropped().map((discoveredLabels) => ({ scrapePool: name, discoveredLabels }))
+    })
   }
 
   droppedCounts(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.scrapePools().map((name) => [name, this.#jobs.get(name)!.pool.droppedCount]))
   }
 
-  /** @param metric name of a family; '' = all. Leaves out targets without metadata. */
-  *metadata(metric = ''): Iterable<TargetMetadata> {
+  /** Leaves out targets without metadata. @param metric the name of a family. */
+  *metadata(metric = allMetrics): Iterable<TargetMetadata> {
     for (const name of this.scrapePools()) {
       for (const scrape of this.#jobs.get(name)!.pool.active()) {
         const entries = scrape.metadata()
-        const wanted = metric === '' ? entries : entries.filter((entry) => entry.family === metric)
-        if (wanted.length === 0) continue
+        const matching = metric === allMetrics ? entries : entries.filter((entry) => entry.family === metric)
+        if (matching.length === 0) continue
         yield {
           target: scrape.target.labels,
-          entries: wanted.map(({ family, type, help, unit }) => ({ type, help, unit, metric: family })),
+          entries: matching.map(({ family, type, help, unit }) => ({ type, help, unit, metric: family })),
         }
       }
     }
@@ -288,13 +282,13 @@ export class ScrapeManager {
 
   /** The result of each relabelling rule of a pool for these labels. Throws NOT_FOUND. */
   relabelSteps(pool: string, labels: Labels): readonly RelabelStep[] {
-    const steps = this.#job(pool).pool.job.relabeling.steps(labels)
+    const steps = this.#requireJob(pool).pool.job.relabeling.steps(labels)
     return steps.map(({ rule, labels: output, keep }) => ({ rule: ruleJson(rule), output, keep }))
   }
 
-  #status(scrapePool: string, scrape: TargetScrape): ActiveTarget {
+  #targetStatus(scrapePool: string, scrape: TargetScrape): ActiveTarget {
     const { target } = scrape
-    const pausedUntilMs = this.#slotting.pausedUntilMs(scrapePool, target.url)
+    const pausedUntilMs = this.#slotDeps.pausedUntilMs(scrapePool, target.url)
     const ownerReason = this.#jobs.get(scrapePool)?.pool.ownerReason(scrape)
     return {
       ...configuredStatus(scrapePool, target),
@@ -309,59 +303,57 @@ export class ScrapeManager {
   }
 
   #poolsNamed(pool: string): readonly string[] {
-    return this.scrapePools().filter((name) => pool === '' || name === pool)
+    return this.scrapePools().filter((name) => pool === allPools || name === pool)
   }
 
-  #job(pool: string): Job {
+  #requireJob(pool: string): Job {
     const job = this.#jobs.get(pool)
     if (job === undefined)
       throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
     return job
   }
 
-  #start(options: ScrapeOptions): Job {
+  #startJob(options: ScrapeOptions): Job {
     const client = this.#setup.http.client(options.http, options.jobName)
-    const pool = new ScrapePool(this.#deps, this.#jobDependencies(options, client), this.#setup.runtime, this.#slotting)
+    const pool = new ScrapePool(this.#deps, this.#jobDependencies(options, client), this.#setup.runtime, this.#slotDeps)
     const actor = this.#setup.runtime.start({
       id: options.jobName,
       kind: 'scrape-pool',
       machine: scrapePool,
-      input: (failed) => ({ pool, groups: () => this.#groups.get(options.jobName), isRestart: failed !== null }),
+      input: (failed) => ({ pool, groups: () => this.#targetGroups.get(options.jobName), isRestart: failed !== null }),
       onEnd: () => pool.stop(),
     })
-    const groups = this.#groups.get(options.jobName)
+    const groups = this.#targetGroups.get(options.jobName)
     if (groups !== undefined) actor.send({ type: 'sync', groups })
     return { options, pool, actor, client }
   }
 
-  #reload(job: Job, options: ScrapeOptions): void {
-    const before = job.options
+  #reloadJob(job: Job, options: ScrapeOptions): void {
+    const previousOptions = job.options
     // A job with a failure log is reloaded even if it is unchanged, because the log has been reopened
-    if (before === options && options.scrapeFailureLogFile === '') return
-    const unchanged = sameValue(before, options)
-    if (unchanged && options.scrapeFailureLogFile === '') return
+    const hasFailureLog = options.scrapeFailureLogFile !== ''
+    const isUnchanged = previousOptions === options || sameValue(previousOptions, options)
+    if (isUnchanged && !hasFailureLog) return
 
     const oldClient = job.client
-    const sameClient = sameValue(before.http, options.http)
-    const client = sameClient ? oldClient : this.#setup.http.client(options.http, options.jobName)
+    const keepsClient = sameValue(previousOptions.http, options.http)
+    const client = keepsClient ? oldClient : this.#setup.http.client(options.http, options.jobName)
     job.options = options
     job.client = client
     job.actor.send({ type: 'reload', job: this.#jobDependencies(options, client) })
-    if (!sameClient)
-      void oldClient
-        .close()
-        .catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
+    if (!keepsClient) this.#closeClient(oldClient)
+  }
+
+  #closeClient(client: HttpClient): void {
+    void client
+      .close()
+      .catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
   }
 
   #jobDependencies(options: ScrapeOptions, client: HttpClient): ReturnType<typeof jobDependencies> {
-    const log =
-      options.scrapeFailureLogFile === '' ? null : (this.#failureLogs.get(options.scrapeFailureLogFile) ?? null)
-    return jobDependencies(
-      options,
-      client,
-      log,
-      this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName }),
-    )
+    const failureLog = this.#failureLogs.get(options.scrapeFailureLogFile) ?? null
+    const logger = this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName })
+    return jobDependencies(options, client, failureLog, logger)
   }
 
   #openFailureLogs(jobs: readonly ScrapeOptions[]): void {
@@ -390,8 +382,9 @@ export class ScrapeManager {
   async probe(keyHash: number, signal: Cancellation): Promise<boolean> {
     for (const [name, { pool }] of this.#jobs) {
       const target = pool.find(keyHash)
-      if (target !== undefined)
-        return this.#slotting.pausedUntilMs(name, target.url) === 0 && probeTarget(target, pool.job, this.#deps, signal)
+      if (target === undefined) continue
+      if (this.#slotDeps.pausedUntilMs(name, target.url) !== notPaused) return false
+      return probeTarget(target, pool.job, this.#deps, signal)
     }
     return false
   }
@@ -412,14 +405,18 @@ export class ScrapeManager {
    * share a slice, because after a reload, discovery reports each job in a call of its own.
    */
   #syncSoon(jobNames: readonly string[]): void {
-    const { clock } = this.#setup
     for (const name of jobNames) this.#unsynced.add(name)
+    this.#syncPending()
+  }
+
+  #syncPending(): void {
+    const { clock } = this.#setup
     for (const name of this.#unsynced) {
       if (this.#sliceEndMs === null) {
         this.#sliceEndMs = clock.monotonicMs() + sliceMs
         clock.after(0, () => {
           this.#sliceEndMs = null
-          this.#syncSoon([])
+          this.#syncPending()
         })
       } else if (clock.monotonicMs() >= this.#sliceEndMs) return
       this.#unsynced.delete(name)
@@ -428,23 +425,25 @@ export class ScrapeManager {
   }
 
   #sync(jobName: string): void {
-    const groups = this.#groups.get(jobName)
-    if (groups === undefined || this.#stopped) return
+    const groups = this.#targetGroups.get(jobName)
+    if (groups === undefined || this.#isStopped) return
     // Names the work, for the report of what has stalled the main thread
     noteWork('discovery', jobName)
     this.#jobs.get(jobName)?.actor.send({ type: 'sync', groups })
   }
 
   /** Stops and forgets the removed jobs whose series have all been marked stale. */
-  #tidyDissolved(): void {
-    this.#dissolving = this.#dissolving.filter((job) => {
-      if (job.pool.leavingCount > 0) return true
-      void job.actor.stop(0)
-      void job.client
-        .close()
-        .catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
-      return false
-    })
+  #removeDissolvedJobs(): void {
+    const unfinished: Job[] = []
+    for (const job of this.#dissolving) {
+      if (job.pool.leavingCount > 0) {
+        unfinished.push(job)
+        continue
+      }
+      void job.actor.stop(immediately)
+      this.#closeClient(job.client)
+    }
+    this.#dissolving = unfinished
   }
 
   #metadataMetrics(): MetricFamily[] {
@@ -454,9 +453,9 @@ export class ScrapeManager {
       let count = 0
       let size = 0
       for (const scrape of job.pool.active()) {
-        const held = scrape.metadataSize()
-        count += held.entries
-        size += held.bytes
+        const cache = scrape.metadataSize()
+        count += cache.entries
+        size += cache.bytes
       }
       entries.push({ suffix: '', labels: ['scrape_job', name], value: count })
       bytes.push({ suffix: '', labels: ['scrape_job', name], value: size })

@@ -24,7 +24,7 @@ import { keyWithoutOptions, slotOffset, type Target } from '../../src/ingest/scr
 import { targetItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import type { ActorHandle } from '../runtime/supervised.ts'
+import { immediately, type ActorHandle } from '../runtime/supervised.ts'
 import type { Slots } from '../target/cycle.ts'
 import { target as targetMachine } from '../target/machine.ts'
 import type { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
@@ -35,9 +35,9 @@ type RunningTarget = {
   scrape: TargetScrape
   actor: ActorHandle<typeof targetMachine>
   /** Cancels the scrape in progress. */
-  ended: Cancel
+  cancellation: Cancel
   /** A sync clears this flag, sets it for each target that it finds again, and retires the other targets. */
-  present: boolean
+  isDiscovered: boolean
   /** Identifies the target in a hive; computed on demand. */
   item: WorkItem | null
 }
@@ -69,11 +69,19 @@ const requestedScrapesMax = 32
 const successorDelayMs = 5_000
 /** The number of targets that one step relabels, and that it starts. A group is always relabelled as a whole. */
 export const targetsPerStep = 1_000
+/** The cost of a scrape's request, as a number of samples that cost as much. */
+const requestCostInSamples = 2_000
+/** The value of `target_limit` or `keep_dropped_targets` that sets no limit. */
+const noLimit = 0
+/** The URL that selects all targets. */
+const allUrls = ''
+/** The `missedFromMs` of a target that has no slots to make up for. */
+const nothingMissed = Infinity
 
 export class ScrapePool {
   readonly #deps: ScrapeDependencies
   readonly #runtime: ActorRuntime
-  readonly #slotting: SlotDependencies
+  readonly #slotDeps: SlotDependencies
   #job: JobDependencies
   /** Targets that are scraped, by their key. */
   readonly #active = new Map<string, RunningTarget>()
@@ -99,7 +107,7 @@ export class ScrapePool {
   /** While the job exceeds `target_limit`, the error with which every scrape fails; otherwise null. */
   #limitError: string | null = null
   /** Whether the job was removed from the configuration. */
-  #dissolved = false
+  #isDissolved = false
   /** Whether any earlier sync has found targets, on whichever node. */
   #hasHadTargets = false
   /**
@@ -107,13 +115,13 @@ export class ScrapePool {
    * must not make up for missed slots. An added target may continue the series of another URL, so a scrape for a past
    * slot would put current values before older ones, and with an out-of-order window counters would seem reset.
    */
-  readonly #added = new WeakSet<Target>()
+  readonly #addedTargets = new WeakSet<Target>()
 
-  constructor(deps: ScrapeDependencies, job: JobDependencies, runtime: ActorRuntime, slotting: SlotDependencies) {
+  constructor(deps: ScrapeDependencies, job: JobDependencies, runtime: ActorRuntime, slotDeps: SlotDependencies) {
     this.#deps = deps
     this.#runtime = runtime
     this.#job = job
-    this.#slotting = slotting
+    this.#slotDeps = slotDeps
     deps.metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
   }
 
@@ -141,7 +149,7 @@ export class ScrapePool {
     if (this.isFinished) return
     if (this.#syncing !== null) {
       const { relabelled, startMs } = this.#syncing
-      this.#relabelSome(relabelled)
+      this.#relabelNextGroups(relabelled)
       if (relabelled.length < this.#groups.length) return
       this.#syncing = null
       this.#apply(relabelled, startMs)
@@ -155,22 +163,23 @@ export class ScrapePool {
   }
 
   /** Appends the next groups to `relabelled`, until about `targetsPerStep` targets were relabelled anew. */
-  #relabelSome(relabelled: RelabelledGroup[]): void {
-    const { share, shareChanges } = this.#slotting
+  #relabelNextGroups(relabelled: RelabelledGroup[]): void {
+    const { share, shareChanges } = this.#slotDeps
     const isOwn = (item: WorkItem): boolean => share?.isOwn(item) !== false
     const handOver = (target: Target): void => this.#handOver(target)
-    for (let targets = 0; relabelled.length < this.#groups.length;) {
+    let targetsInStep = 0
+    while (relabelled.length < this.#groups.length) {
       const group = this.#groups[relabelled.length]!
-      let found = this.#relabelCache.get(group)
-      if (found === undefined) {
-        if (targets >= targetsPerStep) return
-        targets += group.targets.length
-        found = this.#relabel(group)
+      let relabelledGroup = this.#relabelCache.get(group)
+      if (relabelledGroup === undefined) {
+        if (targetsInStep >= targetsPerStep) return
+        targetsInStep += group.targets.length
+        relabelledGroup = this.#relabel(group)
       }
-      // Keeps this node's targets in `found.own`, and hands over those that it has lost. Doing so right after
-      // relabelling makes the other nodes' targets short-lived, and so cheap to garbage-collect.
-      if (share !== null) found.divide(shareChanges(), isOwn, handOver)
-      relabelled.push(found)
+      // Keeps this node's targets, and hands over those that it has lost. Doing so right after relabelling makes the
+      // other nodes' targets short-lived, and so cheap to garbage-collect.
+      if (share !== null) relabelledGroup.updateOwnership(shareChanges(), isOwn, handOver)
+      relabelled.push(relabelledGroup)
     }
   }
 
@@ -178,31 +187,33 @@ export class ScrapePool {
   #apply(relabelled: readonly RelabelledGroup[], startMs: number): void {
     const { metrics, clock } = this.#deps
     const { options } = this.#job
-    const { share, steps } = this.#slotting
+    const { share, steps } = this.#slotDeps
     const previous = this.#relabelled
     this.#relabelled = relabelled
-    for (const running of this.#active.values()) running.present = false
+    for (const running of this.#active.values()) running.isDiscovered = false
 
-    const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
+    const totalTargets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
     // Reports this pool's scrape rate, which affects the spacing of slots. A hive does not, because a target must have
     // the same slots on all nodes.
-    if (share === null) steps.set(this, targets / options.intervalMs)
+    if (share === null) steps.setRate(this, totalTargets / options.intervalMs)
 
-    let problems = 0
+    let problemCount = 0
     for (const group of this.#relabelled) {
-      problems += group.problems.length
-      for (const target of group.own) this.#keepOrQueue(target)
+      problemCount += group.problems.length
+      for (const target of group.ownTargets) this.#keepOrQueue(target)
     }
-    if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
+    if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problemCount)
     this.#keepRescheduled()
 
     // The pool's first targets do not count as added: they may have missed slots while this process restarted
     if (share !== null && this.#hasHadTargets && this.#unstarted.size > 0) this.#noteAdded(previous)
-    this.#hasHadTargets ||= targets > 0
+    if (totalTargets > 0) this.#hasHadTargets = true
 
-    for (const [key, running] of this.#active) if (!running.present) this.#leave(key, running)
+    for (const [key, running] of this.#active) if (!running.isDiscovered) this.#retire(key, running)
     if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
-    this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
+    const countForLimit =
+      share === null ? this.#active.size + this.#unstarted.size : this.#countHiveTargets(totalTargets)
+    this.#applyTargetLimit(countForLimit)
 
     const seconds = (clock.monotonicMs() - startMs) / 1000
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
@@ -213,12 +224,12 @@ export class ScrapePool {
 
   #relabel(group: TargetGroup): RelabelledGroup {
     const { options, logger } = this.#job
-    const itemOf = this.#slotting.share === null ? null : (target: Target) => this.#newItem(target)
-    const found = new RelabelledGroup(this.#job, group, itemOf)
-    this.#relabelCache.set(group, found)
-    for (const problem of found.problems)
+    const itemOf = this.#slotDeps.share === null ? null : (target: Target) => this.#newItem(target)
+    const relabelledGroup = new RelabelledGroup(this.#job, group, itemOf)
+    this.#relabelCache.set(group, relabelledGroup)
+    for (const problem of relabelledGroup.problems)
       logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
-    return found
+    return relabelledGroup
   }
 
   /** Applies another configuration. Targets that it does not change keep their slots and series. */
@@ -240,7 +251,7 @@ export class ScrapePool {
   /** To be called after the pool's machine has failed: processes all groups again. Scraping is not interrupted. */
   recover(groups: readonly TargetGroup[]): void {
     this.#relabelCache = new WeakMap()
-    if (this.#dissolved) this.dissolve()
+    if (this.#isDissolved) this.dissolve()
     else this.sync(groups)
   }
 
@@ -250,13 +261,13 @@ export class ScrapePool {
    */
   stop(): void {
     for (const running of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver])
-      this.#release(running)
+      this.#stopTarget(running)
     this.#active.clear()
     this.#leaving.clear()
     this.#cancelSync()
-    this.#slotting.steps.set(this, 0)
+    this.#slotDeps.steps.remove(this)
     // The metrics of a removed job are gone already, and its name may belong to a new job by now.
-    if (!this.#dissolved) this.#removeMetrics()
+    if (!this.#isDissolved) this.#removeMetrics()
   }
 
   #removeMetrics(): void {
@@ -272,12 +283,13 @@ export class ScrapePool {
    * markers.
    */
   dissolve(): void {
-    if (!this.#dissolved) this.#removeMetrics()
-    this.#dissolved = true
+    if (!this.#isDissolved) this.#removeMetrics()
+    this.#isDissolved = true
     this.#cancelSync()
-    this.#slotting.steps.set(this, 0)
-    for (const [key, running] of this.#active) this.#leave(key, running)
-    this.#retireHandedOver([])
+    this.#slotDeps.steps.remove(this)
+    for (const [key, running] of this.#active) this.#retire(key, running)
+    const noRemainingTargets: readonly WorkItem[] = []
+    this.#retireHandedOver(noRemainingTargets)
   }
 
   #cancelSync(): void {
@@ -300,29 +312,27 @@ export class ScrapePool {
     return this.#relabelled.flatMap(({ items }) => items)
   }
 
-  /**
-   * The cost of each target in samples per second, by which a hive balances its nodes; 0 before the first scrape. The
-   * request itself costs as much as about 2,000 samples.
-   */
+  /** The cost of each target in samples per second, by which a hive balances its nodes; 0 before the first scrape. */
   get costs(): ItemCost[] {
-    return Array.from(this.#active.values(), ({ scrape: { target, health, lastSamples } }) => [
-      targetItem(this.#job.options.jobName, target).keyHash,
-      health === 'unknown' ? 0 : ((2_000 + lastSamples) * 1000) / target.intervalMs,
-    ])
+    return Array.from(this.#active.values(), ({ scrape: { target, health, lastSamples } }) => {
+      const { keyHash } = targetItem(this.#job.options.jobName, target)
+      const samplesPerSecond = ((requestCostInSamples + lastSamples) * 1000) / target.intervalMs
+      return [keyHash, health === 'unknown' ? 0 : samplesPerSecond]
+    })
   }
 
   /** In a hive: why this node has an active target, if that is unusual and not the target's error already. */
   ownerReason({ target, lastError }: TargetScrape): string | undefined {
     const running = this.#active.get(target.key)
-    const reason = running && this.#slotting.share?.ownerReason?.(this.#itemOf(running))
+    const reason = running && this.#slotDeps.share?.ownerReason?.(this.#itemOf(running))
     return reason === lastError ? undefined : reason
   }
 
   /** In a hive: the targets that no node scrapes or records as down, each with the reason. */
   *unowned(): Iterable<readonly [Target, string]> {
-    const { share } = this.#slotting
+    const { share } = this.#slotDeps
     const explain = (item: WorkItem): string | undefined => share?.whyUnowned?.(item)
-    for (const group of this.#relabelled) yield* group.explained(explain)
+    for (const group of this.#relabelled) yield* group.explainOthers(explain)
   }
 
   /** In a hive: a target of any node. */
@@ -340,40 +350,31 @@ export class ScrapePool {
 
   /** Targets that this node scrapes, sorted by URL. */
   active(): readonly TargetScrape[] {
-    return Array.from(this.#active.values(), (running) => running.scrape).sort((a, b) =>
-      a.target.url < b.target.url ? -1 : a.target.url > b.target.url ? 1 : 0,
-    )
+    return Array.from(this.#active.values(), (running) => running.scrape).sort(compareUrls)
   }
 
-  /**
-   * Scrapes this node's targets with the URL now, or all if it is ''. Resolves to these targets when the scrapes are
-   * done.
-   */
+  /** Scrapes this node's targets with the URL, or `allUrls`, now. Resolves to these targets when they are scraped. */
   async scrapeNow(url: string): Promise<readonly TargetScrape[]> {
-    const asked = [...this.#active.values()].filter((running) => url === '' || running.scrape.target.url === url)
-    for (let i = 0; i < asked.length; i += requestedScrapesMax) {
-      await Promise.all(
-        asked.slice(i, i + requestedScrapesMax).map(
-          ({ actor }) =>
-            new Promise<void>((done) => {
-              if (!actor.send({ type: 'scrape', done })) done()
-              // While a failed actor waits for its restart, the request stays in its mailbox, which a stop discards
-              else if (actor.waitingMessages > 0) void actor.ended.then(done)
-            }),
-        ),
-      )
+    const requested = [...this.#active.values()].filter(
+      (running) => url === allUrls || running.scrape.target.url === url,
+    )
+    for (let i = 0; i < requested.length; i += requestedScrapesMax) {
+      const batch = requested.slice(i, i + requestedScrapesMax)
+      await Promise.all(batch.map(requestScrape))
     }
-    return asked.map(({ scrape }) => scrape)
+    return requested.map(({ scrape }) => scrape)
   }
 
   /** Discovered labels of dropped targets, limited by `keep_dropped_targets`. */
   dropped(): readonly Labels[] {
     const { keepDroppedTargets } = this.#job.options
-    const kept: Labels[] = []
+    const labelSets: Labels[] = []
     for (const group of this.#relabelled)
-      // `push` returns the new length, so a limit of 0 never matches, and means no limit
-      for (const labels of group.dropped()) if (kept.push(labels) === keepDroppedTargets) return kept
-    return kept
+      for (const labels of group.dropped()) {
+        labelSets.push(labels)
+        if (keepDroppedTargets !== noLimit && labelSets.length === keepDroppedTargets) return labelSets
+      }
+    return labelSets
   }
 
   get droppedCount(): number {
@@ -388,13 +389,16 @@ export class ScrapePool {
   #handOver(target: Target): void {
     for (const collection of [this.#active, this.#leaving]) {
       const running = collection.get(target.key)
+      if (running === undefined) continue
       // If all series may vanish, the target is left for `#apply`, which retires it like one that discovery has removed
-      if (running === undefined || this.#slotting.share?.mayEndOnHandover?.(this.#itemOf(running)) === true) continue
+      if (this.#slotDeps.share?.mayEndOnHandover?.(this.#itemOf(running)) === true) continue
+
       collection.delete(target.key)
       running.scrape.isHandedOver = true
       // A target that was leaving, or was never scraped, needs no last scrape
-      if (collection === this.#active && running.scrape.health !== 'unknown') this.#handedOver.add(running)
-      else this.#release(running)
+      const needsLastScrape = collection === this.#active && running.scrape.health !== 'unknown'
+      if (needsLastScrape) this.#handedOver.add(running)
+      else this.#stopTarget(running)
     }
   }
 
@@ -408,17 +412,17 @@ export class ScrapePool {
       if (keys.has(this.#itemOf(running).keyHash)) continue
       this.#handedOver.delete(running)
       running.scrape.isHandedOver = false
-      this.#leave(running.scrape.target.key, running)
+      this.#retire(running.scrape.target.key, running)
     }
   }
 
   /** Continues a discovered target if it is active or can return from leaving, and otherwise queues its start. */
   #keepOrQueue(target: Target): void {
-    const known = this.#active.get(target.key)
-    if (known !== undefined) {
-      if (known.present) return // discovery has the target twice: the first one counts
-      known.present = true
-      this.#reconfigure(known, target)
+    const active = this.#active.get(target.key)
+    if (active !== undefined) {
+      if (active.isDiscovered) return // discovery has the target twice: the first one counts
+      active.isDiscovered = true
+      this.#reconfigure(active, target)
       return
     }
 
@@ -427,7 +431,7 @@ export class ScrapePool {
     if (leaving !== undefined && leaving.actor.snapshot()?.matches('ending') === false) {
       this.#leaving.delete(target.key)
       this.#active.set(target.key, leaving)
-      leaving.present = true
+      leaving.isDiscovered = true
       leaving.scrape.reconfigure(this.#job, target)
       leaving.actor.send({ type: 'return' })
       return
@@ -445,37 +449,38 @@ export class ScrapePool {
     if (this.#unstarted.size === 0) return
     const missing = new Map<string, RunningTarget>()
     for (const running of this.#active.values())
-      if (!running.present) missing.set(keyWithoutOptions(running.scrape.target), running)
+      if (!running.isDiscovered) missing.set(keyWithoutOptions(running.scrape.target), running)
     if (missing.size === 0) return
+
     for (const target of this.#unstarted.values()) {
       const running = missing.get(keyWithoutOptions(target))
-      if (running === undefined || running.present) continue
+      if (running === undefined || running.isDiscovered) continue
       this.#unstarted.delete(target.key)
       this.#active.delete(running.scrape.target.key)
       this.#active.set(target.key, running)
-      running.present = true
+      running.isDiscovered = true
       this.#reconfigure(running, target)
     }
   }
 
-  /** Fills `#added` with the unstarted targets that no node had in the previous sync. */
+  /** Fills `#addedTargets` with the unstarted targets that no node had in the previous sync. */
   #noteAdded(previous: readonly RelabelledGroup[]): void {
-    const known = new Set(previous.flatMap(({ items }) => items.map(({ keyHash }) => keyHash)))
+    const previousKeyHashes = new Set(previous.flatMap(({ items }) => items.map(({ keyHash }) => keyHash)))
     for (const target of this.#unstarted.values())
-      if (!known.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#added.add(target)
+      if (!previousKeyHashes.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#addedTargets.add(target)
   }
 
   #reconfigure(running: RunningTarget, target: Target): void {
-    const before = running.scrape.target
-    if (before === target) return
+    const previous = running.scrape.target
+    if (previous === target) return
     running.item = null
     running.scrape.reconfigure(this.#job, target)
-    if (before.key !== target.key) running.actor.send({ type: 'slots', slots: this.#slots(target) })
+    if (previous.key !== target.key) running.actor.send({ type: 'slots', slots: this.#slots(target) })
   }
 
   /** A target's schedule. Its offset in the interval is rounded down to the spacing of slots. */
   #slots(target: Target): Slots {
-    const { steps, seed } = this.#slotting
+    const { steps, seed } = this.#slotDeps
     const stepMs = steps.stepMs(target.intervalMs)
     return { intervalMs: target.intervalMs, offsetMs: Math.floor(slotOffset(target, seed) / stepMs) * stepMs }
   }
@@ -485,18 +490,24 @@ export class ScrapePool {
     // `actor` is added at the end, because the actor's callbacks need this object
     const running: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
       scrape,
-      ended: new Cancel(),
-      present: true,
+      cancellation: new Cancel(),
+      isDiscovered: true,
       item: null,
     }
     const work = {
       scrape: (slotMs: number) => this.#scrape(running as RunningTarget, slotMs),
       end: (timeMs: number) => running.scrape.end(timeMs),
     }
-    const { timers, share } = this.#slotting
+    const { timers, share } = this.#slotDeps
     if (share !== null) {
       scrape.isMoving = () => share.isMoving?.(this.#itemOf(running)) === true
       scrape.mayRunElsewhere = () => share.mayRunElsewhere?.(this.#itemOf(running)) === true
+    }
+
+    // The actor makes up for the slots that were missed since this time
+    const missedFromMs = (): number => {
+      if (this.#addedTargets.has(target)) return nothingMissed
+      return share?.missedFromMs?.(this.#itemOf(running)) ?? nothingMissed
     }
 
     const actor = this.#runtime.start({
@@ -507,12 +518,11 @@ export class ScrapePool {
         ...this.#slots(running.scrape.target),
         work,
         timers,
-        // The actor makes up for the slots missed since this time; Infinity for none
-        missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(running)) ?? Infinity),
+        missedFromMs: missedFromMs(),
         // The extra wait before a removed target's series are marked stale
         graceMs: share === null ? 0 : successorDelayMs,
       }),
-      onFailure: (thrown) => this.#renew(running as RunningTarget, thrown),
+      onFailure: (thrown) => this.#resetScrapeState(running as RunningTarget, thrown),
       onEnd: () => {
         const { key } = running.scrape.target
         if (this.#leaving.get(key) === running) this.#leaving.delete(key)
@@ -523,23 +533,24 @@ export class ScrapePool {
   }
 
   #itemOf(running: Pick<RunningTarget, 'item' | 'scrape'>): WorkItem {
-    return (running.item ??= this.#newItem(running.scrape.target))
+    running.item ??= this.#newItem(running.scrape.target)
+    return running.item
   }
 
   #newItem(target: Target): WorkItem {
     const { jobName, http } = this.#job.options
     // Behind a proxy, a loopback address means the proxy's machine
-    const isSameEverywhere = Boolean(http.proxyUrl) || this.#slotting.isOwnPushgateway?.(target.url) === true
+    const isSameEverywhere = Boolean(http.proxyUrl) || this.#slotDeps.isOwnPushgateway?.(target.url) === true
     return targetItem(jobName, target, isSameEverywhere)
   }
 
   #scrape(running: RunningTarget, slotMs: number): Promise<unknown> {
     const { scrape } = running
-    const done = this.#doDuty(running, slotMs)
-    if (!scrape.isHandedOver) return done
-    return done.finally(() => {
+    const scraping = this.#runSlot(running, slotMs)
+    if (!scrape.isHandedOver) return scraping
+    return scraping.finally(() => {
       // This was the last scrape, unless `#retireHandedOver` has cleared the flag so that the actor ends the series
-      if (running.scrape.isHandedOver) this.#release(running)
+      if (running.scrape.isHandedOver) this.#stopTarget(running)
     })
   }
 
@@ -547,9 +558,9 @@ export class ScrapePool {
    * Does what is due in a slot. A target such as localhost:9100 may belong to another machine, and is then skipped or
    * recorded as down.
    */
-  #doDuty(running: RunningTarget, slotMs: number): Promise<unknown> {
+  #runSlot(running: RunningTarget, slotMs: number): Promise<unknown> {
     const { scrape } = running
-    const { share, pausedUntilMs } = this.#slotting
+    const { share, pausedUntilMs } = this.#slotDeps
     const duty = share?.dutyFor?.(this.#itemOf(running)) ?? 'scrape'
     if (duty === 'skip') return Promise.resolve()
     if (pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0) return scrape.pause(slotMs)
@@ -557,53 +568,53 @@ export class ScrapePool {
     const whyDown = duty === 'record-down' ? share?.ownerReason?.(this.#itemOf(running)) : undefined
     // Unless the error is null, the scrape fails with it and sends no request
     scrape.forceError(whyDown ?? this.#limitError)
-    return scrape.scrape(slotMs, running.ended)
+    return scrape.scrape(slotMs, running.cancellation)
   }
 
   /**
    * Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused
    * the failure.
    */
-  #renew(running: RunningTarget, thrown: unknown): void {
+  #resetScrapeState(running: RunningTarget, thrown: unknown): void {
     const { target } = running.scrape
-    running.ended.cancel()
-    running.ended = new Cancel()
+    running.cancellation.cancel()
+    running.cancellation = new Cancel()
     const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.health = 'down'
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
-    const before = running.scrape
-    scrape.isMoving = before.isMoving
-    scrape.mayRunElsewhere = before.mayRunElsewhere
-    scrape.isHandedOver = before.isHandedOver
+    const previous = running.scrape
+    scrape.isMoving = previous.isMoving
+    scrape.mayRunElsewhere = previous.mayRunElsewhere
+    scrape.isHandedOver = previous.isHandedOver
     running.scrape = scrape
     // If the target was leaving, it must not be scraped again
-    if (this.#leaving.get(target.key) === running) void running.actor.stop(0)
-    before.release()
+    if (this.#leaving.get(target.key) === running) void running.actor.stop(immediately)
+    previous.release()
   }
 
   /** Retires a target, whose actor then marks its series stale. */
-  #leave(key: string, running: RunningTarget): void {
+  #retire(key: string, running: RunningTarget): void {
     this.#active.delete(key)
-    const before = this.#leaving.get(key)
-    if (before !== undefined) this.#release(before)
+    const previous = this.#leaving.get(key)
+    if (previous !== undefined) this.#stopTarget(previous)
     this.#leaving.set(key, running)
     running.actor.send({ type: 'leave' })
   }
 
-  /** Stops a target at once (with a deadline of 0), without staleness markers. */
-  #release(running: RunningTarget): void {
+  /** Stops a target at once, without staleness markers. */
+  #stopTarget(running: RunningTarget): void {
     this.#handedOver.delete(running)
-    running.ended.cancel()
-    void running.actor.stop(0)
+    running.cancellation.cancel()
+    void running.actor.stop(immediately)
   }
 
   /**
    * The number of targets of all nodes, for `target_limit`. Removing duplicates takes time, so it is only done if
-   * `reported`, which includes them, exceeds the limit.
+   * `countWithDuplicates` exceeds the limit.
    */
-  #countOfHive(reported: number): number {
+  #countHiveTargets(countWithDuplicates: number): number {
     const { targetLimit } = this.#job.options
-    if (targetLimit === 0 || reported <= targetLimit) return reported
+    if (targetLimit === noLimit || countWithDuplicates <= targetLimit) return countWithDuplicates
     return new Set(this.items.map(({ fullKeyHash, nameHash }) => `${fullKeyHash} ${nameHash}`)).size
   }
 
@@ -616,4 +627,19 @@ export class ScrapePool {
     }
     this.#limitError = error
   }
+}
+
+/** Resolves when the target has done an extra scrape, or cannot do one. */
+function requestScrape({ actor }: RunningTarget): Promise<void> {
+  return new Promise((done) => {
+    const wasSent = actor.send({ type: 'scrape', done })
+    if (!wasSent) return done()
+    // While a failed actor waits for its restart, the request stays in its mailbox, which a stop discards
+    if (actor.waitingMessages > 0) void actor.ended.then(done)
+  })
+}
+
+function compareUrls({ target: a }: TargetScrape, { target: b }: TargetScrape): number {
+  if (a.url === b.url) return 0
+  return a.url < b.url ? -1 : 1
 }

@@ -36,9 +36,9 @@ type HandOver = {
   readonly jobs: Set<string>
   /** The key hashes of targets that only another node has reached. */
   readonly targets: readonly number[]
-  /** When another node last reached one of them. */
+  /** When another node last reached one of the targets. */
   confirmedMs: number
-  /** The number of successive checks in which this node has reached one. */
+  /** The number of successive checks in which this node has reached one of the targets. */
   successes: number
 }
 
@@ -48,14 +48,14 @@ const probeEveryMs = 15_000
 /** The most targets that one round requests. */
 const probesMax = 3
 /** The node takes its jobs back after this many successful rounds of probes in a row. */
-const successesToReturn = 3
+const successesToTakeBack = 3
 /** If no node reaches the probed targets for this long, they may be gone, and the node tries its jobs again. */
 const unconfirmedMs = 300_000
 
 export class ReachCheck {
   readonly #deps: ReachCheckDependencies
   readonly #cleanups: readonly (() => void)[]
-  readonly #stopped = new Cancel()
+  readonly #cancellation = new Cancel()
   /** Null while this node scrapes its share of all jobs. */
   #handOver: HandOver | null = null
   /** Whether all scrapes of machines outside of the hive fail on this node, while some succeed on a peer. */
@@ -89,13 +89,13 @@ export class ReachCheck {
   }
 
   stop(): void {
-    this.#stopped.cancel()
-    for (const end of this.#cleanups) end()
+    this.#cancellation.cancel()
+    for (const cleanUp of this.#cleanups) cleanUp()
   }
 
   async #check(): Promise<void> {
     const summary = this.#summary()
-    this.#isFailing &&= summary.outcome === 'all-fail'
+    if (summary.outcome !== 'all-fail') this.#isFailing = false
     // During a handover, further failing jobs join it without a probe
     for (const { job } of summary.suspicious) this.#handOver?.jobs.add(job)
 
@@ -105,27 +105,30 @@ export class ReachCheck {
 
     this.#isProbing = true
     this.#probedMs = nowMs
-    await (this.#handOver === null ? this.#considerHandOver(summary) : this.#considerTakingBack(this.#handOver))
+    if (this.#handOver === null) await this.#considerHandOver(summary)
+    else await this.#considerTakingBack(this.#handOver)
     this.#rounds++
     this.#isProbing = false
   }
 
-  /** Hands jobs over if a peer reaches some failing targets, this node then does not, and the peer does again. */
+  /** Hands jobs over if a peer reaches some failing targets both before and after this node has failed to. */
   async #considerHandOver({ suspicious, outcome }: ScrapeSummary): Promise<void> {
     // Divide the targets into parts of at most `probesMax`. Each round asks another peer, and the next part is used
     // once all peers have probed this one.
-    const parts = Math.ceil(suspicious.length / probesMax)
-    const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
-    const sample = suspicious.filter((_, i) => i % parts === part)
-    const { reached, isScraping } = await this.#askPeer(
-      sample.map(({ job, target }) => targetItem(job, target).keyHash),
-    )
+    const partCount = Math.ceil(suspicious.length / probesMax)
+    const roundsPerPart = Math.max(1, this.#peers.length)
+    const partIndex = Math.floor(this.#rounds / roundsPerPart) % partCount
+    const part = suspicious.filter((_, i) => i % partCount === partIndex)
+    const keyHashes = part.map(({ job, target }) => targetItem(job, target).keyHash)
+
+    const { reached, isScraping } = await this.#askPeer(keyHashes)
     this.#isFailing = outcome === 'all-fail' && isScraping
     if (reached.length === 0) return
 
     // The local probe rules out that a target has recovered since its scrape. The peer's second probe rules out that
     // the target has failed again just before the local one.
-    if ((await this.#probeLocally(reached)).length > 0) return
+    const reachedLocally = await this.#probeLocally(reached)
+    if (reachedLocally.length > 0) return
     const { reached: targets } = await this.#askPeer(reached)
     if (targets.length === 0) return
 
@@ -140,14 +143,21 @@ export class ReachCheck {
   /** Ends the handover once this node reaches the targets reliably, or no peer has reached them for a long time. */
   async #considerTakingBack(handOver: HandOver): Promise<void> {
     const { clock, logger } = this.#deps
-    const isReached = (await this.#probeLocally(handOver.targets)).length > 0
-    handOver.successes = isReached ? handOver.successes + 1 : 0
-    if (!isReached && (await this.#askPeer(handOver.targets)).reached.length > 0)
-      handOver.confirmedMs = clock.monotonicMs()
+    const reachedLocally = await this.#probeLocally(handOver.targets)
+    if (reachedLocally.length > 0) {
+      handOver.successes++
+    } else {
+      handOver.successes = 0
+      const { reached } = await this.#askPeer(handOver.targets)
+      if (reached.length > 0) handOver.confirmedMs = clock.monotonicMs()
+    }
 
     // Without NATS, no peer can confirm anything, and the jobs could not be handed over again
     if (this.#deps.membership.isPartitioned) handOver.confirmedMs = clock.monotonicMs()
-    if (handOver.successes < successesToReturn && clock.monotonicMs() - handOver.confirmedMs < unconfirmedMs) return
+
+    const hasRecovered = handOver.successes >= successesToTakeBack
+    const mayTargetsBeGone = clock.monotonicMs() - handOver.confirmedMs >= unconfirmedMs
+    if (!hasRecovered && !mayTargetsBeGone) return
 
     this.#handOver = null
     logger.info({}, 'This node scrapes its share of all jobs again')
@@ -160,7 +170,7 @@ export class ReachCheck {
 
   /** Requests targets from this node, and returns the key hashes of those that respond. */
   async #probeLocally(targets: readonly number[]): Promise<number[]> {
-    const results = await Promise.all(targets.map((keyHash) => this.#deps.scrapes.probe(keyHash, this.#stopped)))
+    const results = await Promise.all(targets.map((keyHash) => this.#deps.scrapes.probe(keyHash, this.#cancellation)))
     return targets.filter((_, i) => results[i])
   }
 
@@ -176,11 +186,12 @@ export class ReachCheck {
    * result says that some of the peer's own scrapes outside of the hive succeed.
    */
   async #askPeer(targets: readonly number[]): Promise<ProbeResult> {
-    const nothing = { reached: [], isScraping: false }
+    const noResponse = { reached: [], isScraping: false }
     const peers = this.#peers
-    if (peers.length === 0 || this.#stopped.aborted) return nothing
+    if (peers.length === 0 || this.#cancellation.aborted) return noResponse
 
-    const subject = subjects.probeTargets(peers[this.#rounds % peers.length]!)
-    return sendRequest(this.#deps.bus, subject, targets, probeTimeoutMsMax + replyMs).catch(() => nothing)
+    const peer = peers[this.#rounds % peers.length]!
+    const subject = subjects.probeTargets(peer)
+    return sendRequest(this.#deps.bus, subject, targets, probeTimeoutMsMax + replyMs).catch(() => noResponse)
   }
 }

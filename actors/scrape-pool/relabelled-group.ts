@@ -13,117 +13,118 @@ import { discoveredLabels, populateGroup, populateTarget, type Target } from '..
  */
 type SharedTarget = { readonly index: number; readonly item: WorkItem; target: Target | null }
 
-const none: readonly never[] = []
+const emptyList: readonly never[] = []
 
 export class RelabelledGroup {
   readonly #job: JobDependencies
   readonly #group: TargetGroup
   /** Empty on a standalone server. */
-  readonly #shared: readonly SharedTarget[]
+  readonly #sharedTargets: readonly SharedTarget[]
   /** The positions in the group of the targets that relabelling has dropped. Their labels are computed on demand. */
-  readonly #dropped: readonly number[]
-  #own: readonly Target[]
+  readonly #droppedIndexes: readonly number[]
+  #ownTargets: readonly Target[]
   readonly problems: readonly string[]
-  /**
-   * The argument `assignment` of the last `divide`: a version of this node's share of the work. Null before the first.
-   */
-  #assignment: number | null = null
+  /** The version of this node's share of the work at the last `updateOwnership`. Null before the first call. */
+  #shareVersion: number | null = null
 
   /** @param itemOf null on a standalone server. */
   constructor(job: JobDependencies, group: TargetGroup, itemOf: ((target: Target) => WorkItem) | null) {
     this.#job = job
     this.#group = group
 
-    const own: Target[] = []
+    const ownTargets: Target[] = []
     const shared: SharedTarget[] = []
     const dropped: number[] = []
     const problems: string[] = []
-    for (const [index, found] of populateGroup(job.options, job.relabeling, group).entries()) {
-      if ('problem' in found) problems.push(found.problem)
+    for (const [index, result] of populateGroup(job.options, job.relabeling, group).entries()) {
+      if ('problem' in result) problems.push(result.problem)
       // Without any labels, the target's series could not be distinguished from those of other targets
-      else if ('dropped' in found || found.target.labels.length === 0) dropped.push(index)
-      else if (itemOf !== null) shared.push({ index, item: itemOf(found.target), target: found.target })
-      else own.push(found.target)
+      else if ('dropped' in result || result.target.labels.length === 0) dropped.push(index)
+      else if (itemOf !== null) shared.push({ index, item: itemOf(result.target), target: result.target })
+      else ownTargets.push(result.target)
     }
 
-    this.#own = compact(own)
-    this.#shared = compact(shared)
-    this.#dropped = compact(dropped)
+    this.#ownTargets = compact(ownTargets)
+    this.#sharedTargets = compact(shared)
+    this.#droppedIndexes = compact(dropped)
     this.problems = compact(problems)
   }
 
-  /** The targets that this node scrapes. In a hive, `divide` must have been called. */
-  get own(): readonly Target[] {
-    return this.#own
+  /** The targets that this node scrapes. In a hive, `updateOwnership` must have been called. */
+  get ownTargets(): readonly Target[] {
+    return this.#ownTargets
   }
 
   /** The number of targets of all nodes, including duplicates. */
   get targetCount(): number {
-    // A standalone server has all targets in `#own`, and a node of a hive has all in `#shared`
-    return Math.max(this.#own.length, this.#shared.length)
+    // A standalone server has all targets in `#ownTargets`, and a node of a hive has all in `#sharedTargets`
+    return Math.max(this.#ownTargets.length, this.#sharedTargets.length)
   }
 
   get droppedCount(): number {
-    return this.#dropped.length
+    return this.#droppedIndexes.length
   }
 
   get items(): WorkItem[] {
-    return this.#shared.map(({ item }) => item)
+    return this.#sharedTargets.map(({ item }) => item)
   }
 
   /** In a hive: a target of any node. */
   find(keyHash: number): Target | undefined {
-    const shared = this.#shared.find(({ item }) => item.keyHash === keyHash)
-    return shared && (shared.target ?? this.#targetAt(shared.index))
+    const shared = this.#sharedTargets.find(({ item }) => item.keyHash === keyHash)
+    if (shared === undefined) return undefined
+    return shared.target ?? this.#relabelAgain(shared.index)
   }
 
   /** In a hive: the targets of other nodes for which `explain` has a text. */
-  *explained(explain: (item: WorkItem) => string | undefined): Iterable<readonly [Target, string]> {
-    for (const { index, item, target } of this.#shared) {
+  *explainOthers(explain: (item: WorkItem) => string | undefined): Iterable<readonly [Target, string]> {
+    for (const { index, item, target } of this.#sharedTargets) {
       const text = target === null ? explain(item) : undefined
-      if (text !== undefined) yield [this.#targetAt(index), text]
+      if (text !== undefined) yield [this.#relabelAgain(index), text]
     }
   }
 
   *dropped(): Iterable<Labels> {
-    for (const index of this.#dropped)
+    for (const index of this.#droppedIndexes)
       yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)
   }
 
   /**
-   * Finds this node's targets, unless it has done so for this assignment already.
-   * @param assignment a number that changes whenever the results of `isOwn` may change.
+   * Finds this node's targets, unless it has done so for this version already.
+   * @param shareVersion a number that changes whenever the results of `isOwn` may change.
    * @param handOver is called for each target of another node that this node may have scraped so far.
    */
-  divide(assignment: number, isOwn: (item: WorkItem) => boolean, handOver: (target: Target) => void): void {
-    if (assignment === this.#assignment) return
-    const own: Target[] = []
-    for (const shared of this.#shared) {
-      if (isOwn(shared.item)) own.push((shared.target ??= this.#targetAt(shared.index)))
-      else if (shared.target !== null) {
+  updateOwnership(shareVersion: number, isOwn: (item: WorkItem) => boolean, handOver: (target: Target) => void): void {
+    if (shareVersion === this.#shareVersion) return
+    const ownTargets: Target[] = []
+    for (const shared of this.#sharedTargets) {
+      if (isOwn(shared.item)) {
+        shared.target ??= this.#relabelAgain(shared.index)
+        ownTargets.push(shared.target)
+      } else if (shared.target !== null) {
         handOver(shared.target)
         shared.target = null
       }
     }
-    this.#own = compact(own)
-    this.#assignment = assignment
+    this.#ownTargets = compact(ownTargets)
+    this.#shareVersion = shareVersion
   }
 
   /** Relabels a target again. */
-  #targetAt(index: number): Target {
-    const found = populateTarget(
+  #relabelAgain(index: number): Target {
+    const result = populateTarget(
       this.#job.options,
       this.#job.relabeling,
       this.#group.targets[index]!,
       this.#group.labels,
     )
-    if (!('target' in found))
+    if (!('target' in result))
       throw new Error(`BUG: target ${index} of ${this.#group.source} was relabelled differently a second time`)
-    return found.target
+    return result.target
   }
 }
 
 /** Copies a list without its spare capacity, which adds up because Kubernetes has a group for each pod. */
 function compact<T>(list: readonly T[]): readonly T[] {
-  return list.length === 0 ? none : list.slice()
+  return list.length === 0 ? emptyList : list.slice()
 }

@@ -9,7 +9,7 @@ import { setup } from 'xstate'
  * A shard replays its log, and then alternates between periodic snapshots and cuts. A cut writes a finished time window
  * of the head as a block, and is always followed by a snapshot.
  *
- *   starting ──▶ replaying, or ready if an earlier machine has reached this state
+ *   starting ──▶ replaying, or ready if this machine restarts after the replay
  *   replaying ──caughtUp──▶ ready ──after untilSnapshot──▶ snapshotting ──snapshotEnded──▶ ready
  *                             │    or logGrew                    │
  *                             └──windowPassed──▶ cutting ◀───────┘ windowPassed: the snapshot is cancelled
@@ -36,8 +36,10 @@ export const storageShard = setup({
     cut: ({ context }) => context.cut(),
   },
   delays: {
-    untilSnapshot: ({ context: { nowMs, snapshotEveryMs, snapshotOffsetMs } }) =>
-      snapshotEveryMs - ((nowMs() - snapshotOffsetMs) % snapshotEveryMs),
+    untilSnapshot: ({ context: { nowMs, snapshotEveryMs, snapshotOffsetMs } }) => {
+      const elapsedInPeriodMs = (nowMs() - snapshotOffsetMs) % snapshotEveryMs
+      return snapshotEveryMs - elapsedInPeriodMs
+    },
   },
 }).createMachine({
   id: 'storage-shard',

@@ -47,10 +47,13 @@ export type RequestDispatcherDependencies = Readonly<{
   close: (isSaved: boolean) => void
 }>
 
+/** Makes the meter charge the time to no request. */
+const unchargedWork = null
+
 export class RequestDispatcher {
   readonly #deps: RequestDispatcherDependencies
   readonly #nextTurn: (task: () => void) => void
-  readonly #waiting: WorkerRequest[] = []
+  readonly #queue: WorkerRequest[] = []
   /** Runs long requests in time slices. */
   readonly tasks: WorkerTasks
   /** Adds up the working time of each request, which its response reports. */
@@ -66,13 +69,17 @@ export class RequestDispatcher {
     this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
     this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
     this.#cancelFlags = new Int32Array(setup.cancelFlags)
-    // A paused request uses the callback to start the next queued one. It returns whether there was one.
-    this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => {
-      // the request that closes the worker waits until no other one runs
-      if (this.#waiting.length === 0 || this.#waiting[0]!.op === closeWorker.name) return false
-      this.#begin(this.#waiting.shift()!)
-      return true
-    })
+    this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => this.#beginDuringPause())
+  }
+
+  /** Starts the next queued request while another one is paused. Returns whether it has started one. */
+  #beginDuringPause(): boolean {
+    const [next] = this.#queue
+    // The request that closes the worker waits until no other request runs
+    if (next === undefined || next.op === closeWorker.name) return false
+    this.#queue.shift()
+    this.#begin(next)
+    return true
   }
 
   /**
@@ -80,34 +87,39 @@ export class RequestDispatcher {
    * @param state `busy` if another request runs, further up the call stack.
    */
   take(request: WorkerRequest, state: 'busy' | 'idle'): void {
-    if (state === 'idle' && this.#waiting.length === 0) return this.#beginNow(request)
-    this.#waiting.splice(this.#queuePositionOf(request), 0, request)
-    if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
+    if (state === 'idle' && this.#queue.length === 0) return this.#beginNow(request)
+
+    const wasEmpty = this.#queue.length === 0
+    this.#queue.splice(this.#queuePositionOf(request), 0, request)
+    if (wasEmpty) this.#nextTurn(this.#beginNext)
   }
 
   /**
    * Starts a request without queueing it. If it took long, all messages that have arrived meanwhile are fetched at
-   * once. Records and the requests of rules can then overtake the rest, which they cannot in the thread's message port.
+   * once, so that records and the requests of rules can overtake the rest. The thread's message port keeps their order.
    */
   #beginNow(request: WorkerRequest): void {
     const { ports, setup, takeMessages } = this.#deps
     const startMs = ports.clock.monotonicMs()
     this.#begin(request)
-    if (request.op !== closeWorker.name && ports.clock.monotonicMs() - startMs > setup.sliceMs) takeMessages()
+    if (request.op === closeWorker.name) return
+
+    const tookLong = ports.clock.monotonicMs() - startMs > setup.sliceMs
+    if (tookLong) takeMessages()
   }
 
   /** Requests of rules go before all other requests, each of which may run for long until its first pause. */
   #queuePositionOf({ reservation }: WorkerRequest): number {
     const { pool } = this.#deps.memory
-    if (!pool.isOfRule(reservation)) return this.#waiting.length
+    if (!pool.isOfRule(reservation)) return this.#queue.length
     // After the last queued request of a rule, or at the front if there is none
-    return this.#waiting.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
+    return this.#queue.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
   }
 
   readonly #beginNext = (): void => {
-    const request = this.#waiting.shift()
+    const request = this.#queue.shift()
     if (request !== undefined) this.#begin(request)
-    if (this.#waiting.length > 0) this.#nextTurn(this.#beginNext)
+    if (this.#queue.length > 0) this.#nextTurn(this.#beginNext)
   }
 
   /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
@@ -120,28 +132,28 @@ export class RequestDispatcher {
       return
     }
 
-    const context = this.#context(request)
+    const context = this.#createContext(request)
     const work: Work = { ms: 0 }
-    const { found: damageBefore } = damage
-    const end = (): void => {
+    const damageCountBefore = damage.found
+
+    const releaseMemory = (): void => {
       context.memory.close()
-      // before the response, because the main thread then gives the request's memory to other queries
+      // This must precede the response, because the main thread then gives the request's memory to other queries
       memory.limitGarbage()
     }
-    const done = ({ body, transfer }: WorkerResponse): void => {
-      end()
+    const respond = ({ body, transfer }: WorkerResponse): void => {
+      releaseMemory()
       send({ kind: 'answer', id: request.id, body, workMs: work.ms }, transfer)
     }
-    const failed = (thrown: unknown): void => {
-      end()
+    const handleFailure = (thrown: unknown): void => {
+      releaseMemory()
       this.#deps.hinted.noteDamage(thrown)
-      // A request that reads samples (a query, or one with time spans) starts over if it has found new damage in a
-      // block. The damage is now on record as a loss (a time range that may lack samples), so the second attempt skips
-      // it, and the caller learns of the loss.
-      const isNewDamage = damage.note(thrown) && damage.found > damageBefore
-      if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
-        this.take(request, 'busy')
-      else this.#fail(request, thrown, work.ms)
+      // A request that reads samples starts over if it has found new damage in a block. The damage is now on record as
+      // a loss (a time range that may lack samples), so the second attempt skips it, and the caller learns of the loss.
+      const isBlockDamage = damage.note(thrown)
+      const isNewDamage = isBlockDamage && damage.found > damageCountBefore
+      if (isNewDamage && readsSamples(request)) this.take(request, 'busy')
+      else this.#sendFailure(request, thrown, work.ms)
     }
 
     const isUrgent = memory.pool.isOfRule(request.reservation)
@@ -151,15 +163,21 @@ export class RequestDispatcher {
       const result = this.#meter.run(work, () => handler(request.body, context))
       // A handler returns a generator if it may pause, and otherwise a promise or the response itself
       if ('next' in result)
-        this.tasks.run<WorkerResponse>(this.#meter.steps(work, result), context.cancelled, done, failed, isUrgent)
-      else if (result instanceof Promise) result.then(done).catch(failed)
-      else done(result)
+        this.tasks.run<WorkerResponse>(
+          this.#meter.steps(work, result),
+          context.cancelled,
+          respond,
+          handleFailure,
+          isUrgent,
+        )
+      else if (result instanceof Promise) result.then(respond).catch(handleFailure)
+      else respond(result)
     } catch (thrown) {
-      failed(thrown)
+      handleFailure(thrown)
     }
   }
 
-  #context({ shards, slot, reservation }: WorkerRequest): RequestContext {
+  #createContext({ shards, slot, reservation }: WorkerRequest): RequestContext {
     const { setup, ports, takeMessages, memory } = this.#deps
     const { tasks } = this
     const flags = this.#cancelFlags
@@ -170,14 +188,13 @@ export class RequestDispatcher {
       memory: memory.open(reservation),
       cancelled: () => Atomics.load(flags, slot) !== 0,
       monotonicMs: () => ports.clock.monotonicMs(),
-      // Long handlers call this regularly. Once the time slice is over, it serves records and other requests, and
+      // Long handlers call `pause` regularly. Once the time slice is over, it serves records and other requests, and
       // returns true. `freeze` first fixes the handler's view of the data, so that the records do not change it.
       pause(freeze) {
         noteProgress()
         if (!tasks.isSliceOver()) return false
         freeze()
-        // With null, this time is not charged to the paused request
-        meter.run(null, () => {
+        meter.run(unchargedWork, () => {
           takeMessages()
           tasks.serveOthers()
         })
@@ -186,7 +203,7 @@ export class RequestDispatcher {
     }
   }
 
-  #fail({ id, op }: WorkerRequest, thrown: unknown, workMs: number): void {
+  #sendFailure({ id, op }: WorkerRequest, thrown: unknown, workMs: number): void {
     const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
       const losses = lossesOf(thrown)
@@ -200,10 +217,16 @@ export class RequestDispatcher {
       })
       return
     }
+
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))
     log.error({ op, err: error.stack }, 'a request to a storage worker failed')
     send({ kind: 'failure', id, workMs, code: 'INTERNAL', message: error.message, detail: {} })
   }
+}
+
+/** Whether a request is a query, or another request for the samples of some time spans. */
+function readsSamples({ op, body }: WorkerRequest): boolean {
+  return op === operations.query.name || spansOf(op, body).length > 0
 }
 
 /** An array with a 1 at the index of each of the shards. */

@@ -14,7 +14,7 @@ import type { Disk } from '../../src/core/ports/disk.ts'
 import type { Head } from '../../src/storage/tsdb/head/head.ts'
 import { headBytes } from '../../src/storage/tsdb/head/series-usage.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
-import type { ActorHandle } from '../runtime/supervised.ts'
+import { immediately, type ActorHandle } from '../runtime/supervised.ts'
 import type { BlockDeletions } from '../../src/storage/shards/worker/block-deletions.ts'
 import type { HintedRecords } from '../../src/storage/shards/worker/hints/hinted-records.ts'
 import type { HeadCuts } from '../../src/storage/shards/worker/head-cuts.ts'
@@ -69,12 +69,17 @@ export type WorkerShardsDependencies = Readonly<{
 /** All messages from the main thread except requests. */
 type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
 
+/** The `offsets` of an ack have three numbers for each record: its shard, its offset and its publisher (writer). */
+const numbersPerAck = 3
+/** The publisher in an ack of offsets that were skipped. */
+const noPublisher = 0
+
 export class WorkerShards {
   readonly #deps: WorkerShardsDependencies
   /** By shard: the state machine that decides when to write snapshots and cut blocks. */
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
-  readonly #caughtUp = new Set<number>()
+  readonly #caughtUpShards = new Set<number>()
   /**
    * What this worker has applied, for metrics; `totals` counts samples by outcome. A sum over the shards would jump
    * when one is loaded, and fall when one moves to another node.
@@ -90,11 +95,11 @@ export class WorkerShards {
 
   /** Whether any shard still replays its log. */
   get isReplaying(): boolean {
-    return this.#caughtUp.size < this.#deps.shards.size
+    return this.#caughtUpShards.size < this.#deps.shards.size
   }
 
   /** Notifies a shard's machine that many records were applied since the last snapshot. */
-  grew(id: number): void {
+  noteLogGrew(id: number): void {
     this.#machines.get(id)!.send({ type: 'logGrew' })
   }
 
@@ -119,58 +124,32 @@ export class WorkerShards {
     for (const machine of this.#machines.values()) {
       // This event only ends the machine without a snapshot. Unlike `#abandon`, it deletes nothing.
       if (areSaved) machine.send({ type: 'abandon' })
-      else void machine.stop(0)
+      else void machine.stop(immediately)
     }
   }
 
   onMessage(message: ShardMessage): void {
-    const { snapshots, deletions, cuts, send } = this.#deps
     switch (message.kind) {
       case 'records':
         return this.#apply(message.records)
       // The records up to `until` cannot be read, and the shard continues after them
       case 'skip':
-        this.#rejectTimesOfBlocks(this.#shard(message.shard))
-        if (this.#deps.setup.hive === undefined) this.#recordSkipAsLoss(this.#shard(message.shard))
-        else this.#recordGap(this.#shard(message.shard))
-        this.#shard(message.shard).skip(message.until, message.cause)
-        // Acks the offset `until`, with 0 in place of a publisher
-        send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
-        // Other nodes copy the snapshot, and could not continue from one that ends before the log begins
-        if (this.#deps.setup.hive !== undefined && message.cause !== 'formerLog')
-          this.snapshot(this.#shard(message.shard))
-        return
+        return this.#skipRecords(this.#shard(message.shard), message)
       // In a hive: the log no longer has the next record, so the replica applies nothing until it is replaced
       case 'stalled':
         return this.#recordGap(this.#shard(message.shard))
       // The log has lost its records after `last`
       case 'regressed':
-        return this.#regress(this.#shard(message.shard), message.last)
+        return this.#rewindToLogEnd(this.#shard(message.shard), message.last)
       // A new log, which begins at `first`, replaces a lost one
       case 'replaced':
-        // Marks the deletions between the two offsets as lost, so that the shard does not skip them if they are
-        // repeated
-        deletions.lose(message.shard, this.#shard(message.shard).applied, message.first)
-        this.#shard(message.shard).follow(message.first)
-        // the new log lacks the records before `first`, so they must be saved in a snapshot now
-        snapshots.now(this.#shard(message.shard))
-        this.#machines.get(message.shard)!.send({ type: 'snapshotEnded' })
-        send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.first - 1, 0), refusals: null })
-        return
+        return this.#followNewLog(this.#shard(message.shard), message.first)
       // The records before `first` are gone, so remote write no longer needs to know which of their samples were
       // accepted
       case 'trimmed':
         return this.#shard(message.shard).decisions?.trim(message.first)
-      // The replay of the log is over
       case 'caughtUp':
-        this.#rejectTimesOfBlocks(this.#shard(message.shard))
-        this.#checkEndOfLog(this.#shard(message.shard))
-        this.#caughtUp.add(message.shard)
-        this.#shard(message.shard).recent = this.#deps.recent
-        this.#machines.get(message.shard)!.send({ type: 'caughtUp' })
-        // Start the cut that the replay has put off, because later records might have deleted samples of its window
-        if (cuts.canCut(this.#shard(message.shard))) this.#machines.get(message.shard)!.send({ type: 'windowPassed' })
-        return
+        return this.#endReplay(this.#shard(message.shard))
       // Opens one more shard from its directory
       case 'adopt':
         this.#start(this.#deps.load(message.shard, message.modulus))
@@ -184,31 +163,74 @@ export class WorkerShards {
     }
   }
 
+  #isReplayingShard(id: number): boolean {
+    return !this.#caughtUpShards.has(id)
+  }
+
   #shard(id: number): Shard {
     return this.#deps.shards.get(id)!
   }
 
+  #skipRecords(shard: Shard, { until, cause }: Extract<ShardMessage, { kind: 'skip' }>): void {
+    const isInHive = this.#deps.setup.hive !== undefined
+    this.#rejectTimesOfBlocks(shard)
+    if (isInHive) this.#recordGap(shard)
+    else this.#recordSkipAsLoss(shard)
+
+    shard.skip(until, cause)
+    this.#ackSkippedUntil(shard, until)
+    // Other nodes copy the snapshot, and could not continue from a snapshot that ends before the log begins
+    if (isInHive && cause !== 'formerLog') this.snapshot(shard)
+  }
+
+  #followNewLog(shard: Shard, firstOffset: number): void {
+    // Marks the deletions between the two offsets as lost, so that the shard does not skip them if they are repeated
+    this.#deps.deletions.lose(shard.id, shard.applied, firstOffset)
+    shard.follow(firstOffset)
+    // The new log lacks the earlier records, so they must be saved in a snapshot now
+    this.snapshot(shard)
+    this.#ackSkippedUntil(shard, firstOffset - 1)
+  }
+
+  #ackSkippedUntil({ id }: Shard, offset: number): void {
+    this.#deps.send({ kind: 'applied', offsets: Float64Array.of(id, offset, noPublisher), refusals: null })
+  }
+
+  #endReplay(shard: Shard): void {
+    const { cuts, recent } = this.#deps
+    this.#rejectTimesOfBlocks(shard)
+    this.#checkEndOfLog(shard)
+    this.#caughtUpShards.add(shard.id)
+    shard.recent = recent
+
+    const machine = this.#machines.get(shard.id)!
+    machine.send({ type: 'caughtUp' })
+    // A replay postpones cuts, because later records may delete samples of their windows. Such a cut can start now
+    if (cuts.canCut(shard)) machine.send({ type: 'windowPassed' })
+  }
+
   /**
-   * Detects that the log has lost its newest records: no snapshot has them, but the manifest or remote write's
-   * `decisions` refer to them. A hive needs no check, because there such records may still arrive, and a new log never
-   * reuses offsets.
+   * Detects that the log has lost its newest records: no snapshot has them, but they are named by the stored deletions,
+   * or by `decisions`, which tells remote write which samples were accepted. A hive needs no check, because there such
+   * records may still arrive, and a new log never reuses offsets.
    */
   #checkEndOfLog(shard: Shard): void {
     const { setup, deletions, log } = this.#deps
     const { id, applied, decisions } = shard
     if (setup.hive !== undefined) return
     const hasLostDeletions = deletions.areAhead(id, applied) || deletions.after(id, applied).length > 0
-    if (!hasLostDeletions && decisions?.isAhead(applied) !== true) return
+    const hasLostRecords = hasLostDeletions || decisions?.isAhead(applied) === true
+    if (!hasLostRecords) return
 
     log.error(
       { shard: id, log: `${setup.dataDirectory}/promhive/log`, last: applied },
       'the log ends before what a shard has applied: its newest records are lost',
     )
-    this.#regress(shard, applied)
+    this.#rewindToLogEnd(shard, applied)
   }
 
   /** The log has lost its records after the offset `last`. Prepares a shard for new records that reuse the offsets. */
-  #regress(shard: Shard, last: number): void {
+  #rewindToLogEnd(shard: Shard, lastOffset: number): void {
     const { deletions, snapshots } = this.#deps
     // Repeat the deletions whose records are lost, because loading an earlier snapshot has brought their samples back
     for (const { matchers, startMs, endMs, arrivedBeforeMs = endMs } of deletions.after(shard.id, shard.applied)) {
@@ -216,9 +238,9 @@ export class WorkerShards {
       shard.deletions++
     }
 
-    shard.regress(last)
-    deletions.regress(shard.id, last)
-    snapshots.regressed(shard, last)
+    shard.regress(lastOffset)
+    deletions.regress(shard.id, lastOffset)
+    snapshots.regressed(shard, lastOffset)
     this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
   }
 
@@ -235,12 +257,16 @@ export class WorkerShards {
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
   }
 
-  /** Like `#recordSkipAsLoss`, in a hive. While the replica applies no records, each call extends the same gap. */
+  /**
+   * Like `#recordSkipAsLoss`, in a hive, where the loss is called a gap. While the replica applies no records, each
+   * call extends the same gap.
+   */
   #recordGap({ id, applied, minValidMs, maxTime }: Shard): void {
     const { clock, manifests } = this.#deps
     // A gap is named after the last offset before it, or 0 if the replica has no samples
+    const hasSamples = maxTime !== -Infinity
     const loss = {
-      id: gapId(maxTime === -Infinity ? 0 : applied),
+      id: gapId(hasSamples ? applied : 0),
       startMs: minValidMs,
       endMs: Math.ceil(Math.max(maxTime, clock.nowMs())),
       cause: 'the replica has missed records that the log no longer has',
@@ -257,12 +283,12 @@ export class WorkerShards {
 
   /** Connects a loaded shard to the other parts of the worker, and starts its machine. */
   #start(shard: Shard): void {
-    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
+    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late: lateHistogram } = this.#deps
     const { id } = shard
     snapshots.opened(id, shard.applied)
     this.#deps.hinted.load(shard)
 
-    const lateSeconds = late.labels()
+    const lateSeconds = lateHistogram.labels()
     shard.ingester.onLate = (behindMs) => lateSeconds.observe(behindMs / 1000)
     shard.ledger = () => this.#deps.manifests.of(id).ledger
     shard.onDeletions = (offset, deleted) => {
@@ -270,10 +296,11 @@ export class WorkerShards {
       this.#deps.hinted.delete(id, deleted)
     }
     // A mask with a 1 only at this shard's index
-    const shardMask = new Uint8Array(id + 1).fill(1, id)
+    const shardMask = new Uint8Array(id + 1)
+    shardMask[id] = 1
     shard.blocks = () => blocks.parts(shardMask)
     shard.beforeRewind = () => cuts.abandon(id)
-    shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
+    shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, this.#isReplayingShard(id))
 
     const machine = runtime.start({
       id: `shard ${id}`,
@@ -284,7 +311,7 @@ export class WorkerShards {
         snapshotEveryMs: setup.snapshotEveryMs,
         // Spreads the snapshots of all shards evenly over the interval
         snapshotOffsetMs: ((id % setup.shardsTotal) * setup.snapshotEveryMs) / setup.shardsTotal,
-        isReplaying: !this.#caughtUp.has(id),
+        isReplaying: this.#isReplayingShard(id),
         snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
         giveUpSnapshot: () => snapshots.giveUp(shard),
         lastSnapshot: () => void snapshots.now(shard),
@@ -301,7 +328,7 @@ export class WorkerShards {
   #abandon(id: number, keepsBlocks: boolean): void {
     const { shards, setup, disk, blocks, cuts, deletions, schedule, hinted, send } = this.#deps
     this.#machines.get(id)!.send({ type: 'abandon' })
-    // a cancelled cut sends an event to the machine, which must still exist
+    // A cancelled cut sends an event to the machine, which must still exist
     cuts.abandon(id)
     blocks.abandon(id, keepsBlocks)
     deletions.forget(id)
@@ -312,21 +339,22 @@ export class WorkerShards {
     this.#shard(id).head.chunks.forget(id)
     shards.delete(id)
     blocks.reload()
-    this.#caughtUp.delete(id)
+    this.#caughtUpShards.delete(id)
     removeShardFiles(disk, setup.dataDirectory, id)
     send({ kind: 'abandoned', shard: id })
   }
 
   /**
-   * Applies records in order, and acks them in one message. Its `offsets` have a triple of shard, offset and publisher
-   * for each record. Rejected samples (refusals) are keyed by the index at which the record's triple starts.
+   * Applies records in order, and acks them in one message. Rejected samples (refusals) are keyed by the index in
+   * `offsets` at which the record's ack starts.
    */
   #apply(records: readonly WorkerRecord[]): void {
     const { clock, schedule, hinted, send } = this.#deps
     const startMs = clock.monotonicMs()
-    const offsets = new Float64Array(records.length * 3)
+    const offsets = new Float64Array(records.length * numbersPerAck)
     const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
     let refusalsByAck: Map<number, Uint32Array> | null = null
+    // The number of samples with each outcome
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
     // For each record, whether all its entries were stored in order
@@ -346,10 +374,14 @@ export class WorkerShards {
       schedule.applied(record.shard, sampleCount(counts) - samplesBefore, shard.head.seriesCreated - createdBefore)
       hinted.applied(shard)
 
-      offsets[i * 3] = record.shard
-      offsets[i * 3 + 1] = record.offset
-      offsets[i * 3 + 2] = record.publisher
-      if (refusals.length > 0) (refusalsByAck ??= new Map()).set(i * 3, Uint32Array.from(refusals))
+      const ackStart = i * numbersPerAck
+      offsets[ackStart] = record.shard
+      offsets[ackStart + 1] = record.offset
+      offsets[ackStart + 2] = record.publisher
+      if (refusals.length > 0) {
+        refusalsByAck ??= new Map()
+        refusalsByAck.set(ackStart, Uint32Array.from(refusals))
+      }
 
       this.#limitHead(shard)
     })
@@ -379,7 +411,7 @@ export class WorkerShards {
     cuts.limitLateSamples(shard)
     // Unused series stay while a replay has yet to reach deletions that were already applied to the blocks
     if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
-      cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
+      cuts.removeUnused(shard, this.#isReplayingShard(shard.id), [...this.#deps.shards.values()])
   }
 }
 

@@ -48,6 +48,11 @@ import { ChangeLog } from '../../src/storage/shards/worker/change-log.ts'
 import { RecentSamples } from '../../src/storage/shards/worker/recent-samples.ts'
 import { WarmUp } from '../../src/storage/query/warm-up.ts'
 
+/** The `reservation` of a request that is not part of a query, and so has no memory reserved. */
+const noReservation = 0
+/** How much room the head gets at the start, relative to its stored series. Untouched memory costs nothing. */
+const seriesRoomFactor = 1.125
+
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
   const { disk, clock, random } = ports
@@ -57,7 +62,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   }
   const log = workerLogger(send, { worker: setup.worker })
 
-  const { onChange, onLosses } = labelChanges(setup, send)
+  // These callbacks invalidate the label lists that the main thread has cached
+  const { onChange, onLosses } = labelStampCallbacks(setup, send)
 
   // The head, which all shards of this worker share. A shard's manifest lists its blocks and its losses: the time
   // ranges in which it may lack samples.
@@ -66,13 +72,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const { chunks } = head
   const exemplars = new ExemplarRing(setup.exemplarsMax)
   const shards = new Map<number, Shard>()
-  const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) =>
-    openShards.grew(id),
-  )
+  // Requests an early snapshot when replaying a shard's log would take too long
+  const scheduleOptions = { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }
+  const schedule = new SnapshotSchedule(clock, scheduleOptions, (id) => openShards.noteLogGrew(id))
   const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
   loader.loadFirst()
-
   head.onLabels = onChange
+
   // The blocks. `scrub` verifies their checksums, and `damage` records bad ones as losses. `hinted` holds the records
   // that writers send directly while the log is unavailable.
   const jobs = new WorkerJobs(clock, setup.sliceMs)
@@ -91,8 +97,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   // The jobs that write files: tombstones, compactions, cuts (from the head to a block) and snapshots
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
-  // Only one worker writes tombstones to foreign blocks, which have series of all shards
-  const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
+  // Only one worker writes tombstones to foreign blocks, which have series of all shards. `passOn` sends it deletions
+  const passOn: BlockDeletionsDependencies['passOn'] = (list) => send({ kind: 'foreignDeletions', deletions: list })
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const memory = threadMemory(setup, ports, blocks)
@@ -116,10 +122,10 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send,
   })
 
-  // `openShards` applies records to the entries of `shards`, and decides when each is cut and saved
   const metrics = new MetricsRegistry()
   // Remembers which record brought each recent sample, so that queries can leave out unfinished appends
   const recent = new RecentSamples(head, clock, { isInHive })
+  // Applies records to the entries of `shards`, and decides when each is cut and saved
   const openShards = new WorkerShards({
     ...commonDeps,
     head,
@@ -210,19 +216,18 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     throw thrown
   }
 
-  /** @param state `busy` if a request runs further up the call stack. */
-  const receive = (message: ToWorker, state: 'busy' | 'idle'): void => {
+  /** @param threadState `busy` if a request runs further up the call stack. */
+  const receive = (message: ToWorker, threadState: 'busy' | 'idle'): void => {
     if (hasFailed) return
     noteWork('message', message.kind)
     // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
     memory.pool.setHeadBytes(setup.worker, headBytes(head))
     memory.limitCaches()
-    if (message.kind === 'request') dispatcher.take(message, state)
+    if (message.kind === 'request') dispatcher.take(message, threadState)
     else openShards.onMessage(message)
 
-    // A request with a reservation of memory belongs to a query
-    if (message.kind === 'request' && message.reservation !== 0) warmUp.noteQuery()
+    if (message.kind === 'request' && message.reservation !== noReservation) warmUp.noteQuery()
     if (message.kind === 'caughtUp' && !openShards.isReplaying) warmUp.start()
   }
   port.onMessage((message) => receive(message as ToWorker, 'idle'))
@@ -232,7 +237,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
  * The main thread may reuse a response with label names or values until this worker's stamp, a counter in shared
  * memory, changes. Both callbacks increase it.
  */
-function labelChanges(
+function labelStampCallbacks(
   setup: WorkerSetup,
   send: (message: FromWorker) => void,
 ): Readonly<{ onChange: () => void; onLosses: (losses: readonly Loss[]) => void }> {
@@ -248,12 +253,13 @@ function labelChanges(
 /** The memory of queries in this thread, from which its caches borrow. */
 function threadMemory(setup: WorkerSetup, ports: WorkerPorts, blocks: WorkerBlocks): ThreadMemory {
   // Without a shared pool, the memory of queries has no limit
-  const pool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
+  const poolSetup = setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1)
+  const pool = new MemoryPool(poolSetup)
+
   const { selections } = threadCaches
-  const loan = new CacheLoan(pool, { index: setup.worker, count: setup.workers ?? 1 }, [
-    blocks.borrower,
-    { cache: selections, ownBytes: selections.bytesMax, wantedBytes: usualBytes.selections },
-  ])
+  const selectionsBorrower = { cache: selections, ownBytes: selections.bytesMax, wantedBytes: usualBytes.selections }
+  const worker = { index: setup.worker, count: setup.workers ?? 1 }
+  const loan = new CacheLoan(pool, worker, [blocks.borrower, selectionsBorrower])
   return new ThreadMemory(pool, ports.collectGarbage, ports.bufferBytes, loan)
 }
 
@@ -270,7 +276,7 @@ function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manife
     disk,
     (shard) => `${shardDirectory(setup.dataDirectory, shard)}/chunks`,
     setup.residentBytesMax,
-    // Reports a failed write, or a damaged file, for which `lost` is the affected time range
+    // Reports a damaged file, for which `lost` is the affected time range, or else a failed write
     ({ lost, ...problem }) => {
       const { shard, path, why } = problem
       if (lost === undefined) return log.error(problem, 'cannot write full head chunks: they stay in memory')
@@ -286,24 +292,25 @@ function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manife
     chunkRangeMs: setup.chunkRangeMs,
     forgetsChunks: setup.forgetsChunks ?? false,
   })
+
   // The numbers of series and chunks that the snapshots will load
-  const room = snapshotSizes(disk, setup.dataDirectory, setup.shards)
-  // with room for new series: memory that is not touched costs nothing
-  head.reserve(Math.ceil(room.series * 1.125))
-  chunks.reserve(room.chunks)
+  const stored = snapshotSizes(disk, setup.dataDirectory, setup.shards)
+  head.reserve(Math.ceil(stored.series * seriesRoomFactor))
+  chunks.reserve(stored.chunks)
   return head
 }
 
+/** A logger that sends its lines to the main thread. */
 function workerLogger(send: (message: FromWorker) => void, fields: Readonly<Record<string, unknown>>): Logger {
-  const at =
+  const atLevel =
     (level: 'debug' | 'info' | 'warn' | 'error') =>
-    (more: Readonly<Record<string, unknown>>, message: string): void =>
-      send({ kind: 'log', level, fields: { ...fields, ...more }, message })
+    (extraFields: Readonly<Record<string, unknown>>, message: string): void =>
+      send({ kind: 'log', level, fields: { ...fields, ...extraFields }, message })
   return {
-    debug: at('debug'),
-    info: at('info'),
-    warn: at('warn'),
-    error: at('error'),
-    child: (more) => workerLogger(send, { ...fields, ...more }),
+    debug: atLevel('debug'),
+    info: atLevel('info'),
+    warn: atLevel('warn'),
+    error: atLevel('error'),
+    child: (extraFields) => workerLogger(send, { ...fields, ...extraFields }),
   }
 }

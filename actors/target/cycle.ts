@@ -1,145 +1,150 @@
 // The scrape loop of a target: it waits for a slot (a scheduled scrape time), scrapes, and repeats. It is not part of
 // the target's state machine, because transitions, timers and child actors for each scrape would be too expensive with
-// a hundred thousand targets. The machine (machine.ts) owns the loop, and is notified when the loop has stopped after
-// `leave`. The loop has then "rested".
+// a hundred thousand targets. The machine (machine.ts) owns the loop, and calls `leave` when the target is removed. The
+// loop then finishes its running scrape, stops, and reports that it has "rested".
 import type { Timer } from '../../src/core/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
 /** When a target is scraped: at `offsetMs + k * intervalMs` on every node. */
 export type Slots = Readonly<{ intervalMs: number; offsetMs: number }>
 
+type CycleOptions = Readonly<{
+  slots: Slots
+  timers: SlotTimers
+  /** Does one scrape. If it rejects, `onFailed` gets the error, and the cycle continues. */
+  scrape: (slotMs: number) => Promise<unknown>
+  /** Called once after `leave`, when no scrape is running. */
+  onRested: () => void
+  onFailed: (thrown: unknown) => void
+  /** The time since which no node has scraped the target. If a slot has passed since then, it is scraped at once. */
+  missedFromMs?: number
+}>
+
+/** Stands for a slot where there is none yet. It is earlier than every real slot. */
+export const noSlot = -Infinity
+
 export class ScrapeCycle {
   /** The slot that the cycle waits for or scrapes. */
-  slotMs = -Infinity
+  slotMs = noSlot
   /** The slot of the last scrape that has begun. */
-  scrapedMs = -Infinity
+  scrapedMs = noSlot
   /** Number of scrapes that have ended. */
   scrapes = 0
   readonly #timers: SlotTimers
   readonly #scrape: (slotMs: number) => Promise<unknown>
-  readonly #rested: () => void
-  readonly #failed: (thrown: unknown) => void
+  readonly #onRested: () => void
+  readonly #onFailed: (thrown: unknown) => void
   #slots: Slots
   #timer: Timer | null = null
   /** Callbacks for a scrape that was requested and has not begun. */
-  #asked: (() => void)[] | null = null
-  #scraping = false
+  #requestCallbacks: (() => void)[] | null = null
+  #isScraping = false
   /** Set by `leave` and cleared by `stay`. If it is set, the cycle rests after the running scrape. */
-  #left = false
+  #isLeaving = false
   /** Whether the cycle has ended for good. */
-  #stopped = false
+  #isStopped = false
 
-  /**
-   * Starts the cycle.
-   * @param missedFromMs the time since which no node has scraped the target. If a slot has passed since then, it is
-   * scraped at once.
-   * @param scrape does one scrape. If it rejects, `failed` gets the error, and the cycle continues.
-   * @param rested called once after `leave`, when no scrape is running.
-   */
-  constructor(
-    slots: Slots,
-    timers: SlotTimers,
-    scrape: (slotMs: number) => Promise<unknown>,
-    rested: () => void,
-    failed: (thrown: unknown) => void,
-    missedFromMs = Infinity,
-  ) {
+  /** Starts the cycle. */
+  constructor({ slots, timers, scrape, onRested, onFailed, missedFromMs = Infinity }: CycleOptions) {
     this.#slots = slots
     this.#timers = timers
     this.#scrape = scrape
-    this.#rested = rested
-    this.#failed = failed
+    this.#onRested = onRested
+    this.#onFailed = onFailed
+
     const latestMs = slotBefore(slots, timers.nowMs())
     if (latestMs > missedFromMs) this.#waitFor(latestMs)
-    else this.#wait()
+    else this.#waitForNextSlot()
   }
 
   /** Uses other slots from now on. A running scrape keeps its slot. */
   changeSlots(slots: Slots): void {
     this.#slots = slots
-    if (this.#scraping || this.#stopped) return
-    this.slotMs = -Infinity
-    this.#wait()
+    if (this.#isScraping || this.#isStopped) return
+    this.slotMs = noSlot
+    this.#waitForNextSlot()
   }
 
   /**
-   * Scrapes once now. If a scrape is running, another follows it, because it may predate the change that the user wants
-   * to see.
+   * Scrapes once now. If a scrape is running, another follows it, because the running one may predate the change that
+   * the user wants to see.
    */
   scrapeNow(done: () => void): void {
-    ;(this.#asked ??= []).push(done)
-    if (!this.#scraping) this.#beginNow()
+    this.#requestCallbacks ??= []
+    this.#requestCallbacks.push(done)
+    if (!this.#isScraping) this.#beginScrapeNow()
   }
 
   /** Starts no more scrapes. A running one is finished. */
   leave(): void {
-    this.#left = true
-    if (!this.#scraping) this.#rest()
+    this.#isLeaving = true
+    if (!this.#isScraping) this.#rest()
   }
 
   /** Cancels a `leave` that is waiting for a scrape. */
   stay(): void {
-    this.#left = false
+    this.#isLeaving = false
   }
 
-  /** Ends the cycle at once. `rested` is not called. */
+  /** Ends the cycle at once. `onRested` is not called. */
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
     this.#timer = null
-    for (const done of this.#asked?.splice(0) ?? []) done()
+    for (const done of this.#requestCallbacks?.splice(0) ?? []) done()
   }
 
-  #wait(): void {
+  #waitForNextSlot(): void {
     this.#waitFor(nextSlot(this.#slots, this.#timers.nowMs(), this.slotMs))
   }
 
   #waitFor(slotMs: number): void {
     this.slotMs = slotMs
     this.#timer?.cancel()
-    this.#timer = this.#timers.at(this.slotMs, this.#due)
+    this.#timer = this.#timers.at(this.slotMs, this.#onSlotDue)
   }
 
-  readonly #due = (): Promise<void> => {
+  readonly #onSlotDue = (): Promise<void> => {
     this.#timer = null
-    // If the timer came late by an interval or more, or the clock was set back meanwhile, the latest slot is scraped
     const latestMs = slotBefore(this.#slots, this.#timers.nowMs())
-    return this.#begin(
-      latestMs > this.slotMs || this.slotMs - latestMs > this.#slots.intervalMs ? latestMs : this.slotMs,
-    )
+    const hasNextSlotPassed = latestMs > this.slotMs
+    const wasClockSetBack = this.slotMs - latestMs > this.#slots.intervalMs
+    return this.#beginScrape(hasNextSlotPassed || wasClockSetBack ? latestMs : this.slotMs)
   }
 
-  #beginNow(): void {
+  #beginScrapeNow(): void {
     const nowMs = this.#timers.nowMs()
     // Two scrapes must not have the same time
-    void this.#begin(nowMs === this.slotMs ? nowMs + 1 : nowMs)
+    void this.#beginScrape(nowMs === this.slotMs ? nowMs + 1 : nowMs)
   }
 
   /** Resolves when the scrape is done. */
-  #begin(slotMs: number): Promise<void> {
+  #beginScrape(slotMs: number): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
-    this.slotMs = this.scrapedMs = slotMs
-    this.#scraping = true
+    this.slotMs = slotMs
+    this.scrapedMs = slotMs
+    this.#isScraping = true
+
     const scrape = this.#scrape(slotMs)
-    const asked = this.#asked
-    if (asked !== null) {
-      this.#asked = null
-      const notify = (): void => asked.forEach((done) => done())
+    const requestCallbacks = this.#requestCallbacks
+    if (requestCallbacks !== null) {
+      this.#requestCallbacks = null
+      const notify = (): void => requestCallbacks.forEach((done) => done())
       scrape.then(notify, notify)
     }
-    return scrape.then(this.#done, (thrown: unknown) => {
-      this.#failed(thrown)
-      this.#done()
+    return scrape.then(this.#onScrapeEnded, (thrown: unknown) => {
+      this.#onFailed(thrown)
+      this.#onScrapeEnded()
     })
   }
 
-  readonly #done = (): void => {
-    this.#scraping = false
+  readonly #onScrapeEnded = (): void => {
+    this.#isScraping = false
     this.scrapes++
-    if (this.#stopped) return
-    if (this.#left) this.#rest()
-    else if (this.#asked !== null) this.#beginNow()
+    if (this.#isStopped) return
+    if (this.#isLeaving) this.#rest()
+    else if (this.#requestCallbacks !== null) this.#beginScrapeNow()
     else this.#waitAfterScrape()
   }
 
@@ -150,14 +155,15 @@ export class ScrapeCycle {
   #waitAfterScrape(): void {
     const nowMs = this.#timers.nowMs()
     const latestMs = slotBefore(this.#slots, nowMs)
-    if (latestMs > this.slotMs && nowMs - latestMs < this.#slots.intervalMs / 2) this.#waitFor(latestMs)
-    else this.#wait()
+    const hasJustMissedSlot = latestMs > this.slotMs && nowMs - latestMs < this.#slots.intervalMs / 2
+    if (hasJustMissedSlot) this.#waitFor(latestMs)
+    else this.#waitForNextSlot()
   }
 
   #rest(): void {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     this.stop()
-    this.#rested()
+    this.#onRested()
   }
 }
 
@@ -171,6 +177,7 @@ export function slotBefore({ intervalMs, offsetMs }: Slots, nowMs: number): numb
  * ignored.
  */
 export function nextSlot(slots: Slots, nowMs: number, lastMs: number): number {
-  const next = slotBefore(slots, nowMs) + slots.intervalMs
-  return next <= lastMs && lastMs - next < slots.intervalMs ? next + slots.intervalMs : next
+  const nextMs = slotBefore(slots, nowMs) + slots.intervalMs
+  const wasAlreadyScraped = nextMs <= lastMs && lastMs - nextMs < slots.intervalMs
+  return wasAlreadyScraped ? nextMs + slots.intervalMs : nextMs
 }

@@ -1,7 +1,8 @@
 // The state machine for the life cycle of a scrape target, from its first scrape to the staleness markers after its
-// removal. A slot is a scheduled scrape time.
+// removal. A slot is a scheduled scrape time. The cycle (cycle.ts) is the target's scrape loop, which has "rested" when
+// it has stopped after the target's removal.
 import { assign, fromCallback, fromPromise, sendTo, setup, type AnyEventObject } from 'xstate'
-import { nextSlot, ScrapeCycle, type Slots } from './cycle.ts'
+import { nextSlot, noSlot, ScrapeCycle, type Slots } from './cycle.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
 /** The work of a target, which its machine starts at the right times. Both functions reject only because of bugs. */
@@ -24,17 +25,20 @@ export type TargetInput = Slots &
     graceMs?: number
   }>
 type Context = TargetInput & {
-  /**
-   * The last slot that the cycle scraped, once it has stopped. While the target is leaving, the first slot that is not
-   * scraped.
-   */
-  slotMs: number
+  /** While the target is leaving: the last slot that the cycle has scraped. */
+  lastScrapedMs: number
+  /** While the target is leaving: the first slot that is not scraped, which is the time of the staleness markers. */
+  staleAtMs: number
+  /** The number of scrapes of all cycles that have rested. */
   scrapes: number
 }
 
 /** Messages to the cycle of a target. It responds to `leave` with `rested`, unless `return` comes first. */
 export type CycleOrder =
-  { type: 'leave' } | { type: 'return' } | { type: 'slots'; slots: Slots } | { type: 'scrape'; done: () => void }
+  | { type: 'leave' }
+  | { type: 'return' }
+  | { type: 'slots'; slots: Slots }
+  | { type: 'scrape'; done: () => void }
 export type CycleRested = { type: 'rested'; slotMs: number; scrapes: number }
 type CycleFailed = { type: 'failed'; thrown: unknown }
 
@@ -46,7 +50,7 @@ type CycleFailed = { type: 'failed'; thrown: unknown }
  *   scraping ──scrape──▶ one additional scrape now
  *   scraping ──leave──▶ the cycle finishes its scrape ──rested──▶ leaving | released if the target was never scraped
  *                       (a `return` before `rested` cancels the `leave`)
- *   leaving ──up to 2.1 intervals + graceMs──▶ ending: writes staleness markers ──▶ released   (the target may still come back)
+ *   leaving ──up to 2.1 intervals + graceMs──▶ ending: writes staleness markers ──▶ released
  *   leaving ──return──▶ scraping, with the same series
  *   release ──▶ released (final), from any state: nothing more is written
  */
@@ -59,14 +63,14 @@ export const target = setup({
   actors: {
     cycle: fromCallback<AnyEventObject, TargetInput>(
       ({ input: { work, timers, missedFromMs, ...slots }, receive, sendBack }) => {
-        const cycle = new ScrapeCycle(
+        const cycle = new ScrapeCycle({
           slots,
           timers,
-          (slotMs) => work.scrape(slotMs),
-          () => sendBack({ type: 'rested', slotMs: cycle.scrapedMs, scrapes: cycle.scrapes }),
-          (thrown) => sendBack({ type: 'failed', thrown }),
+          scrape: (slotMs) => work.scrape(slotMs),
+          onRested: () => sendBack({ type: 'rested', slotMs: cycle.scrapedMs, scrapes: cycle.scrapes }),
+          onFailed: (thrown) => sendBack({ type: 'failed', thrown }),
           missedFromMs,
-        )
+        })
         receive((event) => {
           const order = event as CycleOrder
           if (order.type === 'leave') cycle.leave()
@@ -83,23 +87,26 @@ export const target = setup({
     fail: ({ event }) => {
       if (event.type === 'failed') throw event.thrown
     },
-    // Forwards the event to the cycle
-    pass: sendTo('cycle', ({ event }) => event),
-    pickSlot: assign({ slotMs: ({ context }) => nextSlot(context, context.timers.nowMs(), context.slotMs) }),
-    takeSlots: assign(({ event }) => (event.type === 'slots' ? event.slots : {})),
-    // Stores what the stopped cycle reports: its last slot, and its number of scrapes
-    keepRest: assign(({ context, event }) =>
-      event.type === 'rested' ? { slotMs: event.slotMs, scrapes: context.scrapes + event.scrapes } : {},
+    forwardToCycle: sendTo('cycle', ({ event }) => event),
+    chooseStaleTime: assign({
+      staleAtMs: ({ context }) => nextSlot(context, context.timers.nowMs(), context.lastScrapedMs),
+    }),
+    storeSlots: assign(({ event }) => (event.type === 'slots' ? event.slots : {})),
+    storeCycleResult: assign(({ context, event }) =>
+      event.type === 'rested' ? { lastScrapedMs: event.slotMs, scrapes: context.scrapes + event.scrapes } : {},
     ),
   },
   delays: {
     // The markers wait until the slot after the first unscraped one has passed, plus a tenth of an interval
-    untilGone: ({ context: { slotMs, timers, intervalMs, graceMs = 0 } }) =>
-      Math.max(0, slotMs + intervalMs * 1.1 + graceMs - timers.nowMs()),
+    untilGone: ({ context: { staleAtMs, timers, intervalMs, graceMs = 0 } }) =>
+      Math.max(0, staleAtMs + intervalMs * 1.1 + graceMs - timers.nowMs()),
+  },
+  guards: {
+    wasEverScraped: ({ context, event }) => event.type === 'rested' && (context.scrapes > 0 || event.scrapes > 0),
   },
 }).createMachine({
   id: 'target',
-  context: ({ input }) => ({ ...input, slotMs: -Infinity, scrapes: 0 }),
+  context: ({ input }) => ({ ...input, lastScrapedMs: noSlot, staleAtMs: noSlot, scrapes: 0 }),
   initial: 'scraping',
   on: {
     release: '.released',
@@ -121,33 +128,26 @@ export const target = setup({
       },
       on: {
         failed: { actions: 'fail' },
-        slots: { actions: ['takeSlots', 'pass'] },
-        leave: { actions: 'pass' },
-        return: { actions: 'pass' },
-        scrape: { actions: 'pass' },
-        rested: [
-          {
-            guard: ({ context, event }) => context.scrapes + event.scrapes > 0,
-            target: 'leaving',
-            actions: 'keepRest',
-          },
-          { target: 'released' },
-        ],
+        slots: { actions: ['storeSlots', 'forwardToCycle'] },
+        leave: { actions: 'forwardToCycle' },
+        return: { actions: 'forwardToCycle' },
+        scrape: { actions: 'forwardToCycle' },
+        rested: [{ guard: 'wasEverScraped', target: 'leaving', actions: 'storeCycleResult' }, { target: 'released' }],
       },
     },
     leaving: {
-      // Staleness markers get the time of the first slot that is not scraped
-      entry: 'pickSlot',
+      entry: 'chooseStaleTime',
       after: { untilGone: 'ending' },
       on: {
-        slots: { actions: 'takeSlots' },
-        return: { target: 'scraping', actions: assign({ slotMs: -Infinity, missedFromMs: Infinity }) },
+        slots: { actions: 'storeSlots' },
+        // A target that returns does not make up for the slots that have passed
+        return: { target: 'scraping', actions: assign({ missedFromMs: Infinity }) },
       },
     },
     ending: {
       invoke: {
         src: 'end',
-        input: ({ context: { work, slotMs } }) => ({ work, timeMs: slotMs }),
+        input: ({ context: { work, staleAtMs } }) => ({ work, timeMs: staleAtMs }),
         onDone: 'released',
         onError: 'released',
       },

@@ -9,7 +9,7 @@
 import type { Clock, Timer } from '../../src/core/ports/clock.ts'
 
 /** The possible spacings of slots, in milliseconds. Each divides a second. */
-const steps = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const
+const stepsMs = [500, 250, 200, 100, 50, 20, 10, 5, 2, 1] as const
 /** How many targets should share a slot. */
 const targetsPerSlot = 10
 /** An interval has at least this number of slots, so that targets with short intervals are distributed too. */
@@ -24,22 +24,28 @@ const clockSetMs = 250
 
 /** Calculates the spacing of slots from the scrape rates of all pools in a process. */
 export class SlotSteps {
-  readonly #perMs = new Map<object, number>()
+  readonly #scrapesPerMsByPool = new Map<object, number>()
 
-  /** Sets the scrapes per millisecond of a pool; 0 removes the pool. */
-  set(pool: object, perMs: number): void {
-    if (perMs > 0) this.#perMs.set(pool, perMs)
-    else this.#perMs.delete(pool)
+  setRate(pool: object, scrapesPerMs: number): void {
+    if (scrapesPerMs > 0) this.#scrapesPerMsByPool.set(pool, scrapesPerMs)
+    else this.remove(pool)
+  }
+
+  remove(pool: object): void {
+    this.#scrapesPerMsByPool.delete(pool)
   }
 
   /** The spacing of slots for targets that start now. */
   stepMs(intervalMs: number): number {
-    let perMs = 0
-    for (const each of this.#perMs.values()) perMs += each
+    let scrapesPerMs = 0
+    for (const poolRate of this.#scrapesPerMsByPool.values()) scrapesPerMs += poolRate
+
     // In a hive, no rates are set, because slots must be the same on all nodes
-    const most =
-      perMs > 0 ? Math.min(intervalMs / slotsPerInterval, targetsPerSlot / perMs) : intervalMs / slotsPerIntervalOfHive
-    return steps.find((step) => step <= most) ?? 1
+    const hasRates = scrapesPerMs > 0
+    const stepMsMax = hasRates
+      ? Math.min(intervalMs / slotsPerInterval, targetsPerSlot / scrapesPerMs)
+      : intervalMs / slotsPerIntervalOfHive
+    return stepsMs.find((stepMs) => stepMs <= stepMsMax) ?? 1
   }
 }
 
@@ -51,12 +57,12 @@ const taskWaitMsMax = 5
 /** Resolves when the task is done. Must neither throw nor reject. */
 type Task = () => Promise<unknown>
 /** The timer of one slot, with its tasks. `dueMs` is when it fires, on the monotonic clock. */
-type Shared = { readonly tasks: Set<Task>; readonly dueMs: number; readonly timer: Timer }
+type SharedTimer = { readonly tasks: Set<Task>; readonly dueMs: number; readonly timer: Timer }
 
 export class SlotTimers {
   readonly #clock: Clock
   /** By the wall time of the slot. */
-  readonly #waiting = new Map<number, Shared>()
+  readonly #timersBySlot = new Map<number, SharedTimer>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -73,52 +79,56 @@ export class SlotTimers {
   at(slotMs: number, task: Task): Timer {
     const delayMs = Math.max(0, slotMs - this.#clock.nowMs())
     const dueMs = this.#clock.monotonicMs() + delayMs
-    const known = this.#waiting.get(slotMs)
-    if (known === undefined) return this.#join(slotMs, this.#share(slotMs, delayMs, dueMs), task)
-    // If the wall clock has been set since the shared timer started, that timer is wrong for this task, which gets its
-    // own.
-    if (Math.abs(known.dueMs - dueMs) < clockSetMs) return this.#join(slotMs, known, task)
+    const existing = this.#timersBySlot.get(slotMs)
+    if (existing === undefined) return this.#addTask(slotMs, this.#startSharedTimer(slotMs, delayMs, dueMs), task)
+
+    // If the wall clock has been set since the shared timer started, that timer is wrong for this task, which gets a
+    // separate timer.
+    const isTimerValid = Math.abs(existing.dueMs - dueMs) < clockSetMs
+    if (isTimerValid) return this.#addTask(slotMs, existing, task)
     return this.#clock.after(delayMs, () => void task())
   }
 
-  #share(slotMs: number, delayMs: number, dueMs: number): Shared {
+  #startSharedTimer(slotMs: number, delayMs: number, dueMs: number): SharedTimer {
     const tasks = new Set<Task>()
     const timer = this.#clock.after(delayMs, () => {
-      this.#waiting.delete(slotMs)
-      this.#begin(tasks)
+      this.#timersBySlot.delete(slotMs)
+      this.#beginTasks(tasks)
     })
-    const made: Shared = { tasks, dueMs, timer }
-    this.#waiting.set(slotMs, made)
-    return made
+    const shared: SharedTimer = { tasks, dueMs, timer }
+    this.#timersBySlot.set(slotMs, shared)
+    return shared
   }
 
   /** Begins the first task, and the others after it. A task that is cancelled meanwhile is no longer in the set. */
-  #begin(tasks: Set<Task>): void {
-    for (const task of tasks) {
-      tasks.delete(task)
-      if (tasks.size === 0) return void task()
-      // The next task begins when this one ends or has taken too long, whichever is first
-      let isNext = true
-      const next = (): void => {
-        if (!isNext) return
-        isNext = false
-        late.cancel()
-        this.#begin(tasks)
-      }
-      const late = this.#clock.after(taskWaitMsMax, next)
-      return void task().then(next)
+  #beginTasks(tasks: Set<Task>): void {
+    const task = tasks.values().next().value
+    if (task === undefined) return
+    tasks.delete(task)
+    if (tasks.size === 0) return void task()
+
+    // The next task begins when this one ends or has taken too long, whichever is first
+    let hasNextBegun = false
+    const beginNext = (): void => {
+      if (hasNextBegun) return
+      hasNextBegun = true
+      timeout.cancel()
+      this.#beginTasks(tasks)
     }
+    const timeout = this.#clock.after(taskWaitMsMax, beginNext)
+    void task().then(beginNext)
   }
 
   /** Adds a task to a slot. Cancelling the last task also cancels the slot's timer. */
-  #join(slotMs: number, shared: Shared, task: Task): Timer {
+  #addTask(slotMs: number, shared: SharedTimer, task: Task): Timer {
     const { tasks, timer } = shared
     tasks.add(task)
     return {
       cancel: () => {
-        if (!tasks.delete(task) || tasks.size > 0) return
+        const wasWaiting = tasks.delete(task)
+        if (!wasWaiting || tasks.size > 0) return
         timer.cancel()
-        if (this.#waiting.get(slotMs) === shared) this.#waiting.delete(slotMs)
+        if (this.#timersBySlot.get(slotMs) === shared) this.#timersBySlot.delete(slotMs)
       },
     }
   }

@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Clock } from '../../src/core/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
-import { requestMany, requestOne, claims, noReply, type ReplyTarget } from './replies.ts'
+import { requestMany, requestOne, competingReplies, noReply, type ReplyTarget } from './replies.ts'
 import { Subjects, type Listener } from './subjects.ts'
 
 /** After this many deliveries, the bus yields to the event loop. */
@@ -17,64 +17,74 @@ type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
  * @param onHandlerError gets the errors of handlers for which no requester waits. By default they become uncaught
  * errors.
  */
-export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subject: string) => void = uncaught): Bus {
+export function embeddedBus(
+  clock: Clock,
+  onHandlerError: (thrown: unknown, subject: string) => void = throwUncaught,
+): Bus {
   const subjects = new Subjects<Handler>()
   let queue: Delivery[] = []
   // The index in `queue` of the next delivery
-  let head = 0
-  let scheduled = false
+  let nextIndex = 0
+  let isDrainScheduled = false
 
   const send = (subject: string, message: BusMessage, target: ReplyTarget): void => {
     subjects.audience(subject) // asserts that the subject is valid, while the sender is still on the stack
     queue.push({ subject, message, target })
-    if (scheduled) return
-    scheduled = true
+    if (isDrainScheduled) return
+    isDrainScheduled = true
     queueMicrotask(drain)
   }
+
   const drain = (): void => {
-    for (let left = deliveriesPerSlice; head < queue.length && left > 0; left--) deliver(queue[head++]!)
-    if (head === queue.length) {
+    for (let delivered = 0; delivered < deliveriesPerSlice && nextIndex < queue.length; delivered++) {
+      const delivery = queue[nextIndex]!
+      nextIndex++
+      deliver(delivery)
+    }
+
+    if (nextIndex === queue.length) {
       queue = []
-      head = 0
-      scheduled = false
+      nextIndex = 0
+      isDrainScheduled = false
       return
     }
-    if (head > queue.length / 2) {
-      queue = queue.slice(head)
-      head = 0
+    // Drop the delivered messages once they are most of the queue
+    if (nextIndex > queue.length / 2) {
+      queue = queue.slice(nextIndex)
+      nextIndex = 0
     }
     clock.after(0, drain) // lets sockets and timers run before the next slice
   }
+
   const deliver = ({ subject, message, target }: Delivery): void => {
     if (target !== noReply && !target.wanted) return // the request was cancelled while the message waited
+
     // Each plain subscriber gets the message, and the members of a queue group take turns
     const { plain, queues } = subjects.audience(subject)
     const receivers: Listener<Handler>[] = plain.slice()
-    for (const group of queues) receivers.push(group.members[group.turn++ % group.members.length]!)
-    if (receivers.length === 0)
-      return target.fail(
-        new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: nobody listens`, { subject }),
-      )
+    for (const group of queues) {
+      receivers.push(group.members[group.turn % group.members.length]!)
+      group.turn++
+    }
+    if (receivers.length === 0) return target.fail(unavailable(subject, 'nobody listens'))
+
     // A buffer can only be transferred to one receiver.
-    const given = receivers.length === 1 || message.transfer === undefined ? message : { body: message.body }
+    const mustDropTransfer = receivers.length > 1 && message.transfer !== undefined
+    const deliveredMessage = mustDropTransfer ? { body: message.body } : message
     // Each receiver of a request gets its own reply, and the first one that responds wins
-    const replies = target === noReply ? null : claims(target, receivers.length)
+    const replies = target === noReply ? null : competingReplies(target, receivers.length)
     receivers.forEach((receiver, i) => {
       const reply = replies === null ? noReply : replies[i]!
       try {
-        if (receiver.active) receiver.handler(given, reply)
-        else
-          reply.fail(
-            new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder has gone`, {
-              subject,
-            }),
-          )
+        if (receiver.isActive) receiver.handler(deliveredMessage, reply)
+        else reply.fail(unavailable(subject, 'the responder has gone'))
       } catch (thrown) {
         if (reply.wanted) reply.fail(thrown)
         else onHandlerError(thrown, subject)
       }
     })
   }
+
   const listen = (subject: string, handler: Handler, group: string | null): (() => void) => {
     const listener = subjects.add(subject, handler, group)
     return () => subjects.remove(listener)
@@ -91,7 +101,11 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
   }
 }
 
-function uncaught(thrown: unknown): void {
+function unavailable(subject: string, why: string): PromhiveError {
+  return new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: ${why}`, { subject })
+}
+
+function throwUncaught(thrown: unknown): void {
   queueMicrotask(() => {
     throw thrown
   })

@@ -39,16 +39,45 @@ import { crc32c } from '../../src/core/base/crc32c.ts'
 
 export const segmentHeadBytes = 24
 export const recordHeadBytes = 64
+/** 'PHRC' as a little-endian number. */
 export const recordMagic = 0x43524850
 export const kindRecord = 1
 export const kindTable = 2
 export const kindSnappy = 3
 export const kindZstd = 4
 export const tableShard = 0xffffffff
+/** 'PHLG' as a little-endian number. */
 export const segmentMagic = 0x474c4850
 /** Version of new segments, and the newest that can be read. */
 export const segmentVersion = 2
 export type SegmentVersion = 1 | 2
+
+/** Every record starts at a multiple of this many bytes. */
+export const recordAlignment = 8
+export const littleEndian = true
+
+/** The position of each field in a segment's header. The CRC covers all bytes before it. */
+const segmentField = { magic: 0, version: 4, number: 8, crc: 16 } as const
+/** The position of each field in a record's header. `headCrc` covers the rest of the header. */
+export const recordField = {
+  headCrc: 0,
+  magic: 4,
+  bodyBytes: 8,
+  bodyCrc: 12,
+  shard: 16,
+  kind: 20,
+  batch: 24,
+  publisher: 32,
+  sequence: 40,
+  offset: 48,
+  batchStart: 56,
+  position: 60,
+} as const
+
+/** A table starts with its number of rows, and has a row for each shard. */
+const tableHeadBytes = 8
+const tableRowBytes = 24
+const tableRowField = { shard: 0, first: 8, last: 16 } as const
 
 export type RecordHead = {
   bodyBytes: number
@@ -65,7 +94,8 @@ export type RecordHead = {
 
 /** Bytes of a record in the file, padding included. */
 export function recordBytes(bodyBytes: number): number {
-  return recordHeadBytes + ((bodyBytes + 7) & ~7)
+  const paddedBodyBytes = (bodyBytes + recordAlignment - 1) & ~(recordAlignment - 1)
+  return recordHeadBytes + paddedBodyBytes
 }
 
 export function segmentName(number: number): string {
@@ -74,17 +104,17 @@ export function segmentName(number: number): string {
 
 /** The number in a segment's file name; null for other files. */
 export function segmentNumber(name: string): number | null {
-  const match = /^(\d{8,})\.log$/.exec(name)
-  return match === null ? null : Number(match[1])
+  const [, digits] = /^(\d{8,})\.log$/.exec(name) ?? []
+  return digits === undefined ? null : Number(digits)
 }
 
 export function encodeSegmentHead(number: number, version: SegmentVersion): Uint8Array {
   const bytes = new Uint8Array(segmentHeadBytes)
   const view = new DataView(bytes.buffer)
-  view.setUint32(0, segmentMagic, true)
-  view.setUint32(4, version, true)
-  setU64(view, 8, number)
-  view.setUint32(16, crc32c(bytes, 0, 16), true)
+  view.setUint32(segmentField.magic, segmentMagic, littleEndian)
+  view.setUint32(segmentField.version, version, littleEndian)
+  setU64(view, segmentField.number, number)
+  view.setUint32(segmentField.crc, crc32c(bytes, 0, segmentField.crc), littleEndian)
   return bytes
 }
 
@@ -92,63 +122,72 @@ export function encodeSegmentHead(number: number, version: SegmentVersion): Uint
 export function checkSegmentHead(bytes: Uint8Array, number: number): string | null {
   if (bytes.length < segmentHeadBytes) return `file ends after ${bytes.length} bytes`
   const view = viewOf(bytes)
-  if (view.getUint32(0, true) !== segmentMagic) return `magic is 0x${view.getUint32(0, true).toString(16)}`
-  if (view.getUint32(16, true) !== crc32c(bytes, 0, 16)) return 'checksum of the segment head does not match'
-  if (segmentVersionOf(bytes) === null) return `version ${view.getUint32(4, true)} is not supported`
-  return getU64(view, 8) === number ? null : `segment number is ${getU64(view, 8)}`
+  const magic = view.getUint32(segmentField.magic, littleEndian)
+  const version = view.getUint32(segmentField.version, littleEndian)
+  const storedNumber = getU64(view, segmentField.number)
+  const crc = view.getUint32(segmentField.crc, littleEndian)
+
+  if (magic !== segmentMagic) return `magic is 0x${magic.toString(16)}`
+  if (crc !== crc32c(bytes, 0, segmentField.crc)) return 'checksum of the segment head does not match'
+  if (segmentVersionOf(bytes) === null) return `version ${version} is not supported`
+  return storedNumber === number ? null : `segment number is ${storedNumber}`
 }
 
 /** Null if the version is unknown. */
 export function segmentVersionOf(head: Uint8Array): SegmentVersion | null {
-  const version = head.length < segmentHeadBytes ? 0 : viewOf(head).getUint32(4, true)
+  if (head.length < segmentHeadBytes) return null
+  const version = viewOf(head).getUint32(segmentField.version, littleEndian)
   return version === 1 || version === 2 ? version : null
 }
 
-/** Writes the header at `at`; `bytes` and `view` are the same memory. */
-export function encodeRecordHead(bytes: Uint8Array, view: DataView, at: number, head: RecordHead): void {
-  assert(at % 8 === 0, 'record not aligned')
-  view.setUint32(at + 4, recordMagic, true)
-  view.setUint32(at + 8, head.bodyBytes, true)
-  view.setUint32(at + 12, head.bodyCrc, true)
-  view.setUint32(at + 16, head.shard, true)
-  view.setUint32(at + 20, head.kind, true)
-  setU64(view, at + 24, head.batch)
-  setU64(view, at + 32, head.publisher)
-  setU64(view, at + 40, head.sequence)
-  setU64(view, at + 48, head.offset)
-  view.setUint32(at + 56, head.batchStart, true)
-  view.setUint32(at + 60, head.position, true)
-  view.setUint32(at, crc32c(bytes, at + 4, at + recordHeadBytes), true)
+/** Writes the header at the index `start`; `bytes` and `view` are the same memory. */
+export function encodeRecordHead(bytes: Uint8Array, view: DataView, start: number, head: RecordHead): void {
+  assert(start % recordAlignment === 0, 'record not aligned')
+  view.setUint32(start + recordField.magic, recordMagic, littleEndian)
+  view.setUint32(start + recordField.bodyBytes, head.bodyBytes, littleEndian)
+  view.setUint32(start + recordField.bodyCrc, head.bodyCrc, littleEndian)
+  view.setUint32(start + recordField.shard, head.shard, littleEndian)
+  view.setUint32(start + recordField.kind, head.kind, littleEndian)
+  setU64(view, start + recordField.batch, head.batch)
+  setU64(view, start + recordField.publisher, head.publisher)
+  setU64(view, start + recordField.sequence, head.sequence)
+  setU64(view, start + recordField.offset, head.offset)
+  view.setUint32(start + recordField.batchStart, head.batchStart, littleEndian)
+  view.setUint32(start + recordField.position, head.position, littleEndian)
+  view.setUint32(
+    start + recordField.headCrc,
+    crc32c(bytes, start + recordField.magic, start + recordHeadBytes),
+    littleEndian,
+  )
 }
 
 /**
- * Decodes the header at index `at` of `bytes`, which are valid up to `end`. `position` is its position in the file.
+ * Decodes the header at index `start` of `bytes`, which are valid up to `end`. `position` is its position in the file.
  * Null if the header is incomplete, damaged, or names another position. Does not check the body.
  */
 export function decodeRecordHead(
   bytes: Uint8Array,
   view: DataView,
-  at: number,
+  start: number,
   end: number,
   position: number,
 ): RecordHead | null {
-  if (
-    at + recordHeadBytes > end ||
-    view.getUint32(at + 4, true) !== recordMagic ||
-    view.getUint32(at + 60, true) !== position
-  )
-    return null
-  if (view.getUint32(at, true) !== crc32c(bytes, at + 4, at + recordHeadBytes)) return null
+  if (start + recordHeadBytes > end) return null
+  if (view.getUint32(start + recordField.magic, littleEndian) !== recordMagic) return null
+  if (view.getUint32(start + recordField.position, littleEndian) !== position) return null
+  const headCrc = view.getUint32(start + recordField.headCrc, littleEndian)
+  if (headCrc !== crc32c(bytes, start + recordField.magic, start + recordHeadBytes)) return null
+
   return {
-    bodyBytes: view.getUint32(at + 8, true),
-    bodyCrc: view.getUint32(at + 12, true),
-    shard: view.getUint32(at + 16, true),
-    kind: view.getUint32(at + 20, true),
-    batch: getU64(view, at + 24),
-    publisher: getU64(view, at + 32),
-    sequence: getU64(view, at + 40),
-    offset: getU64(view, at + 48),
-    batchStart: view.getUint32(at + 56, true),
+    bodyBytes: view.getUint32(start + recordField.bodyBytes, littleEndian),
+    bodyCrc: view.getUint32(start + recordField.bodyCrc, littleEndian),
+    shard: view.getUint32(start + recordField.shard, littleEndian),
+    kind: view.getUint32(start + recordField.kind, littleEndian),
+    batch: getU64(view, start + recordField.batch),
+    publisher: getU64(view, start + recordField.publisher),
+    sequence: getU64(view, start + recordField.sequence),
+    offset: getU64(view, start + recordField.offset),
+    batchStart: view.getUint32(start + recordField.batchStart, littleEndian),
     position,
   }
 }
@@ -157,41 +196,49 @@ export function decodeRecordHead(
 export type TableRow = Readonly<{ shard: number; first: number; last: number }>
 
 export function encodeTable(rows: readonly TableRow[]): Uint8Array {
-  const bytes = new Uint8Array(8 + 24 * rows.length)
+  const bytes = new Uint8Array(tableHeadBytes + tableRowBytes * rows.length)
   const view = viewOf(bytes)
-  view.setUint32(0, rows.length, true)
+  view.setUint32(0, rows.length, littleEndian)
   rows.forEach((row, i) => {
-    view.setUint32(8 + 24 * i, row.shard, true)
-    setU64(view, 16 + 24 * i, row.first)
-    setU64(view, 24 + 24 * i, row.last)
+    const rowStart = tableHeadBytes + tableRowBytes * i
+    view.setUint32(rowStart + tableRowField.shard, row.shard, littleEndian)
+    setU64(view, rowStart + tableRowField.first, row.first)
+    setU64(view, rowStart + tableRowField.last, row.last)
   })
   return bytes
 }
 
 /** Null if the length is wrong although the checksum was correct. */
 export function decodeTable(bytes: Uint8Array): TableRow[] | null {
-  if (bytes.length < 8) return null
+  if (bytes.length < tableHeadBytes) return null
   const view = viewOf(bytes)
-  const count = view.getUint32(0, true)
-  if (bytes.length !== 8 + 24 * count) return null
-  return Array.from({ length: count }, (_, i) => ({
-    shard: view.getUint32(8 + 24 * i, true),
-    first: getU64(view, 16 + 24 * i),
-    last: getU64(view, 24 + 24 * i),
-  }))
+  const count = view.getUint32(0, littleEndian)
+  if (bytes.length !== tableHeadBytes + tableRowBytes * count) return null
+
+  return Array.from({ length: count }, (_, i) => {
+    const rowStart = tableHeadBytes + tableRowBytes * i
+    return {
+      shard: view.getUint32(rowStart + tableRowField.shard, littleEndian),
+      first: getU64(view, rowStart + tableRowField.first),
+      last: getU64(view, rowStart + tableRowField.last),
+    }
+  })
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-function setU64(view: DataView, at: number, value: number): void {
+function setU64(view: DataView, start: number, value: number): void {
   assert(Number.isSafeInteger(value) && value >= 0, `${value} does not fit the log`)
-  view.setUint32(at, value >>> 0, true)
-  // The high half: the value divided by 2 ** 32
-  view.setUint32(at + 4, Math.floor(value / 4294967296), true)
+  const lowHalf = value >>> 0
+  const highHalf = Math.floor(value / 2 ** 32)
+  view.setUint32(start, lowHalf, littleEndian)
+  view.setUint32(start + 4, highHalf, littleEndian)
 }
 
-function getU64(view: DataView, at: number): number {
-  return view.getUint32(at, true) + view.getUint32(at + 4, true) * 4294967296
+function getU64(view: DataView, start: number): number {
+  const lowHalf = view.getUint32(start, littleEndian)
+  const highHalf = view.getUint32(start + 4, littleEndian)
+  return lowHalf + highHalf * 2 ** 32
 }

@@ -16,29 +16,36 @@ export type Segment = {
   readonly lastWithin: Map<number, number>
 }
 
+const initialRunCapacity = 16
+
 export class Run {
   readonly segment: Segment
   /** The offset of the run's first record. */
   readonly first: number
   count = 0
-  positions = new Uint32Array(16)
+  positions = new Uint32Array(initialRunCapacity)
   /** The lengths of the records' bodies, without their headers. */
-  lengths = new Uint32Array(16)
+  lengths = new Uint32Array(initialRunCapacity)
   constructor(segment: Segment, first: number) {
     this.segment = segment
     this.first = first
   }
+  /** The offset after the run's last record. */
+  get end(): number {
+    return this.first + this.count
+  }
   push(position: number, length: number): void {
     if (this.count === this.positions.length) {
-      this.positions = grown(this.positions)
-      this.lengths = grown(this.lengths)
+      this.positions = doubled(this.positions)
+      this.lengths = doubled(this.lengths)
     }
     this.positions[this.count] = position
-    this.lengths[this.count++] = length
+    this.lengths[this.count] = length
+    this.count++
   }
 }
 
-function grown(array: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
+function doubled(array: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
   const larger = new Uint32Array(array.length * 2)
   larger.set(array)
   return larger
@@ -67,7 +74,7 @@ export class ShardIndex {
   add(segment: Segment, offset: number, position: number, length: number): void {
     assert(offset > this.last, `offset ${offset} behind ${this.last}`)
     let run = this.runs.at(-1)
-    if (run === undefined || run.segment !== segment || run.first + run.count !== offset) {
+    if (run === undefined || run.segment !== segment || run.end !== offset) {
       run = new Run(segment, offset)
       this.runs.push(run)
     }
@@ -76,8 +83,9 @@ export class ShardIndex {
     segment.lastWithin.set(this.#shard, offset)
   }
 
-  /** The run that holds the offset. */
+  /** The run that holds the offset; null if there is none. */
   find(offset: number): Run | null {
+    // Binary search for the last run that begins at or before the offset
     let low = 0
     let high = this.runs.length
     while (low < high) {
@@ -86,7 +94,7 @@ export class ShardIndex {
       else high = middle
     }
     const run = this.runs[low - 1]
-    return run !== undefined && offset < run.first + run.count ? run : null
+    return run !== undefined && offset < run.end ? run : null
   }
 
   /** Forgets the records of a segment that is removed; `base` is the first offset after them. */

@@ -2,7 +2,8 @@
 // (see log-format.ts). `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
 //
 // A batch is the records of one commit. Each segment begins with a table, which has the first and last offset of each
-// shard at that time. In a shard's index, `base` is the first offset whose segment still exists.
+// shard at that time. In a shard's index, `base` is the first offset whose segment still exists. The incomplete last
+// write that a crash leaves is called torn.
 import { crc32c } from '../../src/core/base/crc32c.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import type { Disk, DiskFile } from '../../src/core/ports/disk.ts'
@@ -21,7 +22,7 @@ import {
   type TableRow,
 } from './log-format.ts'
 import { ShardIndex, type Segment } from './log-index.ts'
-import { scanSegment } from './log-scan.ts'
+import { scanSegment, type ScanEvents } from './log-scan.ts'
 
 export type LogProgress = Readonly<{ firstSegment: number; lastSegment: number; currentSegment: number }>
 
@@ -52,10 +53,10 @@ export async function openLog(
     disk.syncDirectory(directory)
   }
   const opened = await indexSegments(disk, directory, numbers, { mode: 'append', pause, onProgress })
-  const last = opened.segments.at(-1)
-  if (last !== undefined && opened.tornBytes > 0) {
-    last.file.truncate(last.size)
-    last.file.syncNow()
+  const lastSegment = opened.segments.at(-1)
+  if (lastSegment !== undefined && opened.tornBytes > 0) {
+    lastSegment.file.truncate(lastSegment.size)
+    lastSegment.file.syncNow()
   }
   return opened
 }
@@ -98,15 +99,18 @@ async function indexSegments(
       const path = `${directory}/${segmentName(number)}`
       const file = disk.open(path, mode)
       const head = readAt(file, 0, segmentHeadBytes)
-      const wrong = checkSegmentHead(head, number)
-      const version = wrong === null ? segmentVersionOf(head) : null
+      const problem = checkSegmentHead(head, number)
+      const version = problem === null ? segmentVersionOf(head) : null
       const segment: Segment = { number, file, version, size: file.size(), lastWithin: new Map() }
       opened.segments.push(segment)
+
       // An unknown version is fatal, while other faults of the head only count as damage
-      if (wrong !== null && /version/.test(wrong))
-        throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${wrong}`, { path })
-      if (wrong !== null) opened.damage.push(`${path}: ${wrong}`)
-      await indexSegment(opened, segment, i === numbers.length - 1, pause)
+      if (problem !== null && /version/.test(problem))
+        throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${problem}`, { path })
+      if (problem !== null) opened.damage.push(`${path}: ${problem}`)
+
+      const isLastSegment = i === numbers.length - 1
+      await indexSegment(opened, segment, isLastSegment, pause)
     }
   } catch (thrown) {
     for (const { file } of opened.segments) file.close()
@@ -128,13 +132,16 @@ async function takeUnfinished(
   const unfinished: number[] = []
   while (numbers.length > 0) {
     const file = disk.open(`${directory}/${segmentName(numbers.at(-1)!)}`, 'read')
-    let finished = readTable(file) !== null
+    let isFinished = readTable(file) !== null
+    const noteRecord = (): void => {
+      isFinished = true
+    }
     try {
-      if (!finished) await scanSegment(file, { record: () => void (finished = true), hole: () => {} }, pause)
+      if (!isFinished) await scanSegment(file, { record: noteRecord, hole: () => {} }, pause)
     } finally {
       file.close()
     }
-    if (finished) break
+    if (isFinished) break
     unfinished.push(numbers.pop()!)
   }
   return unfinished
@@ -142,121 +149,137 @@ async function takeUnfinished(
 
 /** Null if the segment's table is missing or damaged. */
 function readTable(file: DiskFile): TableRow[] | null {
-  const headBytes = readAt(file, segmentHeadBytes, recordHeadBytes)
-  const head = decodeRecordHead(headBytes, viewOf(headBytes), 0, headBytes.length, segmentHeadBytes)
+  const tablePosition = segmentHeadBytes
+  const headBytes = readAt(file, tablePosition, recordHeadBytes)
+  const head = decodeRecordHead(headBytes, viewOf(headBytes), 0, headBytes.length, tablePosition)
   if (head === null || head.kind !== kindTable) return null
-  const body = readAt(file, segmentHeadBytes + recordHeadBytes, head.bodyBytes)
+
+  const body = readAt(file, tablePosition + recordHeadBytes, head.bodyBytes)
   if (body.length !== head.bodyBytes || crc32c(body) !== head.bodyCrc) return null
   return decodeTable(body)
 }
 
+/** Returns fewer bytes if the file ends earlier. */
 function readAt(file: DiskFile, position: number, count: number): Uint8Array {
   const bytes = new Uint8Array(Math.max(0, Math.min(count, file.size() - position)))
-  return bytes.subarray(0, file.read(bytes, position))
+  const readCount = file.read(bytes, position)
+  return bytes.subarray(0, readCount)
 }
 
+/** Returns a shard's index, which is created if it is missing. */
 export function shardIndex(shards: Map<number, ShardIndex>, shard: number): ShardIndex {
   let index = shards.get(shard)
-  if (index === undefined) shards.set(shard, (index = new ShardIndex(shard)))
+  if (index === undefined) {
+    index = new ShardIndex(shard)
+    shards.set(shard, index)
+  }
   return index
 }
 
-/** A record with a valid header, or a hole: invalid bytes from the position `hole` up to `end`. */
-type Found = { head: RecordHead; bodyGood: boolean } | { hole: number; end: number }
+/** A record with a valid header, or a hole: invalid bytes between two positions of the file. */
+type ScanItem =
+  | { kind: 'record'; head: RecordHead; isBodyIntact: boolean }
+  | { kind: 'hole'; start: number; end: number }
 
-/** Adds a segment's records to the index. In the `last` segment, an incomplete write at the end is left out. */
+/** Adds a segment's records to the index. In the last segment, an incomplete write at the end is left out. */
 async function indexSegment(
   opened: OpenedLog,
   segment: Segment,
-  last: boolean,
+  isLastSegment: boolean,
   pause: () => Promise<void>,
 ): Promise<void> {
   const { shards } = opened
   const table = readTable(segment.file)
-  const oldest = opened.segments.length === 1
+  const isOldestSegment = opened.segments.length === 1
   for (const row of table ?? []) {
     const index = shardIndex(shards, row.shard)
     index.trimmed = Math.max(index.trimmed, row.first)
-    if (oldest) index.base = row.last + 1
+    if (isOldestSegment) index.base = row.last + 1
     index.last = Math.max(index.last, row.last) // records that are missing in earlier segments are a gap
   }
-  const add = (head: RecordHead): void => {
+
+  // Without a table, it is unknown which offsets were removed with earlier segments. Each shard's log then begins at
+  // its first record
+  const isStartUnknown = isOldestSegment && table === null && segment.number > 1
+  const addRecord = (head: RecordHead): void => {
     opened.batch = Math.max(opened.batch, head.batch)
     if (head.kind === kindTable) return
     const index = shardIndex(shards, head.shard)
-    // Without a table, it is unknown which offsets were removed with earlier segments, so the log begins at this record
-    if (oldest && table === null && segment.number > 1 && index.last === 0) index.base = head.offset
+    const isFirstOfShard = index.last === 0
+    if (isStartUnknown && isFirstOfShard) index.base = head.offset
+
     if (head.offset <= index.last)
       opened.damage.push(`${segment.file.path}: offset ${head.offset} of shard ${head.shard} comes twice`)
     else index.add(segment, head.offset, head.position, head.bodyBytes)
   }
-  const damaged = (start: number, end: number): void =>
+  const noteHole = (start: number, end: number): void =>
     void opened.damage.push(`${segment.file.path}: ${end - start} bytes from ${start} on are no records`)
-  if (!last) {
-    await scanSegment(segment.file, { record: add, hole: damaged }, pause)
+  if (!isLastSegment) {
+    await scanSegment(segment.file, { record: addRecord, hole: noteHole }, pause)
     return
   }
-  const found: Found[] = []
-  await scanSegment(
-    segment.file,
-    {
-      record: (head) => void found.push({ head, bodyGood: true }),
-      hole: (hole, end) => void found.push({ hole, end }),
-    },
-    pause,
-  )
-  checkLastBatch(segment.file, found)
-  const torn = tornFrom(found)
-  for (const item of found.slice(0, torn)) {
-    if ('hole' in item) damaged(item.hole, item.end)
-    else add(item.head)
+
+  // The records of the last segment are indexed only once it is known where the torn write begins
+  const items: ScanItem[] = []
+  const collect: ScanEvents = {
+    record: (head) => void items.push({ kind: 'record', head, isBodyIntact: true }),
+    hole: (start, end) => void items.push({ kind: 'hole', start, end }),
   }
-  const cut = found[torn]
-  if (cut === undefined) return
+  await scanSegment(segment.file, collect, pause)
+  verifyLastBatch(segment.file, items)
+  const tornIndex = findTornIndex(items)
+  for (const item of items.slice(0, tornIndex)) {
+    if (item.kind === 'hole') noteHole(item.start, item.end)
+    else addRecord(item.head)
+  }
+
+  const firstTornItem = items[tornIndex]
+  if (firstTornItem === undefined) return
   // The batch numbers of the removed records are not reused, so that leftover bytes can never be mistaken for a later
   // batch.
-  for (const item of found.slice(torn)) if ('head' in item) opened.batch = Math.max(opened.batch, item.head.batch)
-  const size = 'hole' in cut ? cut.hole : cut.head.position
+  for (const item of items.slice(tornIndex))
+    if (item.kind === 'record') opened.batch = Math.max(opened.batch, item.head.batch)
+  const size = firstTornItem.kind === 'hole' ? firstTornItem.start : firstTornItem.head.position
   opened.tornBytes = segment.size - size
   segment.size = size
 }
 
-/** Checks the bodies of the last batch. Earlier batches were synced, and are checked when they are read. */
-function checkLastBatch(file: DiskFile, found: readonly Found[]): void {
-  // The number of the last batch; -1 until a header is found
-  let batch = -1
-  for (let i = found.length - 1; i >= 0; i--) {
-    const item = found[i]!
-    if ('hole' in item) continue
-    if (batch === -1) batch = item.head.batch
-    if (item.head.batch !== batch) return
+/** Sets `isBodyIntact` in the last batch. Earlier batches were synced, and are checked when they are read. */
+function verifyLastBatch(file: DiskFile, items: readonly ScanItem[]): void {
+  let lastBatch: number | null = null
+  for (let i = items.length - 1; i >= 0; i--) {
+    const item = items[i]!
+    if (item.kind === 'hole') continue
+    lastBatch ??= item.head.batch
+    if (item.head.batch !== lastBatch) return
+
     const body = readAt(file, item.head.position + recordHeadBytes, item.head.bodyBytes)
-    item.bodyGood = body.length === item.head.bodyBytes && crc32c(body) === item.head.bodyCrc
+    item.isBodyIntact = body.length === item.head.bodyBytes && crc32c(body) === item.head.bodyCrc
   }
 }
 
 /**
- * The index of the first invalid record or gap in an incomplete last batch; found.length if there is none. Invalid
+ * The index of the first invalid record or hole in an incomplete last batch; `items.length` if there is none. Invalid
  * bytes belong to an incomplete write only if no header of a later batch follows them.
  */
-function tornFrom(found: readonly Found[]): number {
-  let torn = found.length
-  // The number of the last batch, and its position in the file; -1 until a header is found
-  let lastBatch = -1
-  let lastBatchStart = Infinity
-  for (let i = found.length - 1; i >= 0; i--) {
-    const item = found[i]!
-    if ('head' in item) {
-      if (lastBatch === -1) {
-        lastBatch = item.head.batch
-        lastBatchStart = item.head.batchStart
-      }
-      if (item.bodyGood) continue
+function findTornIndex(items: readonly ScanItem[]): number {
+  let tornIndex = items.length
+  // The last valid header of the file; null until the backward search has reached it
+  let lastHead: RecordHead | null = null
+  for (let i = items.length - 1; i >= 0; i--) {
+    const item = items[i]!
+    if (item.kind === 'record') {
+      lastHead ??= item.head
+      if (item.isBodyIntact) continue
     }
-    const inLastBatch =
-      lastBatch === -1 || ('hole' in item ? item.hole >= lastBatchStart : item.head.batch === lastBatch)
-    if (!inLastBatch) break // these invalid bytes are damage, and so are all earlier ones
-    torn = i
+    // Invalid bytes before the last batch are damage, and so are all earlier ones
+    if (lastHead !== null && !isInBatchOf(lastHead, item)) break
+    tornIndex = i
   }
-  return torn
+  return tornIndex
+}
+
+/** Whether an item belongs to the batch of a record. The item must not come after that record in the file. */
+function isInBatchOf({ batch, batchStart }: RecordHead, item: ScanItem): boolean {
+  return item.kind === 'hole' ? item.start >= batchStart : item.head.batch === batch
 }

@@ -17,21 +17,24 @@ export type PackedRecord = Readonly<{ kind: number; body: Uint8Array }>
 
 /** With fewer bytes of series names than this, compression is not worth its time. */
 const nameBytesMin = 4096
-const fastest = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
+const fastestZstd = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
 /** Compresses a record for the log, unless that would not make it smaller. */
 export function packRecord(record: Uint8Array, compression: LogCompression): PackedRecord {
+  const compressed = compress(record, compression)
+  const isSmaller = compressed !== null && compressed.body.length < record.length
+  return isSmaller ? compressed : { kind: kindRecord, body: record }
+}
+
+/** Null if the record is not to be compressed. */
+function compress(record: Uint8Array, compression: LogCompression): PackedRecord | null {
   if (compression === 'none') {
     // Announcements are the part of a record that has the labels of new series
-    if (announcementBytesOf(record) >= nameBytesMin) {
-      const body = zstdCompressSync(record, fastest)
-      if (body.length < record.length) return { kind: kindZstd, body }
-    }
-  } else {
-    const body = compression === 'snappy' ? encodeSnappy(record) : zstdCompressSync(record)
-    if (body.length < record.length) return { kind: compression === 'snappy' ? kindSnappy : kindZstd, body }
+    const hasManyNames = announcementBytesOf(record) >= nameBytesMin
+    return hasManyNames ? { kind: kindZstd, body: zstdCompressSync(record, fastestZstd) } : null
   }
-  return { kind: kindRecord, body: record }
+  if (compression === 'snappy') return { kind: kindSnappy, body: encodeSnappy(record) }
+  return { kind: kindZstd, body: zstdCompressSync(record) }
 }
 
 /** Returns the decompressed record, or a description of what is wrong with its body. */

@@ -3,7 +3,10 @@
 import type { DiskFile } from '../../src/core/ports/disk.ts'
 import {
   decodeRecordHead,
+  littleEndian,
+  recordAlignment,
   recordBytes,
+  recordField,
   recordHeadBytes,
   recordMagic,
   segmentHeadBytes,
@@ -11,10 +14,13 @@ import {
   type RecordHead,
 } from './log-format.ts'
 
-const windowBytesMin = 4 << 10
-const windowBytesMax = 1 << 20
+/** The smallest and the largest size of one read. */
+const windowBytesMin = 4 * 1024
+const windowBytesMax = 1024 * 1024
+const windowGrowthFactor = 4
+const pauseEveryBytes = 4 * windowBytesMax
 /** Reading across a body of this size is cheaper than a separate read. */
-const skippedBytesMax = 64 << 10
+const skippedBytesMax = 64 * 1024
 
 export type ScanEvents = Readonly<{
   /** Called for each record with an undamaged header. Its body is not read. */
@@ -31,21 +37,21 @@ export async function scanSegment(file: DiskFile, events: ScanEvents, pause: () 
   const end = file.size()
   const window = new Window(file, end)
   let position = segmentHeadBytes
-  let pausedAt = 0
+  let readBytesAtPause = 0
   while (position < end) {
     const head = window.head(position)
     if (head === null || position + recordBytes(head.bodyBytes) > end) {
-      // Records start at multiples of 8
-      const next = window.nextHead(position + 8)
+      const next = window.nextHead(position + recordAlignment)
       events.hole(position, next)
       position = next
       continue
     }
+
     const size = recordBytes(head.bodyBytes)
     events.record(head)
     position += size
-    if (window.readBytes - pausedAt > windowBytesMax * 4) {
-      pausedAt = window.readBytes
+    if (window.readBytes - readBytesAtPause > pauseEveryBytes) {
+      readBytesAtPause = window.readBytes
       await pause()
     }
   }
@@ -60,7 +66,7 @@ class Window {
   /** The position in the file of the buffer's first byte. */
   #start = 0
   /** The number of valid bytes in the buffer. */
-  #filled = 0
+  #filledBytes = 0
   /** The size of a read, which grows while reads are close together. */
   #bytesPerRead = windowBytesMin
   /** The total of all reads so far. */
@@ -75,19 +81,22 @@ class Window {
   }
 
   /** Makes [position, position + count) available, unless the file is shorter. count ≤ windowBytesMax. */
-  #hold(position: number, count: number): void {
-    if (position >= this.#start && position + count <= this.#start + this.#filled) return
-    const near = position >= this.#start && position <= this.#start + this.#filled + skippedBytesMax
-    this.#bytesPerRead = near ? Math.min(this.#bytesPerRead * 4, windowBytesMax) : windowBytesMin
+  #load(position: number, count: number): void {
+    const bufferEnd = this.#start + this.#filledBytes
+    const isBuffered = position >= this.#start && position + count <= bufferEnd
+    if (isBuffered) return
+
+    const isNear = position >= this.#start && position <= bufferEnd + skippedBytesMax
+    this.#bytesPerRead = isNear ? Math.min(this.#bytesPerRead * windowGrowthFactor, windowBytesMax) : windowBytesMin
     const length = Math.min(Math.max(this.#bytesPerRead, count), this.#end - position)
-    this.#filled = length <= 0 ? 0 : this.#file.read(this.#bytes.subarray(0, length), position)
+    this.#filledBytes = length <= 0 ? 0 : this.#file.read(this.#bytes.subarray(0, length), position)
     this.#start = position
-    this.readBytes += this.#filled
+    this.readBytes += this.#filledBytes
   }
 
   head(position: number): RecordHead | null {
-    this.#hold(position, recordHeadBytes)
-    return decodeRecordHead(this.#bytes, this.#view, position - this.#start, this.#filled, position)
+    this.#load(position, recordHeadBytes)
+    return decodeRecordHead(this.#bytes, this.#view, position - this.#start, this.#filledBytes, position)
   }
 
   /**
@@ -95,12 +104,13 @@ class Window {
    * the file.
    */
   nextHead(position: number): number {
-    for (let at = position; at + recordHeadBytes <= this.#end; at += 8) {
-      this.#hold(at, recordHeadBytes)
-      if (this.#filled < recordHeadBytes) break
-      if (this.#view.getUint32(at - this.#start + 4, true) !== recordMagic) continue
-      const head = this.head(at)
-      if (head !== null && at + recordBytes(head.bodyBytes) <= this.#end) return at
+    for (let candidate = position; candidate + recordHeadBytes <= this.#end; candidate += recordAlignment) {
+      this.#load(candidate, recordHeadBytes)
+      if (this.#filledBytes < recordHeadBytes) break
+      const magic = this.#view.getUint32(candidate - this.#start + recordField.magic, littleEndian)
+      if (magic !== recordMagic) continue
+      const head = this.head(candidate)
+      if (head !== null && candidate + recordBytes(head.bodyBytes) <= this.#end) return candidate
     }
     return this.#end
   }

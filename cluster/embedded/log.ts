@@ -24,6 +24,7 @@ import {
   encodeSegmentHead,
   encodeTable,
   kindTable,
+  recordAlignment,
   recordBytes,
   recordHeadBytes,
   segmentHeadBytes,
@@ -32,7 +33,7 @@ import {
   tableShard,
 } from './log-format.ts'
 import type { Segment, ShardIndex } from './log-index.ts'
-import { openLog, shardIndex, type LogProgress } from './log-open.ts'
+import { openLog, shardIndex, type LogProgress, type OpenedLog } from './log-open.ts'
 import { packRecord, type LogCompression } from './log-packing.ts'
 import { LogReader } from './log-read.ts'
 
@@ -76,18 +77,19 @@ export interface EmbeddedLog extends Log, LogFiles {
 }
 
 /** Limits of one commit; the record that crosses a limit still belongs to it. */
-const batchBytesMax = 8 << 20
+const batchBytesMax = 8 * 1024 * 1024
 const batchRecordsMax = 4096
 /**
  * Appends are rejected while more bytes than this are queued. A publisher has only one append per shard in flight, so
  * only a bug or a hanging disk can reach the limit.
  */
-const queuedBytesMax = 256 << 20
+const queuedBytesMax = 256 * 1024 * 1024
 /** Records up to this size are copied into one buffer with their headers; larger ones are written without copying. */
-const copiedBytesMax = 8 << 10
+const copiedBytesMax = 8 * 1024
+const initialStagingBytes = 256 * 1024
 
 /** An append that waits for its commit. */
-type Waiting = {
+type PendingAppend = {
   shard: number
   record: Uint8Array
   /** The bytes that are written for the record, and their kind in the record's head. */
@@ -101,9 +103,9 @@ type Waiting = {
 
 type Follower = {
   /** The offset of the next record for the handler. */
-  next: number
+  nextOffset: number
   /** Whether it has read all stored records, and now gets new ones directly. */
-  live: boolean
+  isLive: boolean
   handler: (record: LogRecord) => void
   failed: (why: LogReadFailure) => void
 }
@@ -131,28 +133,28 @@ class DiskLog implements EmbeddedLog {
   readonly #reader: LogReader
   readonly #pause: () => Promise<void>
   /** The number of the last batch. */
-  #batch: number
-  #queue: Waiting[] = []
+  #lastBatch: number
+  #queue: PendingAppend[] = []
   #queuedBytes = 0
   #committing: Promise<void> | null = null
   /** Set while `beginSegment` waits for the running commit. */
-  #beginning: PromiseWithResolvers<void> | null = null
+  #segmentRequest: PromiseWithResolvers<void> | null = null
   /** Segments are removed one after the other. */
   #trimming: Promise<void> = Promise.resolve()
   /** Set while the bytes of a failed batch are still in the file. Nothing is written until they have been truncated. */
-  #unrepaired = false
-  #closed = false
+  #needsRepair = false
+  #isClosed = false
   /** A buffer that is reused for the headers and small records of each batch. */
-  #staging = new Uint8Array(256 << 10)
+  #staging = new Uint8Array(initialStagingBytes)
   #stagingView = new DataView(this.#staging.buffer)
 
-  constructor(options: EmbeddedLogOptions, opened: Awaited<ReturnType<typeof openLog>>, pause: () => Promise<void>) {
+  constructor(options: EmbeddedLogOptions, opened: OpenedLog, pause: () => Promise<void>) {
     this.#options = options
     this.#segmentBytes = options.segmentBytes ?? limits.walSegmentBytes
     this.#compression = options.compression ?? 'none'
     this.#segments = opened.segments
     this.#shards = opened.shards
-    this.#batch = opened.batch
+    this.#lastBatch = opened.batch
     this.damage = opened.damage
     this.tornBytes = opened.tornBytes
     this.#pause = pause
@@ -167,9 +169,10 @@ class DiskLog implements EmbeddedLog {
     assert(Number.isInteger(shard) && shard >= 0 && shard < tableShard, `shard ${shard}`)
     if (record.length > limits.walRecordBytesMax)
       return Promise.resolve({ kind: 'tooBig', bytesMax: limits.walRecordBytesMax })
-    if (this.#closed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
+    if (this.#isClosed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
     if (this.#queuedBytes > queuedBytesMax)
       return Promise.resolve({ kind: 'unavailable', why: `${this.#queuedBytes} bytes are waiting for the disk` })
+
     return new Promise((resolve) => {
       const { body, kind } = packRecord(record, this.#compression)
       this.savedBytes += record.length - body.length
@@ -190,10 +193,10 @@ class DiskLog implements EmbeddedLog {
   }
 
   beginSegment(): Promise<void> {
-    if (this.#closed) return Promise.resolve()
-    this.#beginning ??= Promise.withResolvers()
+    if (this.#isClosed) return Promise.resolve()
+    this.#segmentRequest ??= Promise.withResolvers()
     this.#committing ??= Promise.resolve().then(() => this.#commitAll())
-    return this.#beginning.promise
+    return this.#segmentRequest.promise
   }
 
   read(shard: number, from: number): AsyncIterable<LogRecord> {
@@ -218,15 +221,18 @@ class DiskLog implements EmbeddedLog {
     failed: (why: LogReadFailure) => void,
     room?: () => Promise<void>,
   ): () => void {
-    const follower: Follower = { next: from, live: false, handler, failed }
-    let followers = this.#followers.get(shard)
-    if (followers === undefined) this.#followers.set(shard, (followers = new Set()))
+    const follower: Follower = { nextOffset: from, isLive: false, handler, failed }
+    const followers = this.#followers.get(shard) ?? new Set<Follower>()
+    this.#followers.set(shard, followers)
     followers.add(follower)
     void this.#catchUp(shard, follower, followers, room)
     return () => void followers.delete(follower)
   }
 
-  /** Feeds a follower from the disk until it has caught up. From then on, `#publish` passes it each new record. */
+  /**
+   * Feeds a follower from the disk until it has caught up. From then on, `#publish` passes it each new record.
+   * @param room resolves when the follower can take more records.
+   */
   async #catchUp(
     shard: number,
     follower: Follower,
@@ -234,16 +240,16 @@ class DiskLog implements EmbeddedLog {
     room?: () => Promise<void>,
   ): Promise<void> {
     await room?.()
-    while (followers.has(follower) && !this.#closed) {
+    while (followers.has(follower) && !this.#isClosed) {
       const end = this.end(shard)
-      if (follower.next === end + 1) {
-        follower.live = true
+      if (follower.nextOffset === end + 1) {
+        follower.isLive = true
         return
       }
       const span =
-        follower.next > end
+        follower.nextOffset > end
           ? ({ failure: { kind: 'regressed', last: end } } as const)
-          : this.#reader.span(shard, follower.next, end)
+          : this.#reader.span(shard, follower.nextOffset, end)
       if ('failure' in span) {
         followers.delete(follower)
         follower.failed(span.failure)
@@ -251,7 +257,7 @@ class DiskLog implements EmbeddedLog {
       }
       for (const record of span.records) {
         if (!followers.has(follower)) return
-        follower.next++
+        follower.nextOffset++
         follower.handler(record)
       }
       await this.#pause()
@@ -278,7 +284,7 @@ class DiskLog implements EmbeddedLog {
 
   async #dropTrimmed(): Promise<void> {
     const { disk, directory } = this.#options
-    while (this.#segments.length > 1 && this.#trimmedAway(this.#segments[0]!)) {
+    while (this.#segments.length > 1 && this.#isFullyTrimmed(this.#segments[0]!)) {
       const segment = this.#segments[0]!
       disk.remove(`${directory}/${segmentName(segment.number)}`)
       this.#segments.shift()
@@ -290,22 +296,23 @@ class DiskLog implements EmbeddedLog {
     }
   }
 
-  #trimmedAway(segment: Segment): boolean {
+  #isFullyTrimmed(segment: Segment): boolean {
     // `lastWithin` has each shard's last offset in the segment
     for (const [shard, last] of segment.lastWithin) if (this.#shards.get(shard)!.trimmed <= last) return false
     return true
   }
 
   bytesAfter(offsets: readonly number[]): number {
-    const isNeeded = ([shard, last]: readonly [number, number]): boolean =>
-      last > (offsets[shard] ?? 0) && last >= this.#shards.get(shard)!.trimmed
-    const first = this.#segments.findIndex(({ lastWithin }) => lastWithin.entries().some(isNeeded))
+    const isNeeded = ([shard, lastOffset]: readonly [number, number]): boolean =>
+      lastOffset > (offsets[shard] ?? 0) && lastOffset >= this.#shards.get(shard)!.trimmed
+    const firstNeeded = this.#segments.findIndex(({ lastWithin }) => lastWithin.entries().some(isNeeded))
     // The last segment always stays
-    return this.#segments.slice(first < 0 ? -1 : first).reduce((sum, { size }) => sum + size, 0)
+    const remaining = firstNeeded < 0 ? this.#segments.slice(-1) : this.#segments.slice(firstNeeded)
+    return remaining.reduce((sum, { size }) => sum + size, 0)
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     await this.#committing
     await this.#trimming
     for (const followers of this.#followers.values()) followers.clear()
@@ -319,65 +326,81 @@ class DiskLog implements EmbeddedLog {
   }
 
   async #commitAll(): Promise<void> {
-    while (this.#queue.length > 0 || this.#beginning !== null) {
-      if (this.#beginning !== null) {
-        await this.#beginEarly().then(this.#beginning.resolve, this.#beginning.reject)
-        this.#beginning = null
+    while (this.#queue.length > 0 || this.#segmentRequest !== null) {
+      if (this.#segmentRequest !== null) {
+        await this.#createSegmentEarly().then(this.#segmentRequest.resolve, this.#segmentRequest.reject)
+        this.#segmentRequest = null
         continue
       }
 
-      let bytes = 0
-      let count = 0
-      while (count < this.#queue.length && count < batchRecordsMax && bytes < batchBytesMax)
-        bytes += this.#queue[count++]!.record.length
-      const batch = this.#queue.splice(0, count)
-      this.#queuedBytes -= bytes
-      const startMs = this.#options.nowMs?.() ?? 0
-      const outcome = await this.#commit(batch)
-      if (outcome !== null) for (const item of batch) item.resolve(outcome)
-      else if (this.#options.onCommit !== undefined)
-        this.#options.onCommit((this.#options.nowMs?.() ?? 0) - startMs, count)
+      const batch = this.#takeBatch()
+      const startMs = this.#nowMs()
+      const failure = await this.#commit(batch)
+      if (failure === null) this.#options.onCommit?.(this.#nowMs() - startMs, batch.length)
+      else for (const item of batch) item.resolve(failure)
     }
     this.#committing = null
   }
 
+  #nowMs(): number {
+    return this.#options.nowMs?.() ?? 0
+  }
+
+  /** Removes the appends of the next commit from the queue. */
+  #takeBatch(): PendingAppend[] {
+    const countMax = Math.min(this.#queue.length, batchRecordsMax)
+    let bytes = 0
+    let count = 0
+    for (; count < countMax && bytes < batchBytesMax; count++) bytes += this.#queue[count]!.record.length
+    this.#queuedBytes -= bytes
+    return this.#queue.splice(0, count)
+  }
+
   /**
-   * Writes a batch. Returns null if it is durable and its appends have been resolved, or else the outcome for all of
-   * them.
+   * Writes a batch. Returns null if it is durable and its appends have been resolved, or else the failure with which
+   * the caller must resolve all of them.
    */
-  async #commit(batch: readonly Waiting[]): Promise<AppendOutcome | null> {
+  async #commit(batch: readonly PendingAppend[]): Promise<AppendOutcome | null> {
     try {
-      if (this.#unrepaired) await this.#repair()
+      if (this.#needsRepair) await this.#repair()
       const bytes = batch.reduce((sum, item) => sum + recordBytes(item.body.length), 0)
       let segment = this.#segments.at(-1)
-      const isFull = segment !== undefined && segment.size + bytes > this.#segmentBytes && segment.lastWithin.size > 0
-      if (segment === undefined || isFull || segment.version !== segmentVersion) segment = await this.#begin()
-      const placed = this.#place(batch, segment)
+      if (segment === undefined || !this.#canTake(segment, bytes)) segment = await this.#createSegment()
+
+      const encoded = this.#encodeBatch(batch, segment)
       try {
-        await segment.file.writeSynced(placed.parts, segment.size)
+        await segment.file.writeSynced(encoded.parts, segment.size)
       } catch (thrown) {
         this.failedWrites++
-        this.#unrepaired = true
+        this.#needsRepair = true
         try {
           await this.#repair()
-        } catch (again) {
-          return { kind: 'ambiguous', why: `${messageOf(thrown)}; ${messageOf(again)}` }
+        } catch (repairError) {
+          return { kind: 'ambiguous', why: `${messageOf(thrown)}; ${messageOf(repairError)}` }
         }
         throw thrown
       }
-      this.#publish(batch, segment, placed.offsets)
-      segment.size += placed.bytes
+
+      this.#publish(batch, segment, encoded.offsets)
+      segment.size += encoded.bytes
       return null
     } catch (thrown) {
-      const full = thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
-      return { kind: full ? 'full' : 'unavailable', why: messageOf(thrown) }
+      const isDiskFull = thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
+      return { kind: isDiskFull ? 'full' : 'unavailable', why: messageOf(thrown) }
     }
   }
 
-  /** Begins a new segment although the last one is not full, unless that has no record. */
-  async #beginEarly(): Promise<void> {
-    if (this.#unrepaired) await this.#repair()
-    if ((this.#segments.at(-1)?.lastWithin.size ?? 0) > 0) await this.#begin()
+  /** Whether a batch can be appended to a segment. A segment without records takes a batch of any size. */
+  #canTake(segment: Segment, batchBytes: number): boolean {
+    const isFull = segment.size + batchBytes > this.#segmentBytes && hasRecords(segment)
+    return !isFull && segment.version === segmentVersion
+  }
+
+  /** Begins a new segment although the last one is not full, unless the last one has no record. */
+  async #createSegmentEarly(): Promise<void> {
+    if (this.#needsRepair) await this.#repair()
+    const lastSegment = this.#segments.at(-1)
+    if (lastSegment !== undefined && hasRecords(lastSegment)) await this.#createSegment()
   }
 
   /** Removes the bytes that a failed batch may have left. Throws if this fails. */
@@ -385,34 +408,37 @@ class DiskLog implements EmbeddedLog {
     const segment = this.#segments.at(-1)!
     segment.file.truncate(segment.size)
     await segment.file.sync()
-    this.#unrepaired = false
+    this.#needsRepair = false
   }
 
   /**
    * Creates a new segment. Its header, its table of each shard's first and last offset, and its directory entry are
    * synced before the first record is written, asynchronously, so that a slow disk delays only the log.
    */
-  async #begin(): Promise<Segment> {
+  async #createSegment(): Promise<Segment> {
     const { disk, directory } = this.#options
     const number = (this.#segments.at(-1)?.number ?? 0) + 1
     const path = `${directory}/${segmentName(number)}`
+
     const rows = Array.from(this.#shards, ([shard, index]) => ({ shard, first: index.first, last: index.last }))
     const table = encodeTable(rows)
     const bytes = new Uint8Array(segmentHeadBytes + recordBytes(table.length))
     bytes.set(encodeSegmentHead(number, segmentVersion))
     bytes.set(table, segmentHeadBytes + recordHeadBytes)
+    this.#lastBatch++
     encodeRecordHead(bytes, new DataView(bytes.buffer), segmentHeadBytes, {
       bodyBytes: table.length,
       bodyCrc: crc32c(table),
       shard: tableShard,
       kind: kindTable,
-      batch: ++this.#batch,
+      batch: this.#lastBatch,
       publisher: 0,
       sequence: 0,
       offset: 0,
       batchStart: segmentHeadBytes,
       position: segmentHeadBytes,
     })
+
     // Somebody may have deleted the log while it was open
     makeDurableDirectory(disk, directory)
     const file = disk.open(path, 'create')
@@ -430,77 +456,81 @@ class DiskLog implements EmbeddedLog {
       }
       throw thrown
     }
-    const segment: Segment = {
-      number,
-      file,
-      version: segmentVersion,
-      size: bytes.length,
-      lastWithin: new Map(),
-    }
+
+    const segment: Segment = { number, file, version: segmentVersion, size: bytes.length, lastWithin: new Map() }
     this.#segments.push(segment)
     return segment
   }
 
+  /** Makes the staging buffer large enough for a batch. Of a large record, it holds only the header and the padding. */
+  #growStaging(batch: readonly PendingAppend[]): void {
+    let neededBytes = 0
+    for (const { body } of batch)
+      neededBytes += body.length > copiedBytesMax ? recordHeadBytes + recordAlignment : recordBytes(body.length)
+    if (neededBytes <= this.#staging.length) return
+    this.#staging = new Uint8Array(neededBytes * 2)
+    this.#stagingView = new DataView(this.#staging.buffer)
+  }
+
   /**
-   * Copies headers, small records and padding into the staging buffer. Large records are written in between, from their
-   * own memory.
+   * Gives the records of a batch their offsets, and returns the parts to write, in order. Headers, small records and
+   * padding are copied into the staging buffer. A large record is a part of its own, between two pieces of that buffer.
    */
-  #place(batch: readonly Waiting[], segment: Segment): { parts: Uint8Array[]; offsets: number[]; bytes: number } {
-    const number = ++this.#batch
+  #encodeBatch(
+    batch: readonly PendingAppend[],
+    segment: Segment,
+  ): { parts: Uint8Array[]; offsets: number[]; bytes: number } {
+    this.#lastBatch++
+    this.#growStaging(batch)
+    const staging = this.#staging
     const parts: Uint8Array[] = []
     const offsets: number[] = []
-    const lasts = new Map<number, number>()
-    let staged = 0
-    for (const { body } of batch)
-      staged += body.length > copiedBytesMax ? recordHeadBytes + 8 : recordBytes(body.length)
-    if (staged > this.#staging.length) {
-      this.#staging = new Uint8Array(staged * 2)
-      this.#stagingView = new DataView(this.#staging.buffer)
-    }
-    const staging = this.#staging
-    // `from` to `at` is the piece of the staging buffer that is not in `parts` yet. `position` is in the file
-    let from = 0
-    let at = 0
+    const lastOffsetByShard = new Map<number, number>()
+    // The piece of the staging buffer that is not in `parts` yet
+    let pieceStart = 0
+    let pieceEnd = 0
+    // Where the next record starts in the file
     let position = segment.size
     for (const item of batch) {
       const length = item.body.length
-      const offset = (lasts.get(item.shard) ?? this.end(item.shard)) + 1
-      lasts.set(item.shard, offset)
+      const offset = (lastOffsetByShard.get(item.shard) ?? this.end(item.shard)) + 1
+      lastOffsetByShard.set(item.shard, offset)
       offsets.push(offset)
-      encodeRecordHead(staging, this.#stagingView, at, {
+
+      encodeRecordHead(staging, this.#stagingView, pieceEnd, {
         bodyBytes: length,
         bodyCrc: item.crc,
         shard: item.shard,
         kind: item.kind,
-        batch: number,
+        batch: this.#lastBatch,
         publisher: item.publisher,
         sequence: item.sequence,
         offset,
         batchStart: segment.size,
         position,
       })
-      at += recordHeadBytes
+      pieceEnd += recordHeadBytes
+
       const padding = recordBytes(length) - recordHeadBytes - length
       if (length > copiedBytesMax) {
-        parts.push(staging.subarray(from, at), item.body)
-        // The padding starts the next piece of staging; the piece after it must be aligned for its header.
-        from = at + 8 - padding
-        staging.fill(0, from, at + 8)
-        if (padding === 0) from = at
-        else at += 8
+        parts.push(staging.subarray(pieceStart, pieceEnd), item.body)
+        // The next piece starts with this record's padding, which is placed so that the header after it is aligned
+        if (padding > 0) pieceEnd += recordAlignment
+        pieceStart = pieceEnd - padding
+        staging.fill(0, pieceStart, pieceEnd)
       } else {
-        staging.set(item.body, at)
-        staging.fill(0, at + length, at + length + padding)
-        at += length + padding
+        staging.set(item.body, pieceEnd)
+        staging.fill(0, pieceEnd + length, pieceEnd + length + padding)
+        pieceEnd += length + padding
       }
       position += recordBytes(length)
     }
-    if (at > from) parts.push(staging.subarray(from, at))
+    if (pieceEnd > pieceStart) parts.push(staging.subarray(pieceStart, pieceEnd))
     return { parts, offsets, bytes: position - segment.size }
   }
 
   /** Makes a durable batch readable, and notifies its publishers and followers. */
-  #publish(batch: readonly Waiting[], segment: Segment, offsets: readonly number[]): void {
+  #publish(batch: readonly PendingAppend[], segment: Segment, offsets: readonly number[]): void {
     let position = segment.size
     batch.forEach((item, i) => {
       const offset = offsets[i]!
@@ -508,6 +538,7 @@ class DiskLog implements EmbeddedLog {
       position += recordBytes(item.body.length)
       item.resolve({ kind: 'ok', offset })
     })
+
     batch.forEach((item, i) => {
       const followers = this.#followers.get(item.shard)
       if (followers === undefined) return
@@ -518,8 +549,8 @@ class DiskLog implements EmbeddedLog {
         bytes: item.record,
       }
       for (const follower of followers) {
-        if (!follower.live || follower.next !== record.offset) continue
-        follower.next++
+        if (!follower.isLive || follower.nextOffset !== record.offset) continue
+        follower.nextOffset++
         try {
           follower.handler(record)
         } catch (thrown) {
@@ -532,4 +563,9 @@ class DiskLog implements EmbeddedLog {
       }
     })
   }
+}
+
+/** Whether a segment has a record besides its table. */
+function hasRecords({ lastWithin }: Segment): boolean {
+  return lastWithin.size > 0
 }

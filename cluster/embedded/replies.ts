@@ -31,45 +31,59 @@ export const noReply: ReplyTarget = {
  * Creates a reply for each of several responders to one request. The first that responds wins, and the others are
  * cancelled.
  */
-export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
+export function competingReplies(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
+
   // The reply that has responded first
-  let owner: ReplyTarget | null = null
+  let winner: ReplyTarget | null = null
   // For each reply, the callbacks that tell its responder that another one has won
-  const silenced = new Map<ReplyTarget, (() => void)[]>()
-  let failures = 0
-  const claim = (self: ReplyTarget): boolean => {
-    if (owner === null) {
-      owner = self
-      for (const [other, listeners] of silenced) if (other !== self) for (const notify of listeners.splice(0)) notify()
+  const lossCallbacks = new Map<ReplyTarget, (() => void)[]>()
+  let failureCount = 0
+
+  /** Makes a reply the winner, unless there already is one. */
+  const claim = (reply: ReplyTarget): void => {
+    if (winner !== null) return
+    winner = reply
+    for (const [other, listeners] of lossCallbacks) {
+      if (other === reply) continue
+      for (const notify of listeners.splice(0)) notify()
     }
-    return owner === self
   }
+
   return Array.from({ length: responders }, () => {
-    const self: ReplyTarget = {
+    const reply: ReplyTarget = {
       get wanted() {
-        return target.wanted && (owner === null || owner === self)
+        return target.wanted && (winner === null || winner === reply)
       },
-      send: (message) => void (claim(self) && target.send(message)),
-      end: () => void (claim(self) && target.end()),
+      send(message) {
+        claim(reply)
+        if (winner === reply) target.send(message)
+      },
+      end() {
+        claim(reply)
+        if (winner === reply) target.end()
+      },
       fail(thrown) {
-        // A single failure is only reported if all other responders have failed too.
-        if (owner === self || (owner === null && ++failures === responders)) target.fail(thrown)
+        if (winner === reply) return target.fail(thrown)
+        if (winner !== null) return
+        // While there is no winner, a failure is only reported once all responders have failed
+        failureCount++
+        if (failureCount === responders) target.fail(thrown)
       },
-      room: () => (self.wanted ? target.room() : Promise.resolve()),
+      room: () => (reply.wanted ? target.room() : Promise.resolve()),
       onUnwanted(notify) {
-        if (!self.wanted) return notify()
-        let notified = false
-        const once = (): void => {
-          if (!notified) notify()
-          notified = true
+        if (!reply.wanted) return notify()
+        let wasNotified = false
+        const notifyOnce = (): void => {
+          if (!wasNotified) notify()
+          wasNotified = true
         }
-        silenced.get(self)!.push(once)
-        target.onUnwanted(once)
+        lossCallbacks.get(reply)!.push(notifyOnce)
+        target.onUnwanted(notifyOnce)
       },
     }
-    silenced.set(self, [])
-    return self
+    lossCallbacks.set(reply, [])
+    return reply
   })
 }
 
@@ -78,34 +92,30 @@ class Replies implements ReplyTarget {
   wanted = true
   readonly #timer: Timer
   /** The responses that have not been read yet. */
-  readonly #ready: BusMessage[] = []
-  #ended = false
+  readonly #unread: BusMessage[] = []
+  #hasEnded = false
   #failure: unknown = null
   /** Resumes the reader, if it waits in `next`. */
-  #wake: (() => void) | null = null
+  #wakeReader: (() => void) | null = null
   /** Resume the responders that wait in `room`. */
-  #rooms: (() => void)[] = []
+  #roomWaiters: (() => void)[] = []
   /** The callbacks of `onUnwanted`. */
-  #listeners: (() => void)[] = []
+  #unwantedCallbacks: (() => void)[] = []
 
   constructor(clock: Clock, subject: string, deadlineMs: number) {
-    this.#timer = clock.after(deadlineMs, () =>
-      this.#finish(
-        new PromhiveError('QUERY_TIMEOUT', `cannot send a request to ${subject}: no response within ${deadlineMs} ms`, {
-          subject,
-          deadlineMs,
-        }),
-      ),
-    )
+    this.#timer = clock.after(deadlineMs, () => {
+      const message = `cannot send a request to ${subject}: no response within ${deadlineMs} ms`
+      this.#finish(new PromhiveError('QUERY_TIMEOUT', message, { subject, deadlineMs }))
+    })
   }
 
   send(message: BusMessage): void {
     if (!this.wanted) return
-    if (this.#ready.length >= aheadMessagesMax)
+    if (this.#unread.length >= aheadMessagesMax)
       return this.#finish(
         new PromhiveError('QUERY_LIMIT', `the responder is ${aheadMessagesMax} responses ahead of the reader`, {}),
       )
-    this.#ready.push(message)
+    this.#unread.push(message)
     this.#wakeUp()
   }
   end(): void {
@@ -115,28 +125,30 @@ class Replies implements ReplyTarget {
     if (this.wanted) this.#finish(thrown)
   }
   room(): Promise<void> {
-    if (!this.wanted || this.#ready.length < windowMessages) return Promise.resolve()
-    return new Promise((resolve) => this.#rooms.push(resolve))
+    if (!this.wanted || this.#unread.length < windowMessages) return Promise.resolve()
+    return new Promise((resolve) => this.#roomWaiters.push(resolve))
   }
   onUnwanted(notify: () => void): void {
-    if (this.wanted) this.#listeners.push(notify)
+    if (this.wanted) this.#unwantedCallbacks.push(notify)
     else notify()
   }
 
   /** Returns the next response, or null at the end. After the responder's last response, throws its error, if any. */
   async next(): Promise<BusMessage | null> {
     for (;;) {
-      const message = this.#ready.shift()
+      const message = this.#unread.shift()
       if (message !== undefined) {
-        if (this.#rooms.length > 0 && this.#ready.length < windowMessages)
-          for (const resolve of this.#rooms.splice(0)) resolve()
+        if (this.#roomWaiters.length > 0 && this.#unread.length < windowMessages)
+          for (const resolve of this.#roomWaiters.splice(0)) resolve()
         return message
       }
-      if (this.#ended) {
+      if (this.#hasEnded) {
         if (this.#failure !== null) throw this.#failure
         return null
       }
-      await new Promise<void>((resolve) => (this.#wake = resolve))
+      await new Promise<void>((resolve) => {
+        this.#wakeReader = resolve
+      })
     }
   }
   /** Called when the requesting side stops reading: notifies the responders. */
@@ -147,16 +159,16 @@ class Replies implements ReplyTarget {
   /** @param failure null for a normal end. */
   #finish(failure: unknown): void {
     this.wanted = false
-    this.#ended = true
+    this.#hasEnded = true
     this.#failure = failure
     this.#timer.cancel()
-    for (const resolve of this.#rooms.splice(0)) resolve()
-    for (const notify of this.#listeners.splice(0)) notify()
+    for (const resolve of this.#roomWaiters.splice(0)) resolve()
+    for (const notify of this.#unwantedCallbacks.splice(0)) notify()
     this.#wakeUp()
   }
   #wakeUp(): void {
-    const wake = this.#wake
-    this.#wake = null
+    const wake = this.#wakeReader
+    this.#wakeReader = null
     wake?.()
   }
 }

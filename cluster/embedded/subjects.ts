@@ -9,7 +9,7 @@ export type Listener<H> = {
   readonly queue: string | null
   readonly handler: H
   /** False once it has been removed. */
-  active: boolean
+  isActive: boolean
 }
 
 /** The listeners that get a message: all of `plain`, and one of each queue group. */
@@ -18,36 +18,37 @@ export type Audience<H> = { readonly plain: readonly Listener<H>[]; readonly que
 export type QueueGroup<H> = { readonly members: readonly Listener<H>[]; turn: number }
 
 /** The maximum number of cached subjects. The cache is also cleared whenever listeners change. */
-const rememberedMax = 4096
+const cachedSubjectsMax = 4096
 
 export class Subjects<H> {
   readonly #listeners = new Set<Listener<H>>()
-  readonly #remembered = new Map<string, Audience<H>>()
+  readonly #audienceCache = new Map<string, Audience<H>>()
   /** Varies where a queue group's round robin starts, so that clearing the cache does not favour the first member. */
-  #turns = 0
+  #nextStartTurn = 0
 
   add(pattern: string, handler: H, queue: string | null): Listener<H> {
     const words = pattern.split('.')
-    assert(
-      words.every((word, i) => word !== '' && (word !== '>' || i === words.length - 1)),
-      `bad subject "${pattern}"`,
-    )
-    const listener: Listener<H> = { pattern, words, queue, handler, active: true }
+    const hasEmptyWord = words.includes('')
+    const hasEarlyTailWildcard = words.slice(0, -1).includes('>')
+    assert(!hasEmptyWord && !hasEarlyTailWildcard, `bad subject "${pattern}"`)
+
+    const listener: Listener<H> = { pattern, words, queue, handler, isActive: true }
     this.#listeners.add(listener)
-    this.#remembered.clear()
+    this.#audienceCache.clear()
     return listener
   }
 
   remove(listener: Listener<H>): void {
-    if (!listener.active) return
-    listener.active = false
+    if (!listener.isActive) return
+    listener.isActive = false
     this.#listeners.delete(listener)
-    this.#remembered.clear()
+    this.#audienceCache.clear()
   }
 
   audience(subject: string): Audience<H> {
-    const known = this.#remembered.get(subject)
-    if (known !== undefined) return known
+    const cached = this.#audienceCache.get(subject)
+    if (cached !== undefined) return cached
+
     const words = checkSubject(subject)
     const plain: Listener<H>[] = []
     const groups = new Map<string, Listener<H>[]>()
@@ -60,9 +61,11 @@ export class Subjects<H> {
         else members.push(listener)
       }
     }
-    const audience = { plain, queues: Array.from(groups.values(), (members) => ({ members, turn: this.#turns++ })) }
-    if (this.#remembered.size >= rememberedMax) this.#remembered.clear()
-    this.#remembered.set(subject, audience)
+    const queues = Array.from(groups.values(), (members) => ({ members, turn: this.#nextStartTurn++ }))
+    const audience = { plain, queues }
+
+    if (this.#audienceCache.size >= cachedSubjectsMax) this.#audienceCache.clear()
+    this.#audienceCache.set(subject, audience)
     return audience
   }
 }
@@ -81,7 +84,8 @@ export function checkSubject(subject: string): string[] {
 export function matches(pattern: readonly string[], words: readonly string[]): boolean {
   for (let i = 0; i < pattern.length; i++) {
     if (pattern[i] === '>') return words.length > i
-    if (i >= words.length || (pattern[i] !== '*' && pattern[i] !== words[i])) return false
+    if (i >= words.length) return false
+    if (pattern[i] !== '*' && pattern[i] !== words[i]) return false
   }
   return pattern.length === words.length
 }

@@ -151,7 +151,7 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
   const parts = { runtime: testRuntime(clock), clock, pipeline, decisions, events, startMs: 0 }
   const dispatcher = new Dispatcher(tree, parts, options.before?.dispatcher ?? null)
   dispatcher.add(store.all())
-  dispatcher.forgetBefore()
+  dispatcher.forgetPrevious()
   return {
     dispatcher,
     pipeline,

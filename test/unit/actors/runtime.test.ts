@@ -46,7 +46,7 @@ async function world(overrides: Partial<ActorSpec<typeof counter>> = {}) {
     machine: counter,
     input: () => ({ start: 10, works: () => new Promise<void>((resolve) => (finishWork = resolve)) }),
     messagesMax: 3,
-    busy: (snapshot) => snapshot.hasTag('busy'),
+    isBusy: (snapshot) => snapshot.hasTag('busy'),
     stopEvent: { type: 'stop' },
     ...overrides,
   })

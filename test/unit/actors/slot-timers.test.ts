@@ -16,15 +16,15 @@ describe('steps', () => {
   ]
   it.each(rows)('%s', (_, targets, intervalMs, stepMs) => {
     const steps = new SlotSteps()
-    steps.set({}, targets / intervalMs)
+    steps.setRate({}, targets / intervalMs)
     expect(steps.stepMs(intervalMs)).toBe(stepMs)
   })
   it('pools count together, and no longer when they end', () => {
     const steps = new SlotSteps()
     const pools = Array.from({ length: 10 }, () => ({}))
-    for (const pool of pools) steps.set(pool, 10 / 1000)
+    for (const pool of pools) steps.setRate(pool, 10 / 1000)
     expect(steps.stepMs(15_000)).toBe(100)
-    for (const pool of pools.slice(1)) steps.set(pool, 0)
+    for (const pool of pools.slice(1)) steps.setRate(pool, 0)
     expect(steps.stepMs(15_000)).toBe(500)
   })
 })

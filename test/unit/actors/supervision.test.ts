@@ -63,7 +63,7 @@ describe('any actor', () => {
       id: 'frail',
       kind: 'frail',
       machine: frail,
-      input: (failed) => ({ said, count: failed === null || failed.again ? 0 : failed.snapshot.context.count }),
+      input: (failed) => ({ said, count: failed === null || failed.isRepeated ? 0 : failed.snapshot.context.count }),
       stopEvent: { type: 'stop' },
       messagesMax: 2,
       finishes,

@@ -14,18 +14,18 @@ function rig(takesMs: number, fails = false, missedFromMs = Infinity) {
   const clock = new VirtualClock(10_000)
   const said: string[] = []
   const say = (what: string): void => void said.push(`${clock.nowMs() - 10_000} ${what}`)
-  const cycle = new ScrapeCycle(
+  const cycle = new ScrapeCycle({
     slots,
-    new SlotTimers(clock),
-    async (slotMs) => {
+    timers: new SlotTimers(clock),
+    scrape: async (slotMs) => {
       say(`scrape ${slotMs - 10_000}`)
       if (takesMs > 0) await clock.sleep(takesMs)
       if (fails) throw new Error('x')
     },
-    () => say('rested'),
-    () => say('failed'),
+    onRested: () => say('rested'),
+    onFailed: () => say('failed'),
     missedFromMs,
-  )
+  })
   return { clock, said, cycle }
 }
 

@@ -55,14 +55,14 @@ it.each([false, true])('counts alerts, each once in its highest state; with opti
     alertsPerNameMax: 9,
     groups: () => groups,
     nowMs: () => 1,
-    groupKeys: hasLabels,
-    alertNames: hasLabels,
+    hasGroupKeyLabel: hasLabels,
+    hasAlertNameLabel: hasLabels,
   })
-  for (const isResolved of [false, false, true]) metrics.received(isResolved)
-  metrics.invalid()
-  metrics.limited('A')
-  metrics.processed(2, 3)
-  metrics.configured({ receivers: 4, integrations: 5, inhibitionRules: 6 })
+  for (const isResolved of [false, false, true]) metrics.countReceived(isResolved)
+  metrics.countInvalid()
+  metrics.countLimited('A')
+  metrics.observeProcessing(2, 3)
+  metrics.setConfigured({ receivers: 4, integrations: 5, inhibitionRules: 6 })
   const alerts = hasLabels ? 'alerts {}:{}' : 'alerts'
   expect(await metricValues(registry, prefix)).toMatchObject({
     [`${alerts} suppressed`]: 2,

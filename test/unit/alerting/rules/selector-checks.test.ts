@@ -120,11 +120,11 @@ it.each([
   await clock.advance(12_000)
   finding.mockReturnValue(found)
   await clock.advance(15_000)
-  expect(checks.marked(group, group).rules[0].emptySelectors).toEqual(marks === 0 ? undefined : [found])
+  expect(checks.withEmptySelectors(group, group).rules[0].emptySelectors).toEqual(marks === 0 ? undefined : [found])
   expect(await published()).toEqual(series === 0 ? {} : { ' f;g r m': 1 })
   configure()
   await clock.advance(1_000)
-  expect([await published(), checks.marked(group, group), lines]).toEqual([{}, group, []])
+  expect([await published(), checks.withEmptySelectors(group, group), lines]).toEqual([{}, group, []])
 })
 
 it('a round checks what is due within half a round, the most overdue first', async () => {

@@ -95,7 +95,10 @@ async function checked({
   checks.start()
   await clock.advance(minutes * 60_000)
   checks.stop()
-  return { reasons: checks.marked({ rules }, groups[0]).rules[0].emptySelectors?.map(({ reason }) => reason), reads }
+  return {
+    reasons: checks.withEmptySelectors({ rules }, groups[0]).rules[0].emptySelectors?.map(({ reason }) => reason),
+    reads,
+  }
 }
 
 it('marks nothing for series that cannot be read, may be on another server, or are native histograms', async () => {
