@@ -20,8 +20,14 @@ const comma = 0x2c
 const minus = 0x2d
 const point = 0x2e
 const zero = 0x30
+const nine = 0x39
 const closingBracket = 0x5d
 const closingBrace = 0x7d
+
+/** A sample takes at least two digits and two separators. */
+const sampleBytesMin = 4
+/** How much of an invalid line an error quotes. */
+const quotedBytesMax = 500
 
 /** The powers of ten that a float holds exactly. */
 const powersOfTen = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`))
@@ -33,42 +39,49 @@ const powersOfTen = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1
 export function readExportLines(part: Uint8Array, columns: SampleColumns, visit: (labels: Labels) => void): number {
   const bytes = Buffer.from(part.buffer, part.byteOffset, part.length)
   let start = 0
-  for (let end; (end = bytes.indexOf(lineFeed, start)) >= 0; start = end + 1)
+  for (;;) {
+    const end = bytes.indexOf(lineFeed, start)
+    if (end < 0) return start
     if (end > start) visit(readLine(bytes, start, end, columns))
-  return start
+    start = end + 1
+  }
 }
 
 function readLine(bytes: Buffer, start: number, end: number, columns: SampleColumns): Labels {
-  const labelsEnd = hasAt(bytes, start, lineStart) ? bytes.indexOf(valuesStart, start) : -1
-  const isFramed =
-    labelsEnd >= 0 && labelsEnd < end && bytes[end - 2] === closingBracket && bytes[end - 1] === closingBrace
-  const labels = isFramed ? readLabels(bytes.toString('utf8', start + lineStart.length, labelsEnd)) : null
+  const labelsEnd = hasBytesAt(bytes, start, lineStart) ? bytes.indexOf(valuesStart, start) : -1
+  const hasLabels = labelsEnd >= 0 && labelsEnd < end
+  const isClosed = bytes[end - 2] === closingBracket && bytes[end - 1] === closingBrace
+  const labels = hasLabels && isClosed ? readLabels(bytes.toString('utf8', start + lineStart.length, labelsEnd)) : null
 
   columns.clear()
-  // A sample takes at least two digits and two separators
-  columns.reserve((end - start) >> 2)
-  const valuesEnd = labels === null ? null : readValues(bytes, labelsEnd + valuesStart.length, columns)
-  const isComplete =
-    valuesEnd !== null &&
-    hasAt(bytes, valuesEnd, timesStart) &&
-    readTimes(bytes, valuesEnd + timesStart.length, columns) === end - 1
-  if (isComplete) return labels!
+  columns.reserve(Math.floor((end - start) / sampleBytesMin))
+  if (labels === null) throw invalidLine(bytes, start, end)
 
-  // If an export fails after its first bytes, VictoriaMetrics writes the reason as a line
-  const text = bytes.toString('utf8', start, Math.min(end, start + 500))
-  throw new PromhiveError('DECODE', `the export has a line that is not a series: ${text}`)
+  const valuesEnd = readValues(bytes, labelsEnd + valuesStart.length, columns)
+  if (valuesEnd === null || !hasBytesAt(bytes, valuesEnd, timesStart)) throw invalidLine(bytes, start, end)
+
+  const timesEnd = readTimes(bytes, valuesEnd + timesStart.length, columns)
+  if (timesEnd !== end - 1) throw invalidLine(bytes, start, end)
+  return labels
 }
 
-function hasAt(bytes: Buffer, at: number, expected: Buffer): boolean {
-  for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false
+/** Quotes the line: if an export fails after its first bytes, VictoriaMetrics writes the reason as a line. */
+function invalidLine(bytes: Buffer, start: number, end: number): PromhiveError {
+  const text = bytes.toString('utf8', start, Math.min(end, start + quotedBytesMax))
+  return new PromhiveError('DECODE', `the export has a line that is not a series: ${text}`)
+}
+
+function hasBytesAt(bytes: Buffer, offset: number, expected: Buffer): boolean {
+  for (let i = 0; i < expected.length; i++) if (bytes[offset + i] !== expected[i]) return false
   return true
 }
 
 /** Matches a JSON object whose keys and values are all non-empty strings without escapes. */
-const plainLabels = /^\{"[^"\\]+":"[^"\\]+"(?:,"[^"\\]+":"[^"\\]+")*\}$/
+const plainLabelsPattern = /^\{"[^"\\]+":"[^"\\]+"(?:,"[^"\\]+":"[^"\\]+")*\}$/
 
 function readLabels(json: string): Labels | null {
-  return (plainLabels.test(json) ? readPlainLabels(json) : null) ?? readAnyLabels(json)
+  if (!plainLabelsPattern.test(json)) return readAnyLabels(json)
+  return readPlainLabels(json) ?? readAnyLabels(json)
 }
 
 /** Fast path: an insertion sort of pairs that are mostly in order. Null if a name occurs twice. */
@@ -78,16 +91,16 @@ function readPlainLabels(json: string): Labels | null {
   const labels: string[] = []
   for (let i = 1; i < pieces.length; i += 4) {
     const name = pieces[i]!
-    let at = labels.length
-    // Only makes room for one more pair
+    let offset = labels.length
+    // Extends the list by one pair. Both items are overwritten below.
     labels.push(name, name)
-    for (; at > 0 && compareText(labels[at - 2]!, name) >= 0; at -= 2) {
-      if (labels[at - 2] === name) return null
-      labels[at] = labels[at - 2]!
-      labels[at + 1] = labels[at - 1]!
+    for (; offset > 0 && compareText(labels[offset - 2]!, name) >= 0; offset -= 2) {
+      if (labels[offset - 2] === name) return null
+      labels[offset] = labels[offset - 2]!
+      labels[offset + 1] = labels[offset - 1]!
     }
-    labels[at] = name
-    labels[at + 1] = pieces[i + 2]!
+    labels[offset] = name
+    labels[offset + 1] = pieces[i + 2]!
   }
   return labels
 }
@@ -105,31 +118,41 @@ function readAnyLabels(json: string): Labels | null {
 function readValues(bytes: Buffer, from: number, columns: SampleColumns): number | null {
   const { values } = columns
   let count = 0
-  for (let at = from; ; at++) {
-    const start = at
-    const isNegative = bytes[at] === minus
-    if (isNegative) at++
-    const digitsStart = at
-    let digits = 0
-    let decimals = 0
-    let byte = bytes[at]!
-    for (; byte >= zero && byte <= zero + 9; byte = bytes[++at]!) digits = digits * 10 + (byte - zero)
-    if (byte === point)
-      for (byte = bytes[++at]!; byte >= zero && byte <= zero + 9; byte = bytes[++at]!, decimals++)
-        digits = digits * 10 + (byte - zero)
+  for (let offset = from; ; offset++) {
+    const start = offset
+    const isNegative = bytes[offset] === minus
+    if (isNegative) offset++
 
-    const isPlain = at > digitsStart && (byte === comma || byte === closingBracket)
+    // Reads all digits as one integer, and counts those after the decimal point
+    const digitsStart = offset
+    let mantissa = 0
+    let decimalCount = 0
+    let byte = bytes[offset]!
+    while (byte >= zero && byte <= nine) {
+      mantissa = mantissa * 10 + (byte - zero)
+      byte = bytes[++offset]!
+    }
+    if (byte === point) {
+      byte = bytes[++offset]!
+      while (byte >= zero && byte <= nine) {
+        mantissa = mantissa * 10 + (byte - zero)
+        decimalCount++
+        byte = bytes[++offset]!
+      }
+    }
+
+    const isPlainDecimal = offset > digitsStart && (byte === comma || byte === closingBracket)
     // Fast path: the quotient of two exact floats is rounded correctly
-    if (isPlain && digits <= Number.MAX_SAFE_INTEGER && decimals < powersOfTen.length)
-      values[count] = (isNegative ? -digits : digits) / powersOfTen[decimals]!
+    if (isPlainDecimal && mantissa <= Number.MAX_SAFE_INTEGER && decimalCount < powersOfTen.length)
+      values[count] = (isNegative ? -mantissa : mantissa) / powersOfTen[decimalCount]!
     else {
-      while (byte !== comma && byte !== closingBracket) byte = bytes[++at]!
-      if (!setValue(bytes.toString('latin1', start, at), columns, count)) return null
+      while (byte !== comma && byte !== closingBracket) byte = bytes[++offset]!
+      if (!setValue(bytes.toString('latin1', start, offset), columns, count)) return null
     }
     count++
     if (byte === comma) continue
     columns.length = count
-    return at + 1
+    return offset + 1
   }
 }
 
@@ -145,14 +168,18 @@ function setValue(text: string, { values, bits }: SampleColumns, index: number):
 
 /** Returns the position after the list, or null unless it has a time for each value. */
 function readTimes(bytes: Buffer, from: number, { times, length }: SampleColumns): number | null {
-  let at = from
-  for (let i = 0; i < length; i++, at++) {
-    const start = at
+  let offset = from
+  for (let i = 0; i < length; i++, offset++) {
+    const start = offset
     let time = 0
-    let byte = bytes[at]!
-    for (; byte >= zero && byte <= zero + 9; byte = bytes[++at]!) time = time * 10 + (byte - zero)
-    if (at === start || byte !== (i === length - 1 ? closingBracket : comma)) return null
+    let byte = bytes[offset]!
+    while (byte >= zero && byte <= nine) {
+      time = time * 10 + (byte - zero)
+      byte = bytes[++offset]!
+    }
+    const expectedSeparator = i === length - 1 ? closingBracket : comma
+    if (offset === start || byte !== expectedSeparator) return null
     times[i] = time
   }
-  return at
+  return offset
 }

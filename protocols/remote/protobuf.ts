@@ -5,6 +5,14 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 
+// The wire types. Each field begins with a tag, which is the field number * 8 + the wire type.
+const wireVarint = 0
+const wire64Bit = 1
+const wireDelimited = 2
+const wire32Bit = 5
+
+export const fieldNumber = (tag: number): number => tag >>> 3
+
 /**
  * A position in a buffer. `end` is the end of the message; the buffer may be longer. To read a nested message, callers
  * set `end` to the result of `span`, and restore it afterwards.
@@ -12,8 +20,10 @@ import { ByteWriter } from '../../src/core/base/bytes.ts'
 export class ProtoReader {
   bytes: Uint8Array
   view: DataView
+  /** The offset of the next byte to read. */
   at = 0
   end = 0
+
   constructor(bytes: Uint8Array = new Uint8Array(0), end = bytes.length) {
     this.bytes = bytes
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -26,16 +36,16 @@ export class ProtoReader {
     this.end = end
   }
 
-  /** Reads a tag: field number · 8 + wire type. A tag is never 0. */
+  /** Reads a tag. Tags below 8 are illegal, because there is no field 0. */
   tag(): number {
     const byte = this.bytes[this.at]!
     if (byte < 0x80 && this.at < this.end) {
       this.at++
-      if (byte < 8) throw this.problem(`illegal tag ${byte}`, 1)
+      if (byte < 8) throw this.#tagProblem(`illegal tag ${byte}`)
       return byte
     }
     const tag = this.uint32()
-    if (tag < 8) throw this.problem(`illegal tag ${tag}`, 1)
+    if (tag < 8) throw this.#tagProblem(`illegal tag ${tag}`)
     return tag
   }
 
@@ -52,7 +62,7 @@ export class ProtoReader {
         return value >>> 0
       }
     }
-    throw this.problem('varint of more than 10 bytes', 0)
+    throw this.problem('varint of more than 10 bytes')
   }
 
   /** Reads a zig-zag encoded 32-bit integer. */
@@ -64,6 +74,7 @@ export class ProtoReader {
   /** Reads a signed 64-bit varint as a number: exact up to 2^53, rounded beyond. */
   int64(): number {
     // The loop is unrolled for up to six bytes. `low` takes the first 28 bits, so that shifts stay within 32 bits.
+    // `high` takes the following bits, and so is multiplied by 2^28, which is 0x10000000.
     const bytes = this.bytes
     let at = this.at
     let byte = bytes[at++]!
@@ -109,14 +120,14 @@ export class ProtoReader {
       else top |= (byte & 0x7f) << (7 * (i - 8))
       if (byte < 0x80) {
         this.at = at
-        // 28 + 28 + 8 bits; bit 63 is the sign. Negative numbers are computed from their complement, so that small ones
-        // are exact
+        // `low`, `high` and `top` have 28, 28 and 8 bits, and the highest bit of `top` is the sign. Negative numbers
+        // are computed from their complement, so that small ones are exact.
         top &= 0xff
         if (top < 0x80) return low + high * 0x10000000 + top * 2 ** 56
         return -((low ^ 0xfffffff) + (high ^ 0xfffffff) * 0x10000000 + (top ^ 0xff) * 2 ** 56 + 1)
       }
     }
-    throw this.problem('varint of more than 10 bytes', 0)
+    throw this.problem('varint of more than 10 bytes')
   }
 
   /** Reads an unsigned 64-bit varint as a number: exact up to 2^53, rounded beyond. */
@@ -142,54 +153,62 @@ export class ProtoReader {
   span(): number {
     const byte = this.bytes[this.at]!
     if (byte < 0x80 && this.at < this.end) {
-      const stop = ++this.at + byte
-      if (stop > this.end) throw this.short()
-      return stop
+      const fieldEnd = ++this.at + byte
+      if (fieldEnd > this.end) throw this.short()
+      return fieldEnd
     }
     const length = this.uint64()
-    const stop = this.at + length
-    if (stop > this.end) throw this.problem(`field of ${length} bytes where ${this.end - this.at} are left`, 0)
-    return stop
+    const fieldEnd = this.at + length
+    if (fieldEnd > this.end) throw this.problem(`field of ${length} bytes where ${this.end - this.at} are left`)
+    return fieldEnd
   }
 
   /** Skips the value of an unknown field. */
   skip(tag: number): void {
-    // The wire types: 0 a varint, 1 eight bytes, 2 a length and its bytes, 5 four bytes
     switch (tag & 7) {
-      case 0:
+      case wireVarint:
         this.int64()
         return
-      case 1:
+      case wire64Bit:
         this.at += 8
         break
-      case 2:
+      case wireDelimited:
         this.at = this.span()
         return
-      case 5:
+      case wire32Bit:
         this.at += 4
         break
       default:
-        throw this.problem(`illegal wire type ${tag & 7}`, 1)
+        throw this.#tagProblem(`illegal wire type ${tag & 7}`)
     }
     if (this.at > this.end) throw this.short()
   }
 
   /** Reads the UTF-8 text of a length-delimited field. Invalid sequences become U+FFFD. */
   text(): string {
-    const stop = this.span()
-    const text = utf8.decode(this.bytes.subarray(this.at, stop))
-    this.at = stop
+    const fieldEnd = this.span()
+    const text = utf8.decode(this.bytes.subarray(this.at, fieldEnd))
+    this.at = fieldEnd
     return text
   }
 
   /** The error for a known field that has the wrong wire type. */
   wrongType(tag: number): PromhiveError {
-    return this.problem(`wrong wire type ${tag & 7} for field ${tag >>> 3}`, 1)
+    return this.#tagProblem(`wrong wire type ${tag & 7} for field ${fieldNumber(tag)}`)
   }
-  /** @param back how many bytes before the current position the problem is. */
-  problem(what: string, back: number): PromhiveError {
-    return new PromhiveError('DECODE', `proto: ${what} at offset ${Math.max(0, this.at - back)}`, { offset: this.at })
+
+  /** The error for the tag that was just read. */
+  #tagProblem(description: string): PromhiveError {
+    const bytesBack = 1
+    return this.problem(description, bytesBack)
   }
+
+  /** The error for a problem that is `bytesBack` bytes before the current position. */
+  problem(description: string, bytesBack = 0): PromhiveError {
+    const offset = Math.max(0, this.at - bytesBack)
+    return new PromhiveError('DECODE', `proto: ${description} at offset ${offset}`, { offset: this.at })
+  }
+
   /** The error for a message that ends within a field. */
   short(): PromhiveError {
     return new PromhiveError('DECODE', `proto: unexpected end of message at offset ${Math.min(this.at, this.end)}`, {
@@ -207,7 +226,7 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 export class ProtoWriter extends ByteWriter {
   int64(field: number, value: number): void {
     if (value === 0) return
-    this.uvarint(field * 8)
+    this.uvarint(field * 8 + wireVarint)
     this.varint64(value)
   }
   uint64(field: number, value: number): void {
@@ -215,7 +234,7 @@ export class ProtoWriter extends ByteWriter {
   }
   sint64(field: number, value: number): void {
     if (value === 0) return
-    this.uvarint(field * 8)
+    this.uvarint(field * 8 + wireVarint)
     this.varint(value)
   }
   double(field: number, value: number): void {
@@ -223,36 +242,38 @@ export class ProtoWriter extends ByteWriter {
     this.doubleAlways(field, value)
   }
   doubleAlways(field: number, value: number): void {
-    this.uvarint(field * 8 + 1)
+    this.uvarint(field * 8 + wire64Bit)
     this.f64(value)
   }
   string(field: number, value: string): void {
     if (value === '') return
-    this.uvarint(field * 8 + 2)
+    this.uvarint(field * 8 + wireDelimited)
     this.text(value)
   }
   data(field: number, value: Uint8Array): void {
-    this.uvarint(field * 8 + 2)
+    this.uvarint(field * 8 + wireDelimited)
     this.uvarint(value.length)
     this.raw(value)
   }
   /** Writes a message whose fields `body` writes. The length is inserted afterwards. */
   message(field: number, body: () => void): void {
-    this.uvarint(field * 8 + 2)
+    this.uvarint(field * 8 + wireDelimited)
     const start = this.length
     body()
     const size = this.length - start
-    let prefix = 1
-    for (let n = size; n >= 0x80; n = Math.floor(n / 128)) prefix++
-    this.reserve(prefix)
-    this.bytes.copyWithin(start + prefix, start, this.length)
+
+    // Moves the body forward by the size of its length prefix, and writes the prefix into the gap
+    let prefixBytes = 1
+    for (let n = size; n >= 0x80; n = Math.floor(n / 128)) prefixBytes++
+    this.reserve(prefixBytes)
+    this.bytes.copyWithin(start + prefixBytes, start, this.length)
     this.length = start
     this.uvarint(size)
-    this.length = start + prefix + size
+    this.length = start + prefixBytes + size
   }
   packedDoubles(field: number, values: ArrayLike<number>): void {
     if (values.length === 0) return
-    this.uvarint(field * 8 + 2)
+    this.uvarint(field * 8 + wireDelimited)
     this.uvarint(values.length * 8)
     for (let i = 0; i < values.length; i++) this.f64(values[i]!)
   }
@@ -274,12 +295,12 @@ export class ProtoWriter extends ByteWriter {
       this.uvarint(value)
       return
     }
-    let rest = BigInt.asUintN(64, BigInt(value))
+    let remainingBits = BigInt.asUintN(64, BigInt(value))
     this.reserve(10)
-    while (rest >= 0x80n) {
-      this.bytes[this.length++] = Number(rest & 0x7fn) | 0x80
-      rest >>= 7n
+    while (remainingBits >= 0x80n) {
+      this.bytes[this.length++] = Number(remainingBits & 0x7fn) | 0x80
+      remainingBits >>= 7n
     }
-    this.bytes[this.length++] = Number(rest)
+    this.bytes[this.length++] = Number(remainingBits)
   }
 }

@@ -1,11 +1,12 @@
 // Responses to remote read of the type STREAMED_XOR_CHUNKS: the storage's chunks, series by series, in frames.
 //
 //   frame                 │ size <uvarint> │ CRC32C <u32, big-endian> │ ChunkedReadResponse │
-//   ChunkedReadResponse   1 series*   2 index of the query       ChunkedSeries  1 labels*   2 chunks*
+//   ChunkedReadResponse   1 series*   2 index of the query
+//   ChunkedSeries         1 labels* { 1 name   2 value }   2 chunks*
 //   Chunk                 1 first time   2 last time   3 encoding   4 data
 //
-// Numbers are protobuf field numbers, and * marks a repeated field. The readers compare tags, which are the field
-// number * 8 + the wire type: 0x0a is field 1 with a length, and 0x10 is field 2 as a varint.
+// Numbers are protobuf field numbers, which the writers take as their first argument. * marks a repeated field.
+// `reader.span()` reads the length of a nested message, and returns its end.
 //
 // A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto,
 // storage/remote/chunked.go.
@@ -18,22 +19,32 @@ import { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 export const chunkedContentType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse'
 
+/** The longest encoding of a frame's size. */
 const frameSizeBytesMax = 5
+const checksumBytes = 4
+
+// The readers compare tags, which are the field number * 8 + the wire type
+const responseTags = { series: 0x0a, queryIndex: 0x10 } as const
+const seriesTags = { label: 0x0a, chunk: 0x12 } as const
+const labelTags = { name: 0x0a, value: 0x12 } as const
+const chunkTags = { minTime: 0x08, maxTime: 0x10, encoding: 0x18, data: 0x22 } as const
 
 export type ReadChunk = Readonly<{ minTime: number; maxTime: number; encoding: number; bytes: Uint8Array }>
 export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChunk[] }>
+/** A series to which the next frame may add chunks. */
+type DecodedSeries = { labels: Labels; chunks: ReadChunk[] }
 
-/** Encodes one series as frames of about `bytesMax` each. `query` is the index of its query in the request. */
+/** Encodes one series as frames of about `bytesMax` each. `queryIndex` is the index of its query in the request. */
 export function encodeFrames(
-  query: number,
+  queryIndex: number,
   { labels, chunks }: ChunkedSeries,
   bytesMax: number,
   out: ByteWriter,
 ): void {
   const message = new ProtoWriter(4096)
-  for (let from = 0; from < chunks.length;) {
+  let nextChunk = 0
+  while (nextChunk < chunks.length) {
     message.length = 0
-    let to = from
     message.message(1, () => {
       for (const [name, value] of labelPairs(labels)) {
         message.message(1, () => {
@@ -41,24 +52,24 @@ export function encodeFrames(
           message.string(2, value)
         })
       }
-      do putChunk(message, chunks[to++]!)
-      while (to < chunks.length && message.length < bytesMax)
+      do putChunk(message, chunks[nextChunk++]!)
+      while (nextChunk < chunks.length && message.length < bytesMax)
     })
-    message.int64(2, query)
+    message.int64(2, queryIndex)
+
     const bytes = message.written()
     out.uvarint(bytes.length)
     out.u32be(crc32c(bytes))
     out.raw(bytes)
-    from = to
   }
 }
 
-function putChunk(w: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChunk): void {
-  w.message(2, () => {
-    w.int64(1, minTime)
-    w.int64(2, maxTime)
-    w.int64(3, encoding)
-    w.data(4, bytes)
+function putChunk(writer: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChunk): void {
+  writer.message(2, () => {
+    writer.int64(1, minTime)
+    writer.int64(2, maxTime)
+    writer.int64(3, encoding)
+    writer.data(4, bytes)
   })
 }
 
@@ -66,16 +77,16 @@ function putChunk(w: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChu
  * Returns all series of a response for each query, and joins series that were split over frames. The chunks are views
  * of `bytes`. Throws PromhiveError DECODE.
  */
-export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: number): ChunkedSeries[][] {
-  const results = Array.from({ length: queries }, (): { labels: Labels; chunks: ReadChunk[] }[] => [])
+export function decodeFrames(bytes: Uint8Array, queryCount: number, frameBytesMax: number): ChunkedSeries[][] {
+  const results = Array.from({ length: queryCount }, (): DecodedSeries[] => [])
   const reader = new ProtoReader(bytes)
   while (reader.at < bytes.length) {
     const size = reader.uint64()
-    const start = reader.at + 4
-    if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`, 0)
+    const start = reader.at + checksumBytes
+    if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`)
     if (start + size > bytes.length) throw reader.short()
     if (crc32c(bytes, start, start + size) !== reader.view.getUint32(reader.at))
-      throw reader.problem('wrong checksum of a frame', 0)
+      throw reader.problem('wrong checksum of a frame')
     reader.at = start
     reader.end = start + size
     readFrame(reader, results)
@@ -95,46 +106,46 @@ export function wholeFramesLength(bytes: Uint8Array, frameBytesMax: number): num
   while (bytes.length - length >= frameSizeBytesMax) {
     reader.at = length
     const size = reader.uint64()
-    if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`, 0)
-    if (reader.at + 4 + size > bytes.length) break
-    length = reader.at + 4 + size
+    if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`)
+    const frameEnd = reader.at + checksumBytes + size
+    if (frameEnd > bytes.length) break
+    length = frameEnd
   }
   return length
 }
 
-function readFrame(reader: ProtoReader, results: { labels: Labels; chunks: ReadChunk[] }[][]): void {
+function readFrame(reader: ProtoReader, results: DecodedSeries[][]): void {
   const end = reader.end
-  const series: { labels: Labels; chunks: ReadChunk[] }[] = []
-  let query = 0
+  const frameSeries: DecodedSeries[] = []
+  let queryIndex = 0
   while (reader.at < end) {
     const tag = reader.tag()
-    if (tag === 0x0a) series.push(readSeries(reader))
-    else if (tag === 0x10) query = reader.int64()
+    if (tag === responseTags.series) frameSeries.push(readSeries(reader))
+    else if (tag === responseTags.queryIndex) queryIndex = reader.int64()
     else reader.skip(tag)
   }
-  const querySeries = results[query]
-  if (querySeries === undefined) throw new PromhiveError('DECODE', `an answer to query ${query}, which was not asked`)
-  for (const one of series) {
+
+  const querySeries = results[queryIndex]
+  if (querySeries === undefined)
+    throw new PromhiveError('DECODE', `an answer to query ${queryIndex}, which was not asked`)
+  for (const series of frameSeries) {
     const last = querySeries.at(-1)
-    if (last !== undefined && labelsEqual(last.labels, one.labels)) appendAll(last.chunks, one.chunks)
-    else querySeries.push(one)
+    if (last !== undefined && labelsEqual(last.labels, series.labels)) appendAll(last.chunks, series.chunks)
+    else querySeries.push(series)
   }
 }
 
-/**
- * Like the other readers of nested messages, this moves `reader.end` to the message's end, which `span` returns, so
- * that no field can reach beyond it.
- */
-function readSeries(reader: ProtoReader): { labels: Labels; chunks: ReadChunk[] } {
+/** Like the readers below, this sets `reader.end` to the end of the message, so that no field can reach beyond it. */
+function readSeries(reader: ProtoReader): DecodedSeries {
   const outerEnd = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   const pairs: (readonly [string, string])[] = []
   const chunks: ReadChunk[] = []
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x0a) pairs.push(readLabel(reader))
-    else if (tag === 0x12) chunks.push(readChunk(reader))
+    if (tag === seriesTags.label) pairs.push(readLabel(reader))
+    else if (tag === seriesTags.chunk) chunks.push(readChunk(reader))
     else reader.skip(tag)
   }
   reader.end = outerEnd
@@ -144,14 +155,14 @@ function readSeries(reader: ProtoReader): { labels: Labels; chunks: ReadChunk[] 
 /** Reads a Label message, which all messages of remote storage share. */
 export function readLabel(reader: ProtoReader): readonly [string, string] {
   const outerEnd = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   let name = ''
   let value = ''
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x0a) name = reader.text()
-    else if (tag === 0x12) value = reader.text()
+    if (tag === labelTags.name) name = reader.text()
+    else if (tag === labelTags.value) value = reader.text()
     else reader.skip(tag)
   }
   reader.end = outerEnd
@@ -160,18 +171,18 @@ export function readLabel(reader: ProtoReader): readonly [string, string] {
 
 function readChunk(reader: ProtoReader): ReadChunk {
   const outerEnd = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   let minTime = 0
   let maxTime = 0
   let encoding = 0
   let data: Uint8Array = new Uint8Array(0)
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x08) minTime = reader.int64()
-    else if (tag === 0x10) maxTime = reader.int64()
-    else if (tag === 0x18) encoding = reader.uint32()
-    else if (tag === 0x22) {
+    if (tag === chunkTags.minTime) minTime = reader.int64()
+    else if (tag === chunkTags.maxTime) maxTime = reader.int64()
+    else if (tag === chunkTags.encoding) encoding = reader.uint32()
+    else if (tag === chunkTags.data) {
       const end = reader.span()
       data = reader.bytes.subarray(reader.at, end)
       reader.at = end

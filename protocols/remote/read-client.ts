@@ -1,6 +1,5 @@
 // The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the
-// formats. The readers compare protobuf tags, which are the field number * 8 + the wire type. `reader.span()` reads the
-// length of a nested message, and returns its end.
+// formats. `reader.span()` reads the length of a nested message, and returns its end.
 //
 //   ReadResponse  1 results* { 1 timeseries* { 1 labels*   2 samples* { 1 value   2 time }   4 histograms* } }
 import type { Histogram } from '../../src/core/model/histogram.ts'
@@ -13,7 +12,13 @@ import type { ReadQuery, ReadSeries } from './read.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 import { readHistogram } from './write-histogram.ts'
 
-const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
+// The readers compare protobuf tags, which are the field number * 8 + the wire type
+const responseTags = { result: 0x0a } as const
+const resultTags = { series: 0x0a } as const
+const seriesTags = { label: 0x0a, sample: 0x12, histogram: 0x22 } as const
+const sampleTags = { value: 0x09, time: 0x10 } as const
+
+const matcherTypes: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
 
 /**
  * Tells the server how the samples will be used.
@@ -53,7 +58,7 @@ export const readRequestHeaders = {
 export function encodeReadRequest(queries: readonly AskedQuery[]): Uint8Array {
   const messages = queries.map((query) => ({
     ...query,
-    matchers: query.matchers.map(({ kind, name, value }) => ({ type: kinds[kind], name, value })),
+    matchers: query.matchers.map(({ kind, name, value }) => ({ type: matcherTypes[kind], name, value })),
     // The query has the fields of Hints too, and the encoder takes only those
     hints: query,
   }))
@@ -69,62 +74,65 @@ export function decodeReadResponse(block: Uint8Array, bytesMax: number): ReadSer
   const end = reader.end
   while (reader.at < end) {
     const tag = reader.tag()
-    if (tag !== 0x0a) {
-      reader.skip(tag)
-      continue
-    }
-    const stop = reader.span()
-    reader.end = stop
-    const series: ReadSeries[] = []
-    while (reader.at < stop) {
-      const inner = reader.tag()
-      if (inner === 0x0a) series.push(readSeries(reader))
-      else reader.skip(inner)
-    }
-    reader.end = end
-    results.push(series)
+    if (tag === responseTags.result) results.push(readResult(reader))
+    else reader.skip(tag)
   }
   return results
 }
 
-function readSeries(reader: ProtoReader): ReadSeries {
-  const outer = reader.end
-  const stop = reader.span()
-  reader.end = stop
-  const pairs: (readonly [string, string])[] = []
-  const floats: { timeMs: number; value: number }[] = []
-  const native: { timeMs: number; histogram: Histogram }[] = []
-  while (reader.at < stop) {
+function readResult(reader: ProtoReader): ReadSeries[] {
+  const outerEnd = reader.end
+  const messageEnd = reader.span()
+  reader.end = messageEnd
+  const series: ReadSeries[] = []
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x0a) pairs.push(readLabel(reader))
-    else if (tag === 0x12) floats.push(readSample(reader))
-    else if (tag === 0x22) native.push(readHistogram(reader, reader.span()))
+    if (tag === resultTags.series) series.push(readSeries(reader))
     else reader.skip(tag)
   }
-  reader.end = outer
-  const all: { timeMs: number; value: number; histogram: Histogram | null }[] = [
+  reader.end = outerEnd
+  return series
+}
+
+function readSeries(reader: ProtoReader): ReadSeries {
+  const outerEnd = reader.end
+  const messageEnd = reader.span()
+  reader.end = messageEnd
+  const pairs: (readonly [string, string])[] = []
+  const floats: { timeMs: number; value: number }[] = []
+  const histograms: { timeMs: number; histogram: Histogram }[] = []
+  while (reader.at < messageEnd) {
+    const tag = reader.tag()
+    if (tag === seriesTags.label) pairs.push(readLabel(reader))
+    else if (tag === seriesTags.sample) floats.push(readSample(reader))
+    else if (tag === seriesTags.histogram) histograms.push(readHistogram(reader, reader.span()))
+    else reader.skip(tag)
+  }
+  reader.end = outerEnd
+
+  const samples: { timeMs: number; value: number; histogram: Histogram | null }[] = [
     ...floats.map((sample) => ({ ...sample, histogram: null })),
-    ...native.map(({ timeMs, histogram }) => ({ timeMs, value: histogram.sum, histogram })),
+    ...histograms.map(({ timeMs, histogram }) => ({ timeMs, value: histogram.sum, histogram })),
   ]
-  if (native.length > 0) all.sort((a, b) => a.timeMs - b.timeMs)
+  if (histograms.length > 0) samples.sort((a, b) => a.timeMs - b.timeMs)
   return {
     labels: labelsFrom(pairs),
-    times: Float64Array.from(all, ({ timeMs }) => timeMs),
-    values: Float64Array.from(all, ({ value }) => value),
-    histograms: native.length === 0 ? null : all.map(({ histogram }) => histogram),
+    times: Float64Array.from(samples, ({ timeMs }) => timeMs),
+    values: Float64Array.from(samples, ({ value }) => value),
+    histograms: histograms.length === 0 ? null : samples.map(({ histogram }) => histogram),
   }
 }
 
 function readSample(reader: ProtoReader): { timeMs: number; value: number } {
-  const stop = reader.span()
+  const messageEnd = reader.span()
   let value = 0
   let timeMs = 0
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x09) value = reader.double()
-    else if (tag === 0x10) timeMs = reader.int64()
+    if (tag === sampleTags.value) value = reader.double()
+    else if (tag === sampleTags.time) timeMs = reader.int64()
     else reader.skip(tag)
   }
-  if (reader.at !== stop) throw reader.short()
+  if (reader.at !== messageEnd) throw reader.short()
   return { timeMs, value }
 }

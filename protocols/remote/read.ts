@@ -3,9 +3,10 @@
 //
 //   ReadRequest   1 queries*   2 accepted_response_types*        Query  1 start   2 end   3 matchers*   4 hints
 //   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value        ReadHints  2 function   7 range
-//   ReadResponse  1 results*      QueryResult  1 timeseries* (as in remote write)
+//   ReadResponse  1 results* { 1 timeseries* }
+//   TimeSeries    1 labels* { 1 name   2 value }   2 samples* { 1 value   2 time }   4 histograms*
 //
-// These are protobuf field numbers. The readers compare tags, which are the field number * 8 + the wire type.
+// Numbers are protobuf field numbers, which the writers take as their first argument. * marks a repeated field.
 // `reader.span()` reads the length of a nested message, and returns its end.
 // Source: prometheus prompb/remote.proto, types.proto.
 import { PromhiveError } from '../../src/core/base/errors.ts'
@@ -13,7 +14,7 @@ import type { Histogram, Span } from '../../src/core/model/histogram.ts'
 import { compareLabels, labelsFrom, labelPairs, labelValue, type Labels } from '../../src/core/model/labels.ts'
 import type { Matcher, MatchKind } from '../../src/core/model/matcher.ts'
 import { isStale, staleHigh, staleLow, staleNaN } from '../../src/core/model/staleness.ts'
-import { ProtoReader, ProtoWriter } from './protobuf.ts'
+import { fieldNumber, ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 
 /** The limit for a decompressed request. */
@@ -21,6 +22,30 @@ export const readRequestBytesMax = 32 << 20
 /** The limit for queries per request, and for matchers per query. */
 const queriesMax = 1_000
 const matchersMax = 1_000
+const responseTypesMax = 100
+
+// The readers compare tags, which are the field number * 8 + the wire type. Unknown fields are skipped. `wrongType` is
+// the error for a known field number with another wire type.
+const requestTags = { query: 0x0a, responseType: 0x10, packedResponseTypes: 0x12 } as const
+const queryTags = { start: 0x08, end: 0x10, matcher: 0x1a, hints: 0x22 } as const
+const hintTags = { func: 0x12, range: 0x38 } as const
+const matcherTags = { type: 0x08, name: 0x12, value: 0x1a } as const
+
+/** The field numbers of prometheus.Histogram. */
+const histogramFields = {
+  integerCount: 1,
+  floatCount: 2,
+  sum: 3,
+  schema: 4,
+  zeroThreshold: 5,
+  integerZeroCount: 6,
+  floatZeroCount: 7,
+  negative: { spans: 8, deltas: 9, counts: 10 },
+  positive: { spans: 11, deltas: 12, counts: 13 },
+  resetHint: 14,
+  time: 15,
+  customBounds: 16,
+} as const
 
 /** What the client does with the samples. `func` is '' without a function, and `rangeMs` 0 for an instant selector. */
 export type UseHints = Readonly<{ func: string; rangeMs: number }>
@@ -31,7 +56,7 @@ export type ReadRequest = Readonly<{
   accepted: readonly number[]
 }>
 
-const kinds: readonly MatchKind[] = ['=', '!=', '=~', '!~']
+const matchKinds: readonly MatchKind[] = ['=', '!=', '=~', '!~']
 
 /** Throws PromhiveError DECODE or TOO_LARGE. */
 export function decodeReadRequest(block: Uint8Array): ReadRequest {
@@ -41,79 +66,79 @@ export function decodeReadRequest(block: Uint8Array): ReadRequest {
   const end = reader.end
   while (reader.at < end) {
     const tag = reader.tag()
-    if (tag === 0x0a) {
-      if (queries.length === queriesMax) throw reader.problem(`more than ${queriesMax} queries`, 0)
+    if (tag === requestTags.query) {
+      if (queries.length === queriesMax) throw reader.problem(`more than ${queriesMax} queries`)
       queries.push(readQuery(reader))
-    } else if (tag === 0x10) accepted.push(reader.uint32())
-    else if (tag === 0x12) {
-      const stop = reader.span()
-      while (reader.at < stop) {
-        if (accepted.length > 100) throw reader.problem('more than 100 response types', 0)
+    } else if (tag === requestTags.responseType) accepted.push(reader.uint32())
+    else if (tag === requestTags.packedResponseTypes) {
+      const messageEnd = reader.span()
+      while (reader.at < messageEnd) {
+        if (accepted.length > responseTypesMax) throw reader.problem(`more than ${responseTypesMax} response types`)
         accepted.push(reader.uint32())
       }
-    } else if (tag >>> 3 <= 2) throw reader.wrongType(tag)
+    } else if (fieldNumber(tag) <= fieldNumber(requestTags.responseType)) throw reader.wrongType(tag)
     else reader.skip(tag)
   }
   return { queries, accepted }
 }
 
 function readQuery(reader: ProtoReader): ReadQuery {
-  const outer = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const outerEnd = reader.end
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   let startMs = 0
   let endMs = 0
   const matchers: Matcher[] = []
   let hints: UseHints | undefined
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x08) startMs = reader.int64()
-    else if (tag === 0x10) endMs = reader.int64()
-    else if (tag === 0x1a) {
-      if (matchers.length === matchersMax) throw reader.problem(`more than ${matchersMax} matchers`, 0)
+    if (tag === queryTags.start) startMs = reader.int64()
+    else if (tag === queryTags.end) endMs = reader.int64()
+    else if (tag === queryTags.matcher) {
+      if (matchers.length === matchersMax) throw reader.problem(`more than ${matchersMax} matchers`)
       matchers.push(readMatcher(reader))
-    } else if (tag === 0x22) hints = readHints(reader)
-    else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+    } else if (tag === queryTags.hints) hints = readHints(reader)
+    else if (fieldNumber(tag) <= fieldNumber(queryTags.matcher)) throw reader.wrongType(tag)
     else reader.skip(tag)
   }
-  reader.end = outer
-  const safe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, ms))
-  return { startMs: safe(startMs), endMs: safe(endMs), matchers, ...(hints !== undefined && { hints }) }
+  reader.end = outerEnd
+  const clampToSafe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, ms))
+  return { startMs: clampToSafe(startMs), endMs: clampToSafe(endMs), matchers, ...(hints !== undefined && { hints }) }
 }
 
 function readHints(reader: ProtoReader): UseHints {
-  const outer = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const outerEnd = reader.end
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   let func = ''
   let rangeMs = 0
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x12) func = reader.text()
-    else if (tag === 0x38) rangeMs = reader.int64()
+    if (tag === hintTags.func) func = reader.text()
+    else if (tag === hintTags.range) rangeMs = reader.int64()
     else reader.skip(tag)
   }
-  reader.end = outer
+  reader.end = outerEnd
   return { func, rangeMs }
 }
 
 function readMatcher(reader: ProtoReader): Matcher {
-  const outer = reader.end
-  const stop = reader.span()
-  reader.end = stop
+  const outerEnd = reader.end
+  const messageEnd = reader.span()
+  reader.end = messageEnd
   let type = 0
   let name = ''
   let value = ''
-  while (reader.at < stop) {
+  while (reader.at < messageEnd) {
     const tag = reader.tag()
-    if (tag === 0x08) type = reader.uint32()
-    else if (tag === 0x12) name = reader.text()
-    else if (tag === 0x1a) value = reader.text()
-    else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+    if (tag === matcherTags.type) type = reader.uint32()
+    else if (tag === matcherTags.name) name = reader.text()
+    else if (tag === matcherTags.value) value = reader.text()
+    else if (fieldNumber(tag) <= fieldNumber(matcherTags.value)) throw reader.wrongType(tag)
     else reader.skip(tag)
   }
-  reader.end = outer
-  const kind = kinds[type]
+  reader.end = outerEnd
+  const kind = matchKinds[type]
   if (kind === undefined) throw new PromhiveError('BAD_REQUEST', `invalid matcher type ${type}`)
   return { name, kind, value }
 }
@@ -144,86 +169,95 @@ export type ReadSeries = Readonly<{
 
 /** Encodes a compressed ReadResponse with a list of series per query. Adds external labels and sorts the series. */
 export function encodeReadResponse(results: readonly (readonly ReadSeries[])[], external: Labels): Uint8Array {
-  const w = new ProtoWriter(1 << 16)
-  for (const series of results) {
-    w.message(1, () => {
-      const merged = series.map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
-      for (const one of merged.sort((a, b) => compareLabels(a.labels, b.labels))) w.message(1, () => putSeries(w, one))
+  const writer = new ProtoWriter(1 << 16)
+  for (const result of results) {
+    writer.message(1, () => {
+      const labelled = result.map((series) => ({ ...series, labels: withExternal(series.labels, external) }))
+      labelled.sort((a, b) => compareLabels(a.labels, b.labels))
+      for (const series of labelled) writer.message(1, () => putSeries(writer, series))
     })
   }
-  return encodeSnappy(w.written())
+  return encodeSnappy(writer.written())
 }
 
-function putSeries(w: ProtoWriter, { labels, times, values, histograms }: ReadSeries): void {
+function putSeries(writer: ProtoWriter, { labels, times, values, histograms }: ReadSeries): void {
   for (const [name, value] of labelPairs(labels)) {
-    w.message(1, () => {
-      w.string(1, name)
-      w.string(2, value)
+    writer.message(1, () => {
+      writer.string(1, name)
+      writer.string(2, value)
     })
   }
   for (let i = 0; i < times.length; i++) {
     if (histograms !== null && histograms[i] !== null) continue
-    w.message(2, () => {
-      putValue(w, 1, values[i]!)
-      w.int64(2, times[i]!)
+    writer.message(2, () => {
+      putValue(writer, 1, values[i]!)
+      writer.int64(2, times[i]!)
     })
   }
   if (histograms === null) return
   for (let i = 0; i < times.length; i++) {
     const histogram = histograms[i] ?? null
     if (histogram === null) continue
-    // A NaN in an object loses its bits on the way from another thread, but the column keeps them
-    w.message(4, () => putHistogram(w, isStale(values[i]!) ? { ...histogram, sum: staleNaN } : histogram, times[i]!))
+    // A staleness marker in `sum` loses its bits on the way from another thread, so it is restored from `values`
+    const restored = isStale(values[i]!) ? { ...histogram, sum: staleNaN } : histogram
+    writer.message(4, () => putHistogram(writer, restored, times[i]!))
   }
 }
 
 /**
- * Writes a sample's value. Prometheus recognizes the staleness marker only without the quiet bit, which JavaScript may
- * have set.
+ * Writes a double. A staleness marker is written bit by bit, because JavaScript may have set the "quiet" bit of this
+ * NaN, and Prometheus would then not recognize it.
  */
-function putValue(w: ProtoWriter, field: number, value: number): void {
-  if (!isStale(value)) return w.double(field, value)
-  w.uvarint(field * 8 + 1)
-  w.u32(staleLow)
-  w.u32(staleHigh)
+function putValue(writer: ProtoWriter, field: number, value: number): void {
+  if (!isStale(value)) return writer.double(field, value)
+  const doubleTag = field * 8 + 1
+  writer.uvarint(doubleTag)
+  writer.u32(staleLow)
+  writer.u32(staleHigh)
 }
 
-/**
- * Writes prometheus.Histogram, which has the same fields in io.prometheus.write.v2. The tags 8 and 48 are those of the
- * integer count and zero count. They are written by hand, because `w.int64` would omit a count of 0.
- */
-export function putHistogram(w: ProtoWriter, h: Histogram, timeMs: number): void {
-  if (h.isFloat) w.doubleAlways(2, h.count)
+/** Writes prometheus.Histogram, which has the same fields in io.prometheus.write.v2. */
+export function putHistogram(writer: ProtoWriter, histogram: Histogram, timeMs: number): void {
+  const { isFloat } = histogram
+  // The integer counts are written as a tag and a varint, because `writer.int64` would omit a count of 0
+  if (isFloat) writer.doubleAlways(histogramFields.floatCount, histogram.count)
   else {
-    w.uvarint(8)
-    w.uvarint(h.count)
+    writer.uvarint(histogramFields.integerCount * 8)
+    writer.uvarint(histogram.count)
   }
-  putValue(w, 3, h.sum)
-  w.sint64(4, h.schema)
-  w.double(5, h.zeroThreshold)
-  if (h.isFloat) w.doubleAlways(7, h.zeroCount)
+  putValue(writer, histogramFields.sum, histogram.sum)
+  writer.sint64(histogramFields.schema, histogram.schema)
+  writer.double(histogramFields.zeroThreshold, histogram.zeroThreshold)
+  if (isFloat) writer.doubleAlways(histogramFields.floatZeroCount, histogram.zeroCount)
   else {
-    w.uvarint(48)
-    w.uvarint(h.zeroCount)
+    writer.uvarint(histogramFields.integerZeroCount * 8)
+    writer.uvarint(histogram.zeroCount)
   }
-  putSide(w, 8, h.negativeSpans, h.negativeBuckets, h.isFloat)
-  putSide(w, 11, h.positiveSpans, h.positiveBuckets, h.isFloat)
-  w.int64(14, h.counterReset)
-  w.int64(15, timeMs)
-  w.packedDoubles(16, h.customBounds ?? [])
+
+  putBuckets(writer, histogramFields.negative, histogram.negativeSpans, histogram.negativeBuckets, isFloat)
+  putBuckets(writer, histogramFields.positive, histogram.positiveSpans, histogram.positiveBuckets, isFloat)
+  writer.int64(histogramFields.resetHint, histogram.counterReset)
+  writer.int64(histogramFields.time, timeMs)
+  writer.packedDoubles(histogramFields.customBounds, histogram.customBounds ?? [])
 }
 
-/** Writes the positive or the negative buckets: spans in `field`, deltas in the next one, or floats in the third. */
-function putSide(w: ProtoWriter, field: number, spans: readonly Span[], buckets: Float64Array, isFloat: boolean): void {
+/** Writes the positive or the negative buckets. Integer counts are written as deltas from the previous bucket. */
+function putBuckets(
+  writer: ProtoWriter,
+  fields: Readonly<{ spans: number; deltas: number; counts: number }>,
+  spans: readonly Span[],
+  buckets: Float64Array,
+  isFloat: boolean,
+): void {
   for (const { offset, length } of spans) {
-    w.message(field, () => {
-      w.sint64(1, offset)
-      w.int64(2, length)
+    writer.message(fields.spans, () => {
+      writer.sint64(1, offset)
+      writer.int64(2, length)
     })
   }
-  if (isFloat) w.packedDoubles(field + 2, buckets)
+  if (isFloat) writer.packedDoubles(fields.counts, buckets)
   else {
     const deltas = buckets.map((count, i) => count - (i === 0 ? 0 : buckets[i - 1]!))
-    w.packedSint64(field + 1, deltas)
+    writer.packedSint64(fields.deltas, deltas)
   }
 }

@@ -5,8 +5,13 @@ import { compareBytes, isUtf8 } from '../../src/core/base/byte-ranges.ts'
 import type { ByteWriter } from '../../src/core/base/bytes.ts'
 import { limits } from '../../src/core/base/limits.ts'
 
-/** Why labels are rejected; `''` if they are valid. */
-export type LabelProblem = string
+// How much of a label set an error message shows
+const printedLabelsMax = 32
+const printedBytesMax = 200
+
+// The protobuf tags of the fields of a Label message
+const nameTag = 0x0a
+const valueTag = 0x12
 
 /**
  * Ranges of one label set, reused for all series.
@@ -22,6 +27,7 @@ export class LabelRanges {
   readonly #order = new Int32Array(limits.labelsPerSeriesMax)
   /** Whether the series had more labels than the limit. The further ones are not stored. */
   overflow = false
+
   clear(): void {
     this.length = 0
     this.overflow = false
@@ -41,33 +47,28 @@ export class LabelRanges {
   /**
    * Appends the canonical bytes to `into`, which must be empty, if the labels are valid: `__name__` present, names not
    * empty and unique, everything UTF-8, sizes within the limits.
-   * @returns the problem, '' if the labels are valid.
+   * @returns why the labels are invalid, or null if they are valid.
    */
-  canonical(bytes: Uint8Array, into: ByteWriter): LabelProblem {
+  writeCanonical(bytes: Uint8Array, into: ByteWriter): string | null {
     if (this.overflow) return `more than ${limits.labelsPerSeriesMax} labels`
+
+    // Labels are nearly always sorted already, so insertion sort takes one comparison per label
     const order = this.#order
     for (let i = 0; i < this.length; i++) {
-      // labels are nearly always sorted already, so insertion sort takes one comparison per label
-      let at = i
-      while (
-        at > 0 &&
-        compareBytes(
-          bytes,
-          this.nameStart[order[at - 1]!]!,
-          this.nameEnd[order[at - 1]!]!,
-          bytes,
-          this.nameStart[i]!,
-          this.nameEnd[i]!,
-        ) > 0
-      ) {
-        order[at] = order[at - 1]!
-        at--
+      let rank = i
+      for (; rank > 0; rank--) {
+        const previous = order[rank - 1]!
+        const previousStart = this.nameStart[previous]!
+        const previousEnd = this.nameEnd[previous]!
+        if (compareBytes(bytes, previousStart, previousEnd, bytes, this.nameStart[i]!, this.nameEnd[i]!) <= 0) break
+        order[rank] = previous
       }
-      order[at] = i
+      order[rank] = i
     }
-    let named = false
-    for (let k = 0; k < this.length; k++) {
-      const i = order[k]!
+
+    let hasMetricName = false
+    for (let rank = 0; rank < this.length; rank++) {
+      const i = order[rank]!
       const nameStart = this.nameStart[i]!
       const nameEnd = this.nameEnd[i]!
       const valueStart = this.valueStart[i]!
@@ -76,18 +77,19 @@ export class LabelRanges {
       if (!isUtf8(bytes, nameStart, nameEnd)) return 'a label name that is not UTF-8'
       if (!isUtf8(bytes, valueStart, valueEnd))
         return `a value of label ${textOf(bytes, nameStart, nameEnd)} that is not UTF-8`
-      if (k > 0) {
-        const before = order[k - 1]!
-        if (compareBytes(bytes, this.nameStart[before]!, this.nameEnd[before]!, bytes, nameStart, nameEnd) === 0) {
+      if (rank > 0) {
+        const previous = order[rank - 1]!
+        if (compareBytes(bytes, this.nameStart[previous]!, this.nameEnd[previous]!, bytes, nameStart, nameEnd) === 0) {
           return `duplicated label ${textOf(bytes, nameStart, nameEnd)}`
         }
       }
+
       const isName = isMetricName(bytes, nameStart, nameEnd)
       if (valueStart === valueEnd) {
         if (isName) return 'an empty metric name'
         continue
       }
-      named ||= isName
+      hasMetricName ||= isName
       into.uvarint(nameEnd - nameStart)
       into.raw(bytes.subarray(nameStart, nameEnd))
       into.uvarint(valueEnd - valueStart)
@@ -95,69 +97,89 @@ export class LabelRanges {
       if (into.length > limits.labelBytesPerSeriesMax)
         return `more than ${limits.labelBytesPerSeriesMax} bytes of labels`
     }
-    return named ? '' : 'no metric name'
+    return hasMetricName ? null : 'no metric name'
   }
 
   /** Formats labels for messages: `{a="b"}` in their original order, truncated if long. */
   print(bytes: Uint8Array): string {
     const parts: string[] = []
-    for (let i = 0; i < Math.min(this.length, 32); i++) {
+    for (let i = 0; i < Math.min(this.length, printedLabelsMax); i++) {
       const name = textOf(bytes, this.nameStart[i]!, this.nameEnd[i]!)
       parts.push(`${name}=${JSON.stringify(textOf(bytes, this.valueStart[i]!, this.valueEnd[i]!))}`)
     }
-    return `{${parts.join(', ')}${this.length > 32 ? ', …' : ''}}`
+    const ellipsis = this.length > printedLabelsMax ? ', …' : ''
+    return `{${parts.join(', ')}${ellipsis}}`
   }
 }
 
 /**
- * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form
- * of nearly all series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes.
- * The canonical bytes are then those of the message without the tags and the outer length of each label.
+ * The fast path for remote write 1. Appends the canonical bytes of the labels in bytes[start, end), if they have the
+ * form of nearly all series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes. Each
+ * tag and length then takes one byte. The canonical bytes are the name and the value, each after its length.
+ *
+ *   │ label tag │ label length │ name tag │ name length │ name │ value tag │ value length │ value │
+ *
  * @returns false, with `into` unchanged, if the labels have to be read and checked one by one.
  */
-export function usualLabels(bytes: Uint8Array, start: number, end: number, into: ByteWriter): boolean {
+export function writeUsualLabels(bytes: Uint8Array, start: number, end: number, into: ByteWriter): boolean {
   if (end - start > limits.labelBytesPerSeriesMax) return false
   into.reserve(end - start)
   const out = into.bytes
   let to = into.length
-  let all = 0 // all bytes and lengths, combined by OR: below 0x80 if the texts are ASCII and each length takes one byte
-  let isNamed = false
-  let lastName = 0
-  let lastLength = 0
+  // All bytes and lengths, combined by OR. It is below 0x80 if the texts are ASCII and each length takes one byte.
+  let orOfBytes = 0
+  let hasMetricName = false
+  let previousNameStart = 0
+  let previousNameEnd = 0
   let count = 0
-  for (let at = start; at < end; count++) {
-    const name = at + 4
-    const nameLength = bytes[at + 3]!
-    const value = name + nameLength + 2
-    const valueLength = bytes[value - 1]!
-    const next = value + valueLength
-    // tag and length of the label, tag and length of its name, name, tag and length of its value, value
-    const isUsual = bytes[at + 1] === next - at - 2 && bytes[at + 2] === 0x0a && bytes[value - 2] === 0x12
-    if (!isUsual || next > end || nameLength === 0 || valueLength === 0) return false
-    if (compareBytes(bytes, lastName, lastName + lastLength, bytes, name, name + nameLength) >= 0) return false
-    isNamed ||= isMetricName(bytes, name, name + nameLength)
+  for (let labelStart = start; labelStart < end; count++) {
+    const labelLength = bytes[labelStart + 1]!
+    const nameStart = labelStart + 4
+    const nameLength = bytes[nameStart - 1]!
+    const nameEnd = nameStart + nameLength
+    const valueStart = nameEnd + 2
+    const valueLength = bytes[valueStart - 1]!
+    const labelEnd = valueStart + valueLength
+
+    if (labelLength !== labelEnd - labelStart - 2 || labelEnd > end) return false
+    if (bytes[nameStart - 2] !== nameTag || bytes[valueStart - 2] !== valueTag) return false
+    if (nameLength === 0 || valueLength === 0) return false
+    if (compareBytes(bytes, previousNameStart, previousNameEnd, bytes, nameStart, nameEnd) >= 0) return false
+    hasMetricName ||= isMetricName(bytes, nameStart, nameEnd)
+
     // Copies the name and the value, each with the length byte before it
-    for (let from = name - 1; from < value - 2; from++) all |= out[to++] = bytes[from]!
-    for (let from = value - 1; from < next; from++) all |= out[to++] = bytes[from]!
-    all |= bytes[at + 1]!
-    lastName = name
-    lastLength = nameLength
-    at = next
+    for (let from = nameStart - 1; from < nameEnd; from++) {
+      const byte = bytes[from]!
+      out[to++] = byte
+      orOfBytes |= byte
+    }
+    for (let from = valueStart - 1; from < labelEnd; from++) {
+      const byte = bytes[from]!
+      out[to++] = byte
+      orOfBytes |= byte
+    }
+    orOfBytes |= labelLength
+
+    previousNameStart = nameStart
+    previousNameEnd = nameEnd
+    labelStart = labelEnd
   }
-  if (all >= 0x80 || !isNamed || count > limits.labelsPerSeriesMax) return false
+
+  if (orOfBytes >= 0x80 || !hasMetricName || count > limits.labelsPerSeriesMax) return false
   into.length = to
   return true
 }
 
 function isMetricName(bytes: Uint8Array, start: number, end: number): boolean {
-  if (end - start !== 8) return false
-  for (let k = 0; k < 8; k++) if (bytes[start + k] !== metricName[k]) return false
+  if (end - start !== metricNameBytes) return false
+  for (let k = 0; k < metricNameBytes; k++) if (bytes[start + k] !== metricName[k]) return false
   return true
 }
 const metricName = Uint8Array.from('__name__', (char) => char.charCodeAt(0))
+const metricNameBytes = metricName.length
 
-const lenient = new TextDecoder('utf-8', { ignoreBOM: true })
-/** Decodes text for messages: at most 200 bytes, with invalid sequences as U+FFFD. */
+const lenientDecoder = new TextDecoder('utf-8', { ignoreBOM: true })
+/** Decodes text for error messages. Long text is cut, and invalid sequences become U+FFFD. */
 export function textOf(bytes: Uint8Array, start: number, end: number): string {
-  return lenient.decode(bytes.subarray(start, Math.min(end, start + 200)))
+  return lenientDecoder.decode(bytes.subarray(start, Math.min(end, start + printedBytesMax)))
 }

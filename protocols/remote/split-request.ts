@@ -3,33 +3,36 @@
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 
-/**
- * The tag of a series: field 1 in version 1, field 5 in version 2. All other fields (symbols, metadata) are copied to
- * both parts.
- */
-const seriesTagOf = (version: string): number => (version.startsWith('2') ? 0x2a : 0x0a)
+// The protobuf tag of a series: field 1 in version 1, field 5 in version 2
+const seriesTagV1 = 0x0a
+const seriesTagV2 = 0x2a
 const requestBytesMax = 64 << 20
 
-/** Null if there are fewer than two series. */
+type ByteRange = Readonly<{ from: number; to: number }>
+
+/** Null if there are fewer than two series. All other fields (symbols, metadata) are copied to both parts. */
 export function splitRequest(body: Uint8Array, version: string): readonly [Uint8Array, Uint8Array] | null {
   const bytes = unsnappy(body, requestBytesMax)
   const reader = new ProtoReader(bytes)
-  const series: (readonly [from: number, to: number])[] = []
-  const others: (readonly [from: number, to: number])[] = []
+  const seriesTag = version.startsWith('2') ? seriesTagV2 : seriesTagV1
+  const series: ByteRange[] = []
+  const sharedFields: ByteRange[] = []
   while (reader.at < reader.end) {
     const from = reader.at
     const tag = reader.tag()
     // All fields of a request have a length
     const length = reader.uint32()
     reader.at += length
-    ;(tag === seriesTagOf(version) ? series : others).push([from, reader.at])
+    if (tag === seriesTag) series.push({ from, to: reader.at })
+    else sharedFields.push({ from, to: reader.at })
   }
   if (series.length < 2) return null
-  const half = series.length >> 1
-  const partOf = (some: readonly (readonly [number, number])[]): Uint8Array => {
+
+  const half = Math.floor(series.length / 2)
+  const encodePart = (partSeries: readonly ByteRange[]): Uint8Array => {
     const out = new ProtoWriter(bytes.length)
-    for (const [from, to] of [...others, ...some]) out.raw(bytes.subarray(from, to))
+    for (const { from, to } of [...sharedFields, ...partSeries]) out.raw(bytes.subarray(from, to))
     return encodeSnappy(out.written())
   }
-  return [partOf(series.slice(0, half)), partOf(series.slice(half))]
+  return [encodePart(series.slice(0, half)), encodePart(series.slice(half))]
 }

@@ -5,48 +5,51 @@ import type { Histogram } from '../../src/core/model/histogram.ts'
 import { origin } from '../../src/core/model/senders/sample-origin.ts'
 import type { WriteColumns } from './write-columns.ts'
 
+/** Protobuf gives a time that the sender has omitted as 0. */
+const missingTime = 0
+
 export class StartZeros {
   /**
    * Zeros that are older than all preceding samples of the request, which is the usual case.
    * They are appended first and separately, because it is normal that the storage rejects them.
    */
-  readonly #first = { handles: [] as number[], times: [] as number[], histograms: [] as HistogramSample[] }
-  /** The numbers of other zeros, for floats and for histograms. Each is written directly before its sample. */
+  readonly #leadingZeros = { handles: [] as number[], times: [] as number[], histograms: [] as HistogramSample[] }
+  /** Counts the other zeros, for floats and for histograms. Each goes into the columns, directly before its sample. */
   between = 0
   histogramsBetween = 0
   /** The time of each series' newest sample in the request. */
-  readonly #newest = new Map<number, number>()
+  readonly #newestMsByHandle = new Map<number, number>()
   /** The time of the oldest sample in the request. */
   #oldestMs = Infinity
 
   clear(): void {
-    this.#first.handles.length = 0
-    this.#first.times.length = 0
-    this.#first.histograms = []
+    this.#leadingZeros.handles.length = 0
+    this.#leadingZeros.times.length = 0
+    this.#leadingZeros.histograms = []
     this.between = 0
     this.histogramsBetween = 0
     this.#oldestMs = Infinity
-    this.#newest.clear()
+    this.#newestMsByHandle.clear()
   }
 
-  /** Notes a sample, and returns where its zero belongs; null if it has none. */
-  #place(handle: number, startMs: number, timeMs: number): 'first' | 'between' | null {
-    if (timeMs === 0) return null
-    const newestMs = this.#newest.get(handle) ?? -Infinity
-    this.#newest.set(handle, timeMs)
+  /** Notes a sample, and returns where its zero belongs: in `#leadingZeros`, between the samples, or nowhere. */
+  #noteSample(handle: number, startMs: number, timeMs: number): 'leading' | 'between' | null {
+    if (timeMs === missingTime) return null
+    const newestMs = this.#newestMsByHandle.get(handle) ?? -Infinity
+    this.#newestMsByHandle.set(handle, timeMs)
     this.#oldestMs = Math.min(this.#oldestMs, timeMs)
-    if (startMs === 0 || startMs >= timeMs || startMs <= newestMs) return null
+    if (startMs === missingTime || startMs >= timeMs || startMs <= newestMs) return null
     // A series has one handle for each order in which its labels are sent. So any preceding sample may belong to this
     // series, and the zero may only be appended first if it is older than all of them.
-    return startMs < this.#oldestMs ? 'first' : 'between'
+    return startMs < this.#oldestMs ? 'leading' : 'between'
   }
 
-  /** Must be called before a sample is added. `startMs` is 0 if unknown. */
+  /** Adds the zero of a float sample, if it needs one. Must be called before the sample is added to the columns. */
   before(columns: WriteColumns, handle: number, startMs: number, timeMs: number): void {
-    const place = this.#place(handle, startMs, timeMs)
-    if (place === 'first') {
-      this.#first.handles.push(handle)
-      this.#first.times.push(startMs)
+    const place = this.#noteSample(handle, startMs, timeMs)
+    if (place === 'leading') {
+      this.#leadingZeros.handles.push(handle)
+      this.#leadingZeros.times.push(startMs)
     } else if (place === 'between') {
       this.between++
       columns.add(handle, startMs, 0)
@@ -57,43 +60,45 @@ export class StartZeros {
   /** Like `before`, for a native histogram. Must be called after the histogram is added. */
   beforeLastHistogram(columns: WriteColumns): void {
     const { histograms } = columns
-    const { handle, timeMs, startTimeMs = 0, histogram } = histograms.at(-1)!
-    const place = this.#place(handle, startTimeMs, timeMs)
+    const { handle, timeMs, startTimeMs = missingTime, histogram } = histograms.at(-1)!
+    const place = this.#noteSample(handle, startTimeMs, timeMs)
     if (place === null) return
     const zero = { handle, timeMs: startTimeMs, histogram: emptyHistogram(histogram) }
-    if (place === 'first') this.#first.histograms.push(zero)
+    if (place === 'leading') this.#leadingZeros.histograms.push(zero)
     else {
       this.histogramsBetween++
-      histograms.splice(-1, 0, zero)
+      histograms.splice(-1, 0, zero) // inserts it before the last histogram
       columns.markZero(handle, startTimeMs)
     }
   }
 
   /** Appends the zeros, then the samples. Returns the result for the samples only, null if there are none. */
   async append(appender: Appender, columns: WriteColumns): Promise<AppendResult | null> {
-    const { handles, times, histograms } = this.#first
-    const { length } = handles
-    // Both appends are started before either is awaited. The batch's `timeMs` is unused, because it has `times`.
-    const zeros =
-      length + histograms.length === 0
-        ? null
-        : appender.append({
-            length,
-            handles: Uint32Array.from(handles),
-            values: new Float64Array(length),
-            times: Float64Array.from(times),
-            timeMs: 0,
-            origin: origin.synthetic,
-            ...(histograms.length > 0 && { histograms }),
-          })
-    const samples = columns.isEmpty ? null : appender.append(columns.batch())
-    return (await Promise.all([samples, zeros]))[0]
+    // Both appends are started before either is awaited
+    const zerosAppended = this.#appendLeadingZeros(appender)
+    const samplesAppended = columns.isEmpty ? null : appender.append(columns.batch())
+    const [result] = await Promise.all([samplesAppended, zerosAppended])
+    return result
+  }
+
+  #appendLeadingZeros(appender: Appender): Promise<AppendResult> | null {
+    const { handles, times, histograms } = this.#leadingZeros
+    if (handles.length === 0 && histograms.length === 0) return null
+    return appender.append({
+      length: handles.length,
+      handles: Uint32Array.from(handles),
+      values: new Float64Array(handles.length),
+      times: Float64Array.from(times),
+      timeMs: 0, // unused, because the batch has `times`
+      origin: origin.synthetic,
+      ...(histograms.length > 0 && { histograms }),
+    })
   }
 }
 
 /** A histogram with the same kind of buckets, but without observations. */
-function emptyHistogram(of: Histogram): Histogram {
+function emptyHistogram(template: Histogram): Histogram {
   const noBuckets = new Float64Array(0)
-  const none = { zeroCount: 0, count: 0, sum: 0, positiveSpans: [], negativeSpans: [] }
-  return { ...of, ...none, positiveBuckets: noBuckets, negativeBuckets: noBuckets }
+  const noObservations = { zeroCount: 0, count: 0, sum: 0, positiveSpans: [], negativeSpans: [] }
+  return { ...template, ...noObservations, positiveBuckets: noBuckets, negativeBuckets: noBuckets }
 }

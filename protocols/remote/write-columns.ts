@@ -3,6 +3,10 @@ import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/cor
 import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 import { isStale } from '../../src/core/model/staleness.ts'
 
+const usualCapacity = 4096
+/** Columns that a huge request has made larger than this are not reused. */
+const reusedCapacityMax = 1 << 20
+
 /**
  * A batch of received samples that is being filled. The columns are reused for every request. Sample i belongs to
  * handles[i], the storage's number for its series.
@@ -18,11 +22,14 @@ export class WriteColumns {
   startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   exemplars: ExemplarSample[] = []
-  /** By handle: the times of the zeros that were added at start times. Their refusal is not reported. */
+  /**
+   * By handle: the times of the zero samples that start-zeros.ts has added where a series starts. The sender did not
+   * send them, so it is no error if the storage refuses them.
+   */
   zeros: SampleBatch['zeros']
-  #areEndedTaken = false
+  #hasTakenEnded = false
 
-  constructor(capacity = 4096) {
+  constructor(capacity = usualCapacity) {
     this.handles = new Uint32Array(Math.max(1, capacity))
     this.values = new Float64Array(this.handles.length)
     this.times = new Float64Array(this.handles.length)
@@ -30,28 +37,27 @@ export class WriteColumns {
 
   /** Adds the handles of series with a staleness marker to `into`. Further calls for the same batch do nothing. */
   takeEnded(into: Set<number>): void {
-    if (this.#areEndedTaken || this.isEmpty) return
-    this.#areEndedTaken = true
+    if (this.#hasTakenEnded || this.isEmpty) return
+    this.#hasTakenEnded = true
     const { values, handles, length } = this
     for (let i = 0; i < length; i++) if (Number.isNaN(values[i]) && isStale(values[i]!)) into.add(handles[i]!)
     for (const { handle, histogram } of this.histograms) if (isStale(histogram.sum)) into.add(handle)
   }
   clear(): void {
-    this.#areEndedTaken = false
+    this.#hasTakenEnded = false
     this.length = 0
     this.startTimes = null
     this.zeros = undefined
     if (this.histograms.length > 0) this.histograms = []
     if (this.exemplars.length > 0) this.exemplars = []
-    // memory for a huge request is not kept
-    if (this.handles.length > 1 << 20) {
-      this.handles = new Uint32Array(4096)
-      this.values = new Float64Array(4096)
-      this.times = new Float64Array(4096)
+    if (this.handles.length > reusedCapacityMax) {
+      this.handles = new Uint32Array(usualCapacity)
+      this.values = new Float64Array(usualCapacity)
+      this.times = new Float64Array(usualCapacity)
     }
   }
   get isEmpty(): boolean {
-    return this.length + this.histograms.length + this.exemplars.length === 0
+    return this.length === 0 && this.histograms.length === 0 && this.exemplars.length === 0
   }
   add(handle: number, timeMs: number, value: number): void {
     if (this.length === this.handles.length) this.grow()
@@ -62,11 +68,9 @@ export class WriteColumns {
   }
   /** Copies a float sample from another batch. */
   copy(from: SampleBatch | WriteColumns, index: number): void {
-    this.add(
-      from.handles[index]!,
-      from.times === null ? (from as SampleBatch).timeMs : from.times[index]!,
-      from.values[index]!,
-    )
+    // A batch without `times` has one time for all its samples
+    const timeMs = from.times === null ? (from as SampleBatch).timeMs : from.times[index]!
+    this.add(from.handles[index]!, timeMs, from.values[index]!)
     if (from.startTimes) this.startedAt(from.startTimes[index]!)
   }
   /** Sets the start time of the last sample; 0 if unknown. */
@@ -77,7 +81,9 @@ export class WriteColumns {
   }
   markZero(handle: number, timeMs: number): void {
     this.zeros ??= new Map()
-    this.zeros.set(handle, (this.zeros.get(handle) ?? new Set<number>()).add(timeMs))
+    const zeroTimes = this.zeros.get(handle) ?? new Set<number>()
+    zeroTimes.add(timeMs)
+    this.zeros.set(handle, zeroTimes)
   }
   /** Makes room for more samples. */
   reserve(samples: number): void {

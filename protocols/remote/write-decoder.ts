@@ -1,7 +1,8 @@
 // The result of decoding a remote-write message, and the code that the decoders for its versions share.
 //
 // To open a series is to get its handle, the storage's number for it, which stays valid until it is released. The cache
-// finds handles by a key: the bytes that describe the series in a message. A scope restricts a request to a tenant.
+// finds handles by a key: the bytes that describe the series in a message. A sweep removes series from the cache and
+// releases them. A series has ended if it got a staleness marker. A scope restricts a request to a tenant.
 import type { Appender, AppendResult, SeriesHandle } from '../../src/core/model/appender.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { copyToSchema } from '../../src/core/model/histogram-arithmetic.ts'
@@ -28,9 +29,22 @@ const problemsMax = 20
 const partitionsMax = 10_000
 
 /** A sweep reads the whole cache. So ended series start one only when they are more than this fraction of it. */
-const endedPartMax = 1 / 64
+const endedShareMax = 1 / 64
 
-const lenient = new TextDecoder()
+/** The partition of the cache for requests without a scope. */
+const unrestrictedPartition = 0
+/** How much of a label set an error message shows. */
+const printedCharsMax = 1_000
+
+/** The finest schema of native histograms that the storage supports. */
+const finestSchema = 8
+/** Schemas up to this one are reserved for finer buckets, which are merged on arrival. */
+const reservedSchemaMax = 52
+
+/** Returned instead of a handle. Callers test `handle < 0`. */
+export const noHandle = -1
+
+const lenientDecoder = new TextDecoder()
 
 export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 
@@ -43,44 +57,41 @@ export abstract class WriteDecoder {
   readonly cache: SeriesCache
   /** Receives the metadata of messages; null to ignore it. */
   metadata: WrittenMetadata | null = null
-  readonly #recent = new RecentMetrics()
-  /** Descriptions of the sender's errors, in order, at most 20. */
+  readonly #recentMetrics = new RecentMetrics()
+  /** Descriptions of the sender's errors, in order, at most `problemsMax`. */
   problems: string[] = []
   problemCount = 0
-  /**
-   * The number of series (v1) or samples (v2) dropped because of invalid labels, and the first such labels with their
-   * problem.
-   */
+  /** The number of series (v1) or samples (v2) that were dropped because of invalid labels. */
   invalidLabels = 0
+  /** Describes the first invalid labels of the message; '' if there are none. */
   firstInvalid = ''
   /** The problem with the labels that `open` rejected last. */
   protected lastFault = ''
   protected readonly appender: Appender
   protected readonly reader = new ProtoReader()
+  /** Where the names and values of the series to be opened are. */
   protected readonly ranges = new LabelRanges()
+  /** The labels of that series in the storage's encoding. */
   protected readonly canonical = new ByteWriter(1024)
   /** Samples after this time are too far in the future. */
   protected timeMaxMs = 0
   /** Handles that the cache does not keep. They are released after the batch is appended. */
-  #loose: SeriesHandle[] = []
+  #uncachedHandles: SeriesHandle[] = []
   #scope: Scope | null = null
-  /**
-   * The number of each scope's partition of the cache, by the scope's text. Numbers are never reused. Unrestricted
-   * requests use partition 0.
-   */
+  /** The number of each scope's partition of the cache, by the scope's text. Numbers are never reused. */
   readonly #partitions = new Map<string, number>()
-  #partitionLast = 0
+  #lastPartition = unrestrictedPartition
   /** Whether the cache may have series that a limit has refused. */
   #hasRefused = false
   /** The series that have got a staleness marker since the last sweep. */
-  readonly #ended = new Set<SeriesHandle>()
+  readonly #endedHandles = new Set<SeriesHandle>()
   #missesAtSweep = 0
   readonly #missesPerSweep: number
 
   constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>) {
     this.appender = appender
     this.#missesPerSweep = cache.entriesMax / 8
-    this.cache = new SeriesCache({ ...cache, release: (handle) => this.#loose.push(handle) })
+    this.cache = new SeriesCache({ ...cache, release: (handle) => this.#uncachedHandles.push(handle) })
   }
 
   /**
@@ -91,10 +102,13 @@ export abstract class WriteDecoder {
     this.#scope = scope
     this.columns.origin = scope === null ? origin.plain : origin.tenant
     if (scope !== null && !this.#partitions.has(scope.text)) {
-      if (this.#partitions.size >= partitionsMax) this.#partitions.delete(this.#partitions.keys().next().value!)
-      this.#partitions.set(scope.text, ++this.#partitionLast)
+      if (this.#partitions.size >= partitionsMax) {
+        const [oldestScope] = this.#partitions.keys()
+        this.#partitions.delete(oldestScope!)
+      }
+      this.#partitions.set(scope.text, ++this.#lastPartition)
     }
-    this.cache.partition = scope === null ? 0 : this.#partitions.get(scope.text)!
+    this.cache.partition = scope === null ? unrestrictedPartition : this.#partitions.get(scope.text)!
   }
 
   /**
@@ -107,27 +121,30 @@ export abstract class WriteDecoder {
 
   /** Prepares for a message: forgets the previous one, and releases the series that are no longer needed. */
   protected begin(bytes: Uint8Array, view: DataView, end: number, nowMs: number, start: number): void {
-    this.columns.takeEnded(this.#ended)
+    this.columns.takeEnded(this.#endedHandles)
     this.columns.clear()
     this.problems = []
     this.problemCount = 0
     this.invalidLabels = 0
     this.firstInvalid = ''
     this.timeMaxMs = nowMs + aheadMaxMs
+
     // A flood of refused series must not push the others out of the cache
     const isFlooded = this.#hasRefused && this.cache.misses - this.#missesAtSweep > this.#missesPerSweep
-    if (isFlooded || this.#ended.size > this.cache.size * endedPartMax) this.sweep(nowMs)
+    const hasManyEnded = this.#endedHandles.size > this.cache.size * endedShareMax
+    if (isFlooded || hasManyEnded) this.sweep(nowMs)
     this.releaseLoose()
+
     this.cache.begin(nowMs)
-    this.#recent.begin(nowMs)
+    this.#recentMetrics.begin(nowMs)
     this.reader.reset(bytes, view, start, end)
   }
 
   /** Releases handles that the cache removed or never kept. To be called after the batch is appended. */
   releaseLoose(): void {
-    if (this.#loose.length === 0) return
-    for (const handle of this.#loose) this.appender.release(handle)
-    this.#loose = []
+    if (this.#uncachedHandles.length === 0) return
+    for (const handle of this.#uncachedHandles) this.appender.release(handle)
+    this.#uncachedHandles = []
   }
 
   /**
@@ -135,16 +152,16 @@ export abstract class WriteDecoder {
    * refused series, so that they are tried again. Must not be called during decoding.
    */
   sweep(nowMs: number, idleMs?: number): void {
-    const ended = this.#ended
+    const ended = this.#endedHandles
     this.columns.takeEnded(ended)
     const hasRefused = this.#hasRefused
     this.#hasRefused = false
     this.#missesAtSweep = this.cache.misses
-    this.cache.sweep(
-      nowMs,
-      (handle) => (ended.size > 0 && ended.has(handle)) || (hasRefused && this.appender.isRefused(handle)),
-      idleMs,
-    )
+    const isUnwanted = (handle: SeriesHandle): boolean => {
+      if (ended.size > 0 && ended.has(handle)) return true
+      return hasRefused && this.appender.isRefused(handle)
+    }
+    this.cache.sweep(nowMs, isUnwanted, idleMs)
     ended.clear()
     this.releaseLoose()
   }
@@ -158,7 +175,8 @@ export abstract class WriteDecoder {
     this.#hasRefused = true
     const key = this.cache.bytesOf(firstOverLimit.handle)
     const series = key === null ? '' : this.printKey(key)
-    return `series limit: new series were refused, because ${limitText(firstOverLimit.cause)}${series === '' ? '' : `; the first is ${series}`}`
+    const example = series === '' ? '' : `; the first is ${series}`
+    return `series limit: new series were refused, because ${limitText(firstOverLimit.cause)}${example}`
   }
 
   /** The labels for which the cache has this key, for messages; '' if they cannot be derived from it. */
@@ -166,30 +184,32 @@ export abstract class WriteDecoder {
     return ''
   }
 
+  /** Reads the message at `this.reader` into the columns. */
   protected abstract message(): void
 
-  /** The handle that the cache has for a key, or −1. */
+  /** The handle that the cache has for a key, or `noHandle`. */
   protected known(key: ByteWriter): number {
+    // The cache first predicts the series from the order of earlier requests. That may match only a prefix of the key.
     let entry = this.cache.guess(key.view, 0, key.length)
     if (entry >= 0 && this.cache.lengthOf(entry) !== key.length) {
       this.cache.unguess()
       entry = -1
     }
     if (entry < 0) entry = this.cache.find(key.view, 0, key.length)
-    return entry < 0 ? -1 : this.cache.handle(entry)
+    return entry < 0 ? noHandle : this.cache.handle(entry)
   }
 
   /**
    * Opens a series that is not in the cache, and stores its handle under key[start, end). Its labels are the parts of
-   * `bytes` that `this.ranges` lists. Returns −1 if they are invalid.
+   * `bytes` that `this.ranges` lists. Returns `noHandle` if they are invalid.
    */
   protected open(bytes: Uint8Array, key: Uint8Array, keyView: DataView, start: number, end: number): number {
     this.canonical.length = 0
-    const problem = this.ranges.canonical(bytes, this.canonical)
-    if (problem !== '') {
+    const problem = this.ranges.writeCanonical(bytes, this.canonical)
+    if (problem !== null) {
       this.lastFault = problem
       if (this.firstInvalid === '') this.firstInvalid = `${problem}, got ${this.ranges.print(bytes)}`
-      return -1
+      return noHandle
     }
     return this.openBytes(this.canonical.written(), key, keyView, start, end)
   }
@@ -206,26 +226,28 @@ export abstract class WriteDecoder {
     end: number,
     isSporadic = false,
   ): number {
-    const stored = this.#scope === null ? labels : this.#assigned(labels, this.#scope)
-    if (stored === null) return -1
+    const stored = this.#scope === null ? labels : this.#withScopeLabels(labels, this.#scope)
+    if (stored === null) return noHandle
     const { appender } = this
     const handle = isSporadic && appender.openSporadic ? appender.openSporadic(stored) : appender.openBytes(stored)
-    if (!this.cache.add(key, keyView, start, end, handle)) this.#loose.push(handle)
+    const isCached = this.cache.add(key, keyView, start, end, handle)
+    if (!isCached) this.#uncachedHandles.push(handle)
     return handle
   }
 
   /** The labels with those that the scope adds; null if the series is refused. */
-  #assigned(bytes: Uint8Array, scope: Scope): Uint8Array | null {
+  #withScopeLabels(bytes: Uint8Array, scope: Scope): Uint8Array | null {
     const labels = decodeLabels(bytes)
     const assigned = scope.assign(labels)
     if (assigned === null) this.lastFault = scope.refusal
     else {
       const stored = labelBytes(assigned)
-      if (assigned.length <= limits.labelsPerSeriesMax * 2 && stored.length <= limits.labelBytesPerSeriesMax)
-        return stored
+      const labelCount = assigned.length / 2
+      if (labelCount <= limits.labelsPerSeriesMax && stored.length <= limits.labelBytesPerSeriesMax) return stored
       this.lastFault = `too many or too long labels with those of ${scope.text}`
     }
-    if (this.firstInvalid === '') this.firstInvalid = `${this.lastFault}, got ${printLabels(labels).slice(0, 1_000)}`
+    if (this.firstInvalid === '')
+      this.firstInvalid = `${this.lastFault}, got ${printLabels(labels).slice(0, printedCharsMax)}`
     return null
   }
 
@@ -236,51 +258,52 @@ export abstract class WriteDecoder {
 
   /** Whether the metadata of the metric whose name is at [start, end) of the message should be read now. */
   protected wantsMetadata(start: number, end: number): boolean {
-    return this.metadata !== null && this.#recent.add(this.cache.partition, this.reader.view, start, end)
+    return this.metadata !== null && this.#recentMetrics.add(this.cache.partition, this.reader.view, start, end)
   }
 
   /** A text of the message for metadata. Invalid UTF-8 is replaced, because it must not cost any samples. */
   protected textAt(start: number, end: number): string {
-    return lenient.decode(this.reader.bytes.subarray(start, end))
+    return lenientDecoder.decode(this.reader.bytes.subarray(start, end))
   }
 
   protected addMetadata(metric: string, metadata: Metadata): void {
     this.metadata?.add(this.#scope, { metric, ...metadata })
   }
 
+  /** Records an error of the sender, for the response. */
   protected refuse(problem: string): void {
-    if (this.problemCount++ < problemsMax) this.problems.push(problem)
+    if (this.problemCount < problemsMax) this.problems.push(problem)
+    this.problemCount++
   }
 
   /**
    * Checks a histogram and adds it to its series. Returns false if it is invalid.
-   * @param series returns the end of an error message, which names the series.
+   * @param startTimeMs 0 if unknown.
+   * @param seriesSuffix returns the end of an error message, which names the series.
    */
   protected addHistogram(
     handle: number,
     histogram: Histogram,
     timeMs: number,
     startTimeMs: number,
-    series: () => string,
+    seriesSuffix: () => string,
   ): boolean {
     if (timeMs > this.timeMaxMs) {
-      this.refuse(tooFarAhead + series())
+      this.refuse(tooFarAhead + seriesSuffix())
       return false
     }
-    let merged = histogram
-    let problem: string | null = null
-    if (histogram.schema > 8 && histogram.schema <= 52) {
-      // such schemas are reserved for finer buckets than the storage supports: after this check, the buckets are merged
-      problem = checkHistogram({ ...histogram, schema: 8 })
-      const { isFloat, counterReset } = histogram
-      if (problem === null) merged = { ...copyToSchema(histogram, 8), isFloat, counterReset }
-    } else problem = checkHistogram(histogram)
+
+    const isTooFine = histogram.schema > finestSchema && histogram.schema <= reservedSchemaMax
+    const problem = checkHistogram(isTooFine ? { ...histogram, schema: finestSchema } : histogram)
     if (problem !== null) {
-      this.refuse(problem + series())
+      this.refuse(problem + seriesSuffix())
       return false
     }
+
+    const { isFloat, counterReset } = histogram
+    const stored = isTooFine ? { ...copyToSchema(histogram, finestSchema), isFloat, counterReset } : histogram
     this.columns.histograms.push(
-      startTimeMs === 0 ? { handle, timeMs, histogram: merged } : { handle, timeMs, histogram: merged, startTimeMs },
+      startTimeMs === 0 ? { handle, timeMs, histogram: stored } : { handle, timeMs, histogram: stored, startTimeMs },
     )
     return true
   }

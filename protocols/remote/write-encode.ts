@@ -8,7 +8,7 @@ import { protoFile } from '../proto-file.ts'
 export type SentSeries = Readonly<{ labels: Labels; family: string; value: number; timeMs: number }>
 export type SentMetadata = Readonly<{ family: string; type: MetricType; help: string; unit?: string }>
 
-const file = protoFile(`
+const messageType = protoFile(`
   message Sample { double value = 1; int64 time_ms = 2; }
 
   message RequestV1 { repeated SeriesV1 series = 1; repeated MetadataV1 metadata = 3; }
@@ -20,36 +20,40 @@ const file = protoFile(`
   message SeriesV2 { repeated uint32 label_refs = 1; Sample sample = 2; MetadataV2 metadata = 5; }
   message MetadataV2 { int32 type = 1; uint32 help_ref = 3; }
 `)
-const requestV1 = file('RequestV1')
-const requestV2 = file('RequestV2')
+const requestV1 = messageType('RequestV1')
+const requestV2 = messageType('RequestV2')
 
 /** prometheus.WriteRequest. */
 export function encodeWriteV1(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {
   return requestV1.encode({
-    series: series.map((one) => ({
-      labels: Array.from(labelPairs(one.labels), ([name, value]) => ({ name, value })),
-      sample: one,
+    series: series.map((sent) => ({
+      labels: Array.from(labelPairs(sent.labels), ([name, value]) => ({ name, value })),
+      sample: sent, // the encoder takes only `value` and `timeMs`
     })),
-    metadata: metadata.map((one) => ({ ...one, type: metricTypes.indexOf(one.type) })),
+    metadata: metadata.map((entry) => ({ ...entry, type: metricTypes.indexOf(entry.type) })),
   })
 }
 
 /** io.prometheus.write.v2.Request. */
 export function encodeWriteV2(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {
-  // The request has a table of all texts, whose first one must be empty. `ref` returns the index of a text.
+  // The request has a table of all texts, called symbols, and refers to them by index. The first one must be empty.
   const symbols = new Map<string, number>([['', 0]])
-  const ref = (text: string): number => {
-    let at = symbols.get(text)
-    if (at === undefined) symbols.set(text, (at = symbols.size))
-    return at
+  const internSymbol = (text: string): number => {
+    if (!symbols.has(text)) symbols.set(text, symbols.size)
+    return symbols.get(text)!
   }
-  const known = new Map(metadata.map((each) => [each.family, each]))
-  const messages = series.map((one) => {
-    const about = known.get(one.family) ?? known.get(labelValue(one.labels, '__name__'))
+
+  const metadataByFamily = new Map(metadata.map((entry) => [entry.family, entry]))
+  const messages = series.map((sent) => {
+    const { labels, family } = sent
+    const familyMetadata = metadataByFamily.get(family) ?? metadataByFamily.get(labelValue(labels, '__name__'))
     return {
-      labelRefs: one.labels.map(ref),
-      sample: one,
-      metadata: about && { type: metricTypes.indexOf(about.type), helpRef: ref(about.help) },
+      labelRefs: labels.map(internSymbol),
+      sample: sent,
+      metadata: familyMetadata && {
+        type: metricTypes.indexOf(familyMetadata.type),
+        helpRef: internSymbol(familyMetadata.help),
+      },
     }
   })
   return requestV2.encode({ symbols: [...symbols.keys()], series: messages })

@@ -2,8 +2,14 @@
 // the same fields) into the model's form, with absolute bucket counts. src/core/model/histogram-check.ts checks them
 // afterwards.
 import { pooledBuckets } from '../../src/core/model/bucket-pool.ts'
-import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/core/model/histogram.ts'
-import type { ProtoReader } from './protobuf.ts'
+import {
+  counterReset,
+  customBucketsSchema,
+  type CounterReset,
+  type Histogram,
+  type Span,
+} from '../../src/core/model/histogram.ts'
+import { fieldNumber, type ProtoReader } from './protobuf.ts'
 
 /**
  * The limit for buckets on one side. A malicious message can't request more memory than its own size;
@@ -14,6 +20,20 @@ const bucketsMax = 100_000
 export type WireHistogram = Readonly<{ histogram: Histogram; timeMs: number; startTimeMs: number }>
 
 const noSpans: readonly Span[] = []
+
+// A tag is the field number * 8 + the wire type. A repeated number has two tags: one for single values, and one for a
+// packed list.
+const lastKnownField = 17
+const packedWireType = 2
+const negativeSpanTag = 66
+const negativePackedDeltasTag = 74
+/** The fields of the positive buckets are those of the negative ones + 3. */
+const positiveTagOffset = 3 * 8
+const spanOffsetTag = 8
+const spanLengthTag = 16
+
+/** A larger value of the hint counts as unknown. */
+const resetHintMax = counterReset.gauge
 
 /** Reads a histogram message from the reader's position up to `end`. Throws PromhiveError DECODE. */
 export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
@@ -30,72 +50,74 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
   const positiveDeltas: number[] = []
   const positiveCounts: number[] = []
   const bounds: number[] = []
-  let reset = 0
+  let resetHint = 0
   let timeMs = 0
   let startTimeMs = 0
-  const outer = reader.end
+  const outerEnd = reader.end
   reader.end = end
   while (reader.at < end) {
     const tag = reader.tag()
-    // A tag is the field number * 8 + the wire type. Fields 8 to 10 are the spans, deltas and float counts of the
-    // negative buckets, and 11 to 13 those of the positive ones. Repeated numbers have two tags: packed and unpacked.
+    // The cases are literals, so that V8 can make a jump table of them. The comments name the fields.
     switch (tag) {
-      case 8:
+      case 8: // count_int
         count = reader.uint64()
         isFloat = false
         break
-      case 17:
+      case 17: // count_float
         count = reader.double()
         isFloat = true
         break
-      case 25:
+      case 25: // sum
         sum = reader.double()
         break
-      case 32:
+      case 32: // schema
         schema = reader.sint32()
         break
-      case 41:
+      case 41: // zero_threshold
         zeroThreshold = reader.double()
         break
-      case 48:
+      case 48: // zero_count_int
         zeroCount = reader.uint64()
         break
-      case 57:
+      case 57: // zero_count_float
         zeroCount = reader.double()
         break
-      case 66:
-      case 72:
-      case 74:
-      case 81:
-      case 82:
-        readBuckets(reader, tag, (negativeSpans ??= []), negativeDeltas, negativeCounts)
+      case 66: // negative_spans
+      case 72: // negative_deltas
+      case 74: // negative_deltas, packed
+      case 81: // negative_counts
+      case 82: // negative_counts, packed
+        negativeSpans ??= []
+        readBuckets(reader, tag, negativeSpans, negativeDeltas, negativeCounts)
         break
-      case 90:
-      case 96:
-      case 98:
-      case 105:
-      case 106:
-        readBuckets(reader, tag - 24, (positiveSpans ??= []), positiveDeltas, positiveCounts)
+      case 90: // positive_spans
+      case 96: // positive_deltas
+      case 98: // positive_deltas, packed
+      case 105: // positive_counts
+      case 106: // positive_counts, packed
+        positiveSpans ??= []
+        readBuckets(reader, tag - positiveTagOffset, positiveSpans, positiveDeltas, positiveCounts)
         break
-      case 112:
-        reset = reader.uint32()
+      case 112: // reset_hint
+        resetHint = reader.uint32()
         break
-      case 120:
+      case 120: // timestamp
         timeMs = reader.int64()
         break
-      case 129:
-      case 130:
+      case 129: // custom_values
+      case 130: // custom_values, packed
         readNumbers(reader, tag, bounds, 'double')
         break
-      case 136:
+      case 136: // start_timestamp
         startTimeMs = reader.int64()
         break
       default:
-        if (tag >>> 3 <= 17) throw reader.wrongType(tag)
+        if (fieldNumber(tag) <= lastKnownField) throw reader.wrongType(tag)
         reader.skip(tag)
     }
   }
-  reader.end = outer
+  reader.end = outerEnd
+
   const histogram: Histogram = {
     isFloat,
     schema,
@@ -105,22 +127,22 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
     sum,
     positiveSpans: positiveSpans ?? noSpans,
     negativeSpans: negativeSpans ?? noSpans,
-    positiveBuckets: isFloat ? column(positiveCounts) : absolute(positiveDeltas),
-    negativeBuckets: isFloat ? column(negativeCounts) : absolute(negativeDeltas),
-    customBounds: bounds.length > 0 || schema === customBucketsSchema ? column(bounds) : null,
-    counterReset: (reset <= 3 ? reset : 0) as CounterReset,
+    positiveBuckets: isFloat ? pooledCopy(positiveCounts) : countsFromDeltas(positiveDeltas),
+    negativeBuckets: isFloat ? pooledCopy(negativeCounts) : countsFromDeltas(negativeDeltas),
+    customBounds: bounds.length > 0 || schema === customBucketsSchema ? pooledCopy(bounds) : null,
+    counterReset: (resetHint <= resetHintMax ? resetHint : counterReset.unknown) as CounterReset,
   }
   return { histogram, timeMs, startTimeMs }
 }
 
 /**
  * Reads one field of the positive or the negative buckets: a span, deltas or float counts.
- * @param tag the field's tag for negative buckets. The field numbers for positive ones are higher by 3, so the caller
- * subtracts 24 from their tags.
+ * @param tag the tag that the field has for negative buckets, also if the buckets are positive.
  */
 function readBuckets(reader: ProtoReader, tag: number, spans: Span[], deltas: number[], counts: number[]): void {
-  if (tag === 66) readSpan(reader, spans)
-  else readNumbers(reader, tag, tag <= 74 ? deltas : counts, tag <= 74 ? 'sint64' : 'double')
+  if (tag === negativeSpanTag) readSpan(reader, spans)
+  else if (tag <= negativePackedDeltasTag) readNumbers(reader, tag, deltas, 'sint64')
+  else readNumbers(reader, tag, counts, 'double')
 }
 
 function readSpan(reader: ProtoReader, into: Span[]): void {
@@ -129,35 +151,38 @@ function readSpan(reader: ProtoReader, into: Span[]): void {
   let length = 0
   while (reader.at < stop) {
     const tag = reader.tag()
-    if (tag === 8) offset = reader.sint32()
-    else if (tag === 16) length = reader.uint32()
+    if (tag === spanOffsetTag) offset = reader.sint32()
+    else if (tag === spanLengthTag) length = reader.uint32()
     else reader.skip(tag)
   }
   if (reader.at !== stop) throw reader.short()
-  if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} bucket spans`, 0)
+  if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} bucket spans`)
   into.push({ offset, length })
 }
 
-/** Reads a repeated field, packed or not. */
+/** Reads a packed list of numbers, or a single number, for which the loop runs once. */
 function readNumbers(reader: ProtoReader, tag: number, into: number[], type: 'sint64' | 'double'): void {
-  const packed = (tag & 7) === 2
-  const stop = packed ? reader.span() : reader.at + 1
+  const isPacked = (tag & 7) === packedWireType
+  const stop = isPacked ? reader.span() : reader.at + 1
   do {
-    if (packed && reader.at >= stop) break
-    if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} buckets`, 0)
+    if (isPacked && reader.at >= stop) break
+    if (into.length >= bucketsMax) throw reader.problem(`more than ${bucketsMax} buckets`)
     into.push(type === 'sint64' ? reader.sint64() : reader.double())
-  } while (packed)
-  if (packed && reader.at !== stop) throw reader.short()
+  } while (isPacked)
+  if (isPacked && reader.at !== stop) throw reader.short()
 }
 
-function column(values: number[]): Float64Array {
+function pooledCopy(values: number[]): Float64Array {
   const out = pooledBuckets(values.length)
   out.set(values)
   return out
 }
-function absolute(deltas: number[]): Float64Array {
+function countsFromDeltas(deltas: number[]): Float64Array {
   const out = pooledBuckets(deltas.length)
   let current = 0
-  for (let i = 0; i < deltas.length; i++) out[i] = current += deltas[i]!
+  for (let i = 0; i < deltas.length; i++) {
+    current += deltas[i]!
+    out[i] = current
+  }
   return out
 }

@@ -2,9 +2,14 @@
 // were encoded once, when the series appeared. Nothing is allocated per sample. write-encode.ts does the same for a few
 // samples at a time.
 //
-// Hot paths write protobuf tags (field number * 8 + wire type) as bytes. In a request: 10 a series of version 1, 34 a
-// symbol and 42 a series of version 2. In a series: 10 its labels, 0x12 a sample. In a sample: 9 the value, 16 the
-// time, 24 the start time.
+//   version 1  WriteRequest  1 series*
+//              TimeSeries    1 labels* { 1 name   2 value }   2 samples*   3 exemplars*   4 histograms*
+//   version 2  Request       4 symbols*   5 series*
+//              TimeSeries    1 label references   2 samples*   3 histograms*   4 exemplars*   5 metadata
+//              Metadata      1 type   3 help   4 unit
+//   both       Exemplar      1 labels or their references   2 value   3 time
+//
+// Numbers are protobuf field numbers, which the methods of ProtoWriter take as their first argument.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../src/core/base/bytes.ts'
 import type { Histogram } from '../../src/core/model/histogram.ts'
 import { hashBytes } from '../../src/core/model/label-bytes.ts'
@@ -19,6 +24,32 @@ import {
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { putHistogram } from './read.ts'
 import { encodeSnappy } from './snappy.ts'
+
+// Hot paths write tags (field number * 8 + wire type) directly, as bytes
+const seriesV1Tag = 0x0a
+const symbolTag = 0x22
+const seriesV2Tag = 0x2a
+const labelRefsTag = 0x0a
+const sampleTag = 0x12
+const valueTag = 0x09
+const timeTag = 0x10
+const startTimeTag = 0x18
+
+const histogramStartTimeField = 17
+
+/** The tag and the length of a sample. */
+const sampleHeaderBytes = 2
+/** The size of a sample besides its time: its header, the value with its tag, and the tag of the time. */
+const sampleFixedBytes = 12
+/** More than a series of version 1 with one sample takes besides its labels. */
+const seriesOverheadBytesMax = 40
+
+// The bits of an index into `SentRequest.described`
+const hasTypeBit = 1
+const hasUnitBit = 2
+const hasHelpBit = 4
+const histogramBit = 8
+const describedLength = 16
 
 /** The labels of a series as `WriteRequestBuilder.form` has encoded them, in bytes[start, end). */
 export type SeriesForm = { bytes: Uint8Array; view: DataView; start: number; end: number }
@@ -46,17 +77,19 @@ export interface WriteRequestBuilder {
     value: Histogram | readonly [low: number, high: number],
     exemplars: readonly SentExemplar[],
   ): void
-  /**
-   * Returns the compressed request and empties the builder.
-   * `described` counts samples by their metadata: the index is the sum of 1 for a type, 2 for a unit, 4 for a help
-   * text, and 8 for histograms.
-   */
+  /** Returns the compressed request and empties the builder. */
   finish(): SentRequest
 }
-/** `bytes` is the size before compression. */
-export type SentRequest = Readonly<{ body: Uint8Array; bytes: number; described: Uint32Array }>
 
-const nothingDescribed = new Uint32Array(16)
+export type SentRequest = Readonly<{
+  body: Uint8Array
+  /** The size before compression. */
+  bytes: number
+  /** Counts the samples by the metadata that they have. An index is a sum of bits such as `hasTypeBit`. */
+  described: Uint32Array
+}>
+
+const nothingDescribed = new Uint32Array(describedLength)
 
 /** The length of a number as an unsigned varint. */
 function varintBytes(value: number): number {
@@ -75,19 +108,19 @@ function timeBytes(timeMs: number): number {
  * sampleBytes gives its length.
  */
 function putSample(out: ProtoWriter, timeMs: number, low: number, high: number, startTimeMs = 0): void {
-  out.u8(0x12)
-  out.u8(sampleBytes(timeMs, startTimeMs) - 2)
-  out.u8(9)
+  out.u8(sampleTag)
+  out.u8(sampleBytes(timeMs, startTimeMs) - sampleHeaderBytes)
+  out.u8(valueTag)
   out.u32(low)
   out.u32(high)
-  out.u8(16)
+  out.u8(timeTag)
   out.varint64(timeMs)
   if (startTimeMs === 0) return
-  out.u8(24)
+  out.u8(startTimeTag)
   out.varint64(startTimeMs)
 }
 const sampleBytes = (timeMs: number, startTimeMs: number): number =>
-  12 + timeBytes(timeMs) + (startTimeMs === 0 ? 0 : 1 + timeBytes(startTimeMs))
+  sampleFixedBytes + timeBytes(timeMs) + (startTimeMs === 0 ? 0 : 1 + timeBytes(startTimeMs))
 
 /** prometheus.WriteRequest: every series contains its labels, which are stored as they are sent. */
 export class WriteRequestV1 implements WriteRequestBuilder {
@@ -98,7 +131,7 @@ export class WriteRequestV1 implements WriteRequestBuilder {
   readonly #form = new ProtoWriter(1 << 10)
   /** The previous sample's time, which is mostly the next one's too, and its encoding. */
   #timeMs = NaN
-  readonly #time = new ProtoWriter(16)
+  readonly #encodedTime = new ProtoWriter(16)
 
   form(labels: Labels): Uint8Array {
     const out = this.#form
@@ -128,35 +161,37 @@ export class WriteRequestV1 implements WriteRequestBuilder {
 
   sample({ bytes, view, start, end }: SeriesForm, timeMs: number, low: number, high: number): void {
     if (timeMs !== this.#timeMs) this.#setTime(timeMs)
-    const time = this.#time
+    const time = this.#encodedTime
     const out = this.#out
-    out.reserve(end - start + 40)
+    out.reserve(end - start + seriesOverheadBytesMax)
     const into = out.bytes
     let to = out.length
-    into[to++] = 10
-    // Besides its time, a sample takes 12 bytes: its tag and length, the value with its tag, and the tag of the time
-    let length = end - start + 12 + time.length
+
+    // The series: its tag, its length as a varint, and its labels
+    into[to++] = seriesV1Tag
+    let length = end - start + sampleFixedBytes + time.length
     while (length >= 0x80) {
       into[to++] = (length & 0x7f) | 0x80
       length >>>= 7
     }
     into[to++] = length
     to = copyInto(out, to, bytes, view, start, end)
-    into[to++] = 0x12
-    into[to++] = 10 + time.length
-    into[to++] = 9
+
+    into[to++] = sampleTag
+    into[to++] = sampleFixedBytes - sampleHeaderBytes + time.length
+    into[to++] = valueTag
     out.view.setUint32(to, low, true)
     out.view.setUint32(to + 4, high, true)
     to += 8
-    into[to++] = 16
+    into[to++] = timeTag
     for (let i = 0; i < time.length; i++) into[to++] = time.bytes[i]!
     out.length = to
   }
 
   #setTime(timeMs: number): void {
     this.#timeMs = timeMs
-    this.#time.length = 0
-    this.#time.varint64(timeMs)
+    this.#encodedTime.length = 0
+    this.#encodedTime.varint64(timeMs)
   }
 
   sampleWith(
@@ -170,13 +205,13 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     // entry before its histograms, and drops them if the series does not exist yet.
     if ('schema' in value) {
       out.message(1, () => {
-        copy(out, series)
+        putLabels(out, series)
         out.message(4, () => putHistogram(out, value, timeMs))
       })
       if (exemplars.length === 0) return
     }
     out.message(1, () => {
-      copy(out, series)
+      putLabels(out, series)
       if (!('schema' in value)) putSample(out, timeMs, ...value)
       for (const exemplar of exemplars) {
         out.message(3, () => {
@@ -196,7 +231,7 @@ export class WriteRequestV1 implements WriteRequestBuilder {
   }
 }
 
-function copy(out: ByteWriter, { bytes, view, start, end }: SeriesForm): void {
+function putLabels(out: ByteWriter, { bytes, view, start, end }: SeriesForm): void {
   out.reserve(end - start)
   out.length = copyInto(out, out.length, bytes, view, start, end)
 }
@@ -221,13 +256,19 @@ function copyInto(
 }
 
 const nameLabel = utf8Bytes('__name__')
-/** A symbol is an index in a request's table of texts. Symbol 0 is the empty text, and 1 is always `__name__`. */
+/** A symbol is an index in a request's table of texts. The first two are always the empty text and `__name__`. */
+const emptySymbol = 0
 const nameSymbol = 1
 /** With type-and-unit-labels, the next two symbols are always `__type__` and `__unit__`. */
 const typeLabel = utf8Bytes(metricTypeLabel)
 const typeSymbol = 2
 const unitLabel = utf8Bytes(metricUnitLabel)
 const unitSymbol = 3
+
+/** An entry of `#metadata` begins with a byte for its length, and a byte with bits such as `hasTypeBit`. */
+const metadataHeaderBytes = 2
+/** The position of the first entry of `#metadata`, which is empty. */
+const noMetadata = 0
 
 /**
  * io.prometheus.write.v2.Request: each request has a table of its texts, and series refer to them by number. Texts are
@@ -242,18 +283,15 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   /** The metadata of the series with a name; null if unknown. */
   readonly #metadataOf: (name: string) => Partial<Metadata> | null
   /** Whether the labels `__type__` and `__unit__` override the metadata of the name. */
-  readonly #readsLabels: boolean
-  /**
-   * Encoded metadata (field 5 of a series), which the series of one metric share: each preceded by its length and its
-   * bits for `described`. The first one is empty.
-   */
+  readonly #usesTypeAndUnitLabels: boolean
+  /** Encoded metadata (field 5 of a series). The series of one metric share an entry, which they find by position. */
   readonly #metadata = new ProtoWriter(1 << 10)
   /** The counts that `finish` returns as `described`. */
-  readonly #counts = new Uint32Array(16)
-  /** Pairs of type and unit from labels, as symbols. */
-  readonly #labelPairs: number[] = []
+  readonly #describedCounts = new Uint32Array(describedLength)
+  /** The distinct pairs of the values of `__type__` and `__unit__`, as symbols: type, unit, type, unit, … */
+  readonly #typeUnitPairs: number[] = []
   /** The position in #metadata for each name with such a pair, by name + the pair's index × 2^32. */
-  readonly #ofLabels = new Map<number, number>()
+  readonly #metadataByLabels = new Map<number, number>()
   /** Field 4 of the request: all texts so far. The first one is empty. */
   readonly #symbols = new ByteWriter(1 << 14)
   /** For every symbol: the position of its text in #symbols, its length and its hash. */
@@ -263,17 +301,16 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   /**
    * For every symbol that is a metric's name: the position of its metadata in #metadata, + 1; 0 before the first use.
    */
-  #described = new Uint32Array(1 << 10)
-  /** The number of symbols. */
-  #count = 0
-  /** A hash table with open addressing: symbol + 1. */
+  #metadataPositions = new Uint32Array(1 << 10)
+  #symbolCount = 0
+  /** Finds symbols by the hash of their text, with open addressing. A slot holds symbol + 1, or 0 if it is empty. */
   #table = new Uint32Array(1 << 12)
   /** The symbols of the current series: names and values in turn. */
   #refs = new Uint32Array(64)
 
-  constructor(metadataOf: (name: string) => Partial<Metadata> | null = () => null, readsLabels = false) {
+  constructor(metadataOf: (name: string) => Partial<Metadata> | null = () => null, usesTypeAndUnitLabels = false) {
     this.#metadataOf = metadataOf
-    this.#readsLabels = readsLabels
+    this.#usesTypeAndUnitLabels = usesTypeAndUnitLabels
     this.#clear()
   }
 
@@ -281,17 +318,16 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     this.#series.length = 0
     this.#symbols.length = 0
     this.#table.fill(0)
-    this.#count = 0
-    this.#symbol(new Uint8Array(0), 0, 0)
-    this.#symbol(nameLabel, 0, nameLabel.length)
+    this.#symbolCount = 0
+    this.#intern(new Uint8Array(0), 0, 0)
+    this.#intern(nameLabel, 0, nameLabel.length)
     this.#metadata.length = 0
-    this.#metadata.u8(0)
-    this.#metadata.u8(0)
-    this.#counts.fill(0)
-    if (!this.#readsLabels) return
-    for (const label of [typeLabel, unitLabel]) this.#symbol(label, 0, label.length)
-    this.#ofLabels.clear()
-    this.#labelPairs.length = 0
+    for (let i = 0; i < metadataHeaderBytes; i++) this.#metadata.u8(0) // the empty entry
+    this.#describedCounts.fill(0)
+    if (!this.#usesTypeAndUnitLabels) return
+    for (const label of [typeLabel, unitLabel]) this.#intern(label, 0, label.length)
+    this.#metadataByLabels.clear()
+    this.#typeUnitPairs.length = 0
   }
 
   /** Encodes labels as length-prefixed texts. */
@@ -309,20 +345,24 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   }
 
   /** The symbol of the text in bytes[start, end). Adds it to the request's table if it is new. */
-  #symbol(bytes: Uint8Array, start: number, end: number): number {
+  #intern(bytes: Uint8Array, start: number, end: number): number {
     const hash = hashBytes(bytes, start, end)
     const length = end - start
     let mask = this.#table.length - 1
-    const known = this.#symbols.bytes
+    const texts = this.#symbols.bytes
     let slot = hash & mask
-    for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] !== hash || this.#lengths[entry - 1] !== length) continue
-      const at = this.#starts[entry - 1]!
-      let same = 0
-      while (same < length && known[at + same] === bytes[start + same]) same++
-      if (same === length) return entry - 1
+    for (; ; slot = (slot + 1) & mask) {
+      const candidate = this.#table[slot]! - 1
+      if (candidate < 0) break
+      if (this.#hashes[candidate] !== hash || this.#lengths[candidate] !== length) continue
+      const textStart = this.#starts[candidate]!
+      let equalBytes = 0
+      while (equalBytes < length && texts[textStart + equalBytes] === bytes[start + equalBytes]) equalBytes++
+      if (equalBytes === length) return candidate
     }
-    const symbol = this.#count++
+
+    // The text is new. The search for a free slot starts again, because growing replaces the table.
+    const symbol = this.#symbolCount++
     if (symbol === this.#starts.length) this.#grow()
     mask = this.#table.length - 1
     slot = hash & mask
@@ -330,8 +370,8 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     this.#table[slot] = symbol + 1
     this.#hashes[symbol] = hash
     this.#lengths[symbol] = length
-    this.#described[symbol] = 0
-    this.#symbols.u8(34)
+    this.#metadataPositions[symbol] = 0
+    this.#symbols.u8(symbolTag)
     this.#symbols.uvarint(length)
     this.#starts[symbol] = this.#symbols.length
     this.#symbols.part(bytes, start, end)
@@ -348,11 +388,11 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     this.#starts = larger(this.#starts)
     this.#lengths = larger(this.#lengths)
     this.#hashes = larger(this.#hashes)
-    this.#described = larger(this.#described)
+    this.#metadataPositions = larger(this.#metadataPositions)
     this.#table = new Uint32Array(size * 4)
     const mask = this.#table.length - 1
     // The newest symbol is left out, because the caller is about to insert it
-    for (let symbol = 0; symbol < this.#count - 1; symbol++) {
+    for (let symbol = 0; symbol < this.#symbolCount - 1; symbol++) {
       let slot = this.#hashes[symbol]! & mask
       while (this.#table[slot] !== 0) slot = (slot + 1) & mask
       this.#table[slot] = symbol + 1
@@ -360,9 +400,10 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   }
 
   /** Fills #refs with the symbols of a series' labels. @returns their number. */
-  #refer({ bytes, start, end }: SeriesForm): number {
+  #internLabels({ bytes, start, end }: SeriesForm): number {
     let count = 0
     for (let at = start; at < end;) {
+      // Reads the length of the text, a varint
       let length = 0
       let scale = 1
       for (;;) {
@@ -376,45 +417,46 @@ export class WriteRequestV2 implements WriteRequestBuilder {
         grown.set(this.#refs)
         this.#refs = grown
       }
-      this.#refs[count++] = this.#symbol(bytes, at, at + length)
+      this.#refs[count++] = this.#intern(bytes, at, at + length)
       at += length
     }
     return count
   }
 
-  /** @returns the position in #metadata for the series whose labels are in #refs. */
-  #describe(count: number): number {
-    let name = 0
-    let type = 0
-    let unit = 0
+  /** The position in #metadata for the series whose labels are in #refs. Encodes the metadata at its first use. */
+  #metadataPosition(count: number): number {
+    let name = emptySymbol
+    let type = emptySymbol
+    let unit = emptySymbol
     for (let i = 0; i < count; i += 2) {
       const label = this.#refs[i]!
       if (label === nameSymbol) name = this.#refs[i + 1]!
-      else if (this.#readsLabels && label === typeSymbol) type = this.#refs[i + 1]!
-      else if (this.#readsLabels && label === unitSymbol) unit = this.#refs[i + 1]!
+      else if (this.#usesTypeAndUnitLabels && label === typeSymbol) type = this.#refs[i + 1]!
+      else if (this.#usesTypeAndUnitLabels && label === unitSymbol) unit = this.#refs[i + 1]!
     }
-    if (type !== 0 || unit !== 0) return this.#describeLabelled(name, type, unit)
-    if (name === 0) return 0
-    if (this.#described[name] === 0) {
+
+    if (type !== emptySymbol || unit !== emptySymbol) return this.#labelledMetadataPosition(name, type, unit)
+    if (name === emptySymbol) return noMetadata
+    if (this.#metadataPositions[name] === 0) {
       // The call adds symbols and may replace the column, so it must come before the assignment
-      const at = this.#describeMetric(name, 0, 0)
-      this.#described[name] = at + 1
+      const position = this.#encodeMetadata(name, emptySymbol, emptySymbol)
+      this.#metadataPositions[name] = position + 1
     }
-    return this.#described[name]! - 1
+    return this.#metadataPositions[name]! - 1
   }
 
-  /** Searches the pairs of type and unit linearly, because there are few. */
-  #describeLabelled(name: number, type: number, unit: number): number {
-    const pairs = this.#labelPairs
+  /** For a series with the label `__type__` or `__unit__`. Searches their pairs linearly, because there are few. */
+  #labelledMetadataPosition(name: number, type: number, unit: number): number {
+    const pairs = this.#typeUnitPairs
     let pair = 0
     while (pair < pairs.length && (pairs[pair] !== type || pairs[pair + 1] !== unit)) pair += 2
     if (pair === pairs.length) pairs.push(type, unit)
     const key = name + pair * 2 ** 32
-    const known = this.#ofLabels.get(key)
-    if (known !== undefined) return known
-    const at = this.#describeMetric(name, type, unit)
-    this.#ofLabels.set(key, at)
-    return at
+    const cached = this.#metadataByLabels.get(key)
+    if (cached !== undefined) return cached
+    const position = this.#encodeMetadata(name, type, unit)
+    this.#metadataByLabels.set(key, position)
+    return position
   }
 
   #textOf(symbol: number): string {
@@ -423,73 +465,85 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   }
 
   /**
-   * Encodes the metadata of a metric, and returns its position in #metadata. All parameters are symbols. `typeText` and
-   * `unitText` are the values of `__type__` and `__unit__`, or 0 for none. They override the metadata of the name.
+   * Encodes the metadata of a metric, and returns its position in #metadata. All parameters are symbols. `typeValue`
+   * and `unitValue` are the values of `__type__` and `__unit__`. Unless empty, they override the metadata of the name.
    */
-  #describeMetric(name: number, typeText: number, unitText: number): number {
-    const known = this.#metadataOf(this.#textOf(name))
-    if (known === null && typeText + unitText === 0) return 0
-    const labelled = this.#textOf(typeText)
-    const type = labelled !== 'unknown' && isMetricType(labelled) ? labelled : (known?.type ?? 'unknown')
+  #encodeMetadata(name: number, typeValue: number, unitValue: number): number {
+    const metadata = this.#metadataOf(this.#textOf(name))
+    if (metadata === null && typeValue === emptySymbol && unitValue === emptySymbol) return noMetadata
+
+    const labelledType = this.#textOf(typeValue)
+    const type = labelledType !== 'unknown' && isMetricType(labelledType) ? labelledType : (metadata?.type ?? 'unknown')
     const symbolOf = (text: string): number => {
       const bytes = utf8Bytes(text)
-      return this.#symbol(bytes, 0, bytes.length)
+      return this.#intern(bytes, 0, bytes.length)
     }
-    const help = symbolOf(known?.help ?? '')
-    const unit = unitText === 0 ? symbolOf(known?.unit ?? '') : unitText
+    const help = symbolOf(metadata?.help ?? '')
+    const unit = unitValue === emptySymbol ? symbolOf(metadata?.unit ?? '') : unitValue
+
+    let bits = 0
+    if (type !== 'unknown') bits |= hasTypeBit
+    if (unit !== emptySymbol) bits |= hasUnitBit
+    if (help !== emptySymbol) bits |= hasHelpBit
+
     const out = this.#metadata
-    const at = out.length
+    const position = out.length
     // Room for the length, which is set below
     out.u8(0)
-    out.u8((type === 'unknown' ? 0 : 1) + (unit === 0 ? 0 : 2) + (help === 0 ? 0 : 4))
+    out.u8(bits)
     out.message(5, () => {
       out.int64(1, metricTypes.indexOf(type))
       out.int64(3, help)
       out.int64(4, unit)
     })
-    out.bytes[at] = out.length - at - 2
-    return at
+    out.bytes[position] = out.length - position - metadataHeaderBytes
+    return position
   }
 
   sample(series: SeriesForm, timeMs: number, low: number, high: number): void {
-    const count = this.#refer(series)
+    const count = this.#internLabels(series)
     const refs = this.#refs
     let refBytes = 0
     for (let i = 0; i < count; i++) refBytes += varintBytes(refs[i]!)
-    const about = this.#describe(count)
-    const start = this.#takeStart()
+    const metadataPosition = this.#metadataPosition(count)
+    const startTimeMs = this.#takeStartTime()
     const out = this.#series
-    out.u8(42)
-    out.uvarint(1 + varintBytes(refBytes) + refBytes + sampleBytes(timeMs, start) + this.#metadata.bytes[about]!)
+    const refsFieldBytes = 1 + varintBytes(refBytes) + refBytes
+    const metadataBytes = this.#metadata.bytes[metadataPosition]!
+
+    out.u8(seriesV2Tag)
+    out.uvarint(refsFieldBytes + sampleBytes(timeMs, startTimeMs) + metadataBytes)
     this.#putRefs(count, refBytes)
-    putSample(out, timeMs, low, high, start)
-    this.#putMetadata(about, 0)
+    putSample(out, timeMs, low, high, startTimeMs)
+    this.#putMetadata(metadataPosition, 'float')
   }
 
-  #takeStart(): number {
-    const start = this.startTimeMs
+  #takeStartTime(): number {
+    const startTimeMs = this.startTimeMs
     this.startTimeMs = 0
-    return start
+    return startTimeMs
   }
 
-  /** @param kind 0 for a float, 8 for a histogram. */
-  #putMetadata(at: number, kind: number): void {
+  /** Copies an entry of #metadata into the current series, and counts the sample for `SentRequest.described`. */
+  #putMetadata(position: number, kind: 'float' | 'histogram'): void {
     const { bytes } = this.#metadata
-    const length = bytes[at]!
-    this.#counts[kind + bytes[at + 1]!]!++
-    for (let i = 2; i < length + 2; i++) this.#series.u8(bytes[at + i]!)
+    const length = bytes[position]!
+    const bits = bytes[position + 1]!
+    this.#describedCounts[kind === 'histogram' ? bits | histogramBit : bits]!++
+    const start = position + metadataHeaderBytes
+    for (let i = 0; i < length; i++) this.#series.u8(bytes[start + i]!)
   }
 
   #putRefs(count: number, refBytes: number): void {
     const out = this.#series
-    out.u8(10)
+    out.u8(labelRefsTag)
     out.uvarint(refBytes)
     for (let i = 0; i < count; i++) out.uvarint(this.#refs[i]!)
   }
 
   /** @returns the number of references. */
   #putSeriesRefs(series: SeriesForm): number {
-    const count = this.#refer(series)
+    const count = this.#internLabels(series)
     let refBytes = 0
     for (let i = 0; i < count; i++) refBytes += varintBytes(this.#refs[i]!)
     this.#putRefs(count, refBytes)
@@ -504,18 +558,19 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   ): void {
     const out = this.#series
     out.message(5, () => {
-      const about = this.#describe(this.#putSeriesRefs(series))
-      const start = this.#takeStart()
+      const refCount = this.#putSeriesRefs(series)
+      const metadataPosition = this.#metadataPosition(refCount)
+      const startTimeMs = this.#takeStartTime()
       if ('schema' in value) {
         out.message(3, () => {
           putHistogram(out, value, timeMs)
-          if (start !== 0) out.int64(17, start)
+          if (startTimeMs !== 0) out.int64(histogramStartTimeField, startTimeMs)
         })
-      } else putSample(out, timeMs, ...value, start)
+      } else putSample(out, timeMs, ...value, startTimeMs)
       for (const exemplar of exemplars) {
         const refs = exemplar.labels.map((label) => {
           const text = utf8Bytes(label)
-          return this.#symbol(text, 0, text.length)
+          return this.#intern(text, 0, text.length)
         })
         out.message(4, () => {
           out.packedUint32(1, refs)
@@ -523,7 +578,7 @@ export class WriteRequestV2 implements WriteRequestBuilder {
           out.int64(3, exemplar.timeMs)
         })
       }
-      this.#putMetadata(about, 'schema' in value ? 8 : 0)
+      this.#putMetadata(metadataPosition, 'schema' in value ? 'histogram' : 'float')
     })
   }
 
@@ -531,7 +586,7 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     this.#symbols.raw(this.#series.written())
     const bytes = this.#symbols.length
     const body = encodeSnappy(this.#symbols.written())
-    const described = this.#counts.slice()
+    const described = this.#describedCounts.slice()
     this.#clear()
     return { body, bytes, described }
   }

@@ -3,27 +3,49 @@
 //   WriteRequest  1 timeseries*   3 metadata* { 1 type   2 family   4 help   5 unit }
 //   TimeSeries    1 labels*   2 samples*   3 exemplars*   4 histograms*
 //   Label         1 name   2 value          Sample  1 value <double>   2 timestamp <int64 ms>
+//   Exemplar      1 labels*   2 value   3 timestamp
 //
 // Source: prometheus prompb/remote.proto, types.proto. The fast path handles the form that every sender writes: labels
 // first and contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill
 // the same columns.
 //
-// The code compares tags, which are the field number * 8 + the wire type. `reader.span()` reads the length of a field,
-// and returns its end. A handle is the storage's number for a series; −1 means that its labels are invalid.
+// `reader.span()` reads the length of a field, and returns its end. A handle is the storage's number for a series;
+// `noHandle` means that its labels are invalid.
 import { viewOf } from '../../src/core/base/byte-ranges.ts'
 import { exemplarFits } from '../../src/core/model/appender.ts'
 import { labelsFrom, type Labels } from '../../src/core/model/labels.ts'
 import { metricTypes } from '../../src/core/model/metadata.ts'
-import { tooFarAhead, WriteDecoder } from './write-decoder.ts'
-import { usualLabels } from './series-labels.ts'
+import { fieldNumber } from './protobuf.ts'
+import { noHandle, tooFarAhead, WriteDecoder } from './write-decoder.ts'
+import { writeUsualLabels } from './series-labels.ts'
 import { readHistogram } from './write-histogram.ts'
 
-const labelsTag = 0x0a
-const samplesTag = 0x12
-/** The size of a sample whose time takes six bytes, including the sample's tag and length. */
+// A tag is the field number * 8 + the wire type. Unknown fields are skipped. `wrongType` is the error for a known field
+// number with another wire type.
+const seriesTag = 0x0a
+const metadataTag = 0x1a
+const metadataTags = { type: 0x08, family: 0x12, help: 0x22, unit: 0x2a } as const
+
+const labelTag = 0x0a
+const sampleTag = 0x12
+const exemplarTag = 0x1a
+const histogramTag = 0x22
+
+const labelNameTag = 0x0a
+const labelValueTag = 0x12
+const sampleValueTag = 0x09
+const sampleTimeTag = 0x10
+const exemplarLabelTag = 0x0a
+const exemplarValueTag = 0x11
+const exemplarTimeTag = 0x18
+
+// The usual sample has a time of six bytes, as all times from 1971 to 2109 have:
+//   │ tag │ length │ value tag │ value, 8 bytes │ time tag │ time, 6 bytes │
 const usualSampleBytes = 18
-/** The first three bytes of such a sample, little-endian: its tag, its length, and the tag of its value. */
+const usualValueOffset = 3
+const usualTimeOffset = 12
+/** The first three bytes of such a sample, little-endian. */
 const usualSampleTags = 0x091012
 
 export class WriteV1Decoder extends WriteDecoder {
@@ -35,52 +57,56 @@ export class WriteV1Decoder extends WriteDecoder {
     const end = reader.end
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a) {
+      if (tag === seriesTag) {
         const stop = reader.span()
         reader.end = stop
-        this.#series(stop)
+        this.#readSeries(stop)
         reader.end = end
-      } else if (tag === 0x1a) {
+      } else if (tag === metadataTag) {
         reader.end = reader.span()
-        this.#metadata()
+        this.#readMetadata()
         reader.end = end
-      } else if (tag >>> 3 === 1 || tag >>> 3 === 3) throw reader.wrongType(tag)
+      } else if (fieldNumber(tag) === fieldNumber(seriesTag) || fieldNumber(tag) === fieldNumber(metadataTag))
+        throw reader.wrongType(tag)
       else reader.skip(tag)
     }
   }
 
-  #metadata(): void {
+  #readMetadata(): void {
     const { reader } = this
     let type = 0
     let family = ''
     let help = ''
     let unit = ''
-    const text = (): string => {
+    const readText = (): string => {
       const stop = reader.span()
-      return this.textAt(reader.at, (reader.at = stop))
+      const start = reader.at
+      reader.at = stop
+      return this.textAt(start, stop)
     }
     while (reader.at < reader.end) {
       const tag = reader.tag()
-      if (tag === 0x08) type = reader.uint32()
-      else if (tag === 0x12) family = text()
-      else if (tag === 0x22) help = text()
-      else if (tag === 0x2a) unit = text()
+      if (tag === metadataTags.type) type = reader.uint32()
+      else if (tag === metadataTags.family) family = readText()
+      else if (tag === metadataTags.help) help = readText()
+      else if (tag === metadataTags.unit) unit = readText()
       else reader.skip(tag)
     }
     this.addMetadata(family, { type: metricTypes[type] ?? 'unknown', help, unit })
   }
 
-  #series(end: number): void {
+  #readSeries(end: number): void {
     const reader = this.reader
     const bytes = reader.bytes
     const start = reader.at
     const cache = this.cache
-    let handle = -1
+    let handle = noHandle
+
     // First try the series that came next in the sender's last request. The guess is wrong if further labels follow.
     let entry = cache.guess(reader.view, start, end)
     if (entry >= 0) {
       const stop = start + cache.lengthOf(entry)
-      if (stop < end && bytes[stop] === labelsTag) {
+      if (stop < end && bytes[stop] === labelTag) {
         cache.unguess()
         entry = -1
       } else {
@@ -88,8 +114,10 @@ export class WriteV1Decoder extends WriteDecoder {
         reader.at = stop
       }
     }
+
+    // Otherwise find the end of the labels, and look them up in the cache
     if (entry < 0) {
-      while (reader.at < end && bytes[reader.at] === labelsTag) {
+      while (reader.at < end && bytes[reader.at] === labelTag) {
         reader.at++
         reader.at = reader.span()
       }
@@ -98,36 +126,38 @@ export class WriteV1Decoder extends WriteDecoder {
       if (entry >= 0) handle = cache.handle(entry)
       else {
         // a series can only be opened when all its labels are known
-        if (this.#moreLabels(stop, end)) {
-          this.#scattered(start, end)
+        if (this.#hasMoreLabels(stop, end)) {
+          this.#readScatteredSeries(start, end)
           return
         }
-        handle = this.#open(start, stop)
+        handle = this.#openSeries(start, stop)
       }
       reader.at = stop
     }
+
+    // Read the samples, exemplars and histograms
     const columns = this.columns
-    const first = columns.length
-    this.#usualSamples(handle, end)
+    const samplesBefore = columns.length
+    this.#readUsualSamples(handle, end)
     const exemplarsBefore = columns.exemplars.length
     const histogramsBefore = columns.histograms.length
     const timeMaxMs = this.timeMaxMs
     while (reader.at < end) {
       const tag = bytes[reader.at]!
-      if (tag === samplesTag) {
+      if (tag === sampleTag) {
         reader.at++
         const stop = reader.span()
         let value = 0
         let time = 0
         while (reader.at < stop) {
-          const field = bytes[reader.at]!
-          if (field === 0x09) {
+          const sampleFieldTag = bytes[reader.at]!
+          if (sampleFieldTag === sampleValueTag) {
             reader.at++
             value = reader.double()
-          } else if (field === 0x10) {
+          } else if (sampleFieldTag === sampleTimeTag) {
             reader.at++
             time = reader.int64()
-          } else this.#sampleField()
+          } else this.#skipSampleField()
         }
         if (reader.at !== stop) throw reader.short()
         if (time > timeMaxMs) this.refuse(tooFarAhead)
@@ -138,61 +168,61 @@ export class WriteV1Decoder extends WriteDecoder {
           columns.values[i] = value
           columns.times[i] = time
         }
-      } else if (tag === 0x1a) {
+      } else if (tag === exemplarTag) {
         reader.at++
-        this.#exemplar(handle, reader.span())
-      } else if (tag === 0x22) {
+        this.#readExemplar(handle, reader.span())
+      } else if (tag === histogramTag) {
         reader.at++
-        const read = readHistogram(reader, reader.span())
-        this.addHistogram(handle, read.histogram, read.timeMs, read.startTimeMs, noSeries)
-      } else if (tag === labelsTag) {
+        const decoded = readHistogram(reader, reader.span())
+        this.addHistogram(handle, decoded.histogram, decoded.timeMs, decoded.startTimeMs, noSeriesSuffix)
+      } else if (tag === labelTag) {
         // A label after the samples: take back what was added, and start again
-        columns.length = first
+        columns.length = samplesBefore
         columns.exemplars.length = exemplarsBefore
         columns.histograms.length = histogramsBefore
-        this.#scattered(start, end)
+        this.#readScatteredSeries(start, end)
         return
       } else {
-        const unknown = reader.tag()
-        if (unknown >>> 3 <= 4) throw reader.wrongType(unknown)
-        reader.skip(unknown)
+        const unknownTag = reader.tag()
+        if (fieldNumber(unknownTag) <= fieldNumber(histogramTag)) throw reader.wrongType(unknownTag)
+        reader.skip(unknownTag)
       }
     }
+
     // The samples of a series with invalid labels are taken back
     if (handle < 0) {
-      columns.length = first
+      columns.length = samplesBefore
       columns.exemplars.length = exemplarsBefore
       columns.histograms.length = histogramsBefore
       this.invalidLabels++
     }
   }
 
-  /**
-   * Reads samples as long as they have the form that senders write: the value, then a time of six bytes, which all
-   * times since 1971 have until 2109. The rest of the series is read field by field.
-   */
-  #usualSamples(handle: number, end: number): void {
+  /** Reads samples as long as they have the usual form. The caller reads the rest of the series field by field. */
+  #readUsualSamples(handle: number, end: number): void {
     const { reader, columns, timeMaxMs } = this
     const { view } = reader
-    const last = end - usualSampleBytes
+    const lastStart = end - usualSampleBytes
     let at = reader.at
     columns.reserve((end - at) / usualSampleBytes)
     const { handles, values, times } = columns
     let i = columns.length
-    for (
-      ;
-      at <= last && (view.getInt32(at, true) & 0xffffff) === usualSampleTags && view.getUint8(at + 11) === 0x10;
-      at += usualSampleBytes
-    ) {
-      const low = view.getInt32(at + 12, true)
-      const high = view.getUint16(at + 16, true)
-      // A varint has six bytes if exactly the first five have their top bit set. The other bits are then joined.
+    for (; at <= lastStart; at += usualSampleBytes) {
+      if ((view.getInt32(at, true) & 0xffffff) !== usualSampleTags) break
+      if (view.getUint8(at + usualTimeOffset - 1) !== sampleTimeTag) break
+
+      // The time's first four and last two bytes. A varint has six bytes if exactly the first five have the top bit.
+      const low = view.getInt32(at + usualTimeOffset, true)
+      const high = view.getUint16(at + usualTimeOffset + 4, true)
       if ((low & 0x80808080) !== (0x80808080 | 0) || (high & 0x8080) !== 0x80) break
+      // Joins the lower seven bits of each byte
       const lowBits = (low & 0x7f) | ((low >>> 1) & 0x3f80) | ((low >>> 2) & 0x1fc000) | ((low >>> 3) & 0xfe00000)
-      const time = lowBits + ((high & 0x7f) | ((high >>> 1) & 0x3f80)) * 0x10000000
+      const highBits = (high & 0x7f) | ((high >>> 1) & 0x3f80)
+      const time = lowBits + highBits * 2 ** 28
       if (time > timeMaxMs) break
+
       handles[i] = handle
-      values[i] = view.getFloat64(at + 3, true)
+      values[i] = view.getFloat64(at + usualValueOffset, true)
       times[i++] = time
     }
     columns.length = i
@@ -200,18 +230,18 @@ export class WriteV1Decoder extends WriteDecoder {
   }
 
   /** Skips an unknown field of a sample. */
-  #sampleField(): void {
+  #skipSampleField(): void {
     const tag = this.reader.tag()
-    if (tag >>> 3 <= 2) throw this.reader.wrongType(tag)
+    if (fieldNumber(tag) <= fieldNumber(sampleTimeTag)) throw this.reader.wrongType(tag)
     this.reader.skip(tag)
   }
 
-  #moreLabels(from: number, end: number): boolean {
+  #hasMoreLabels(from: number, end: number): boolean {
     const reader = this.reader
     reader.at = from
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === labelsTag) return true
+      if (tag === labelTag) return true
       reader.skip(tag)
     }
     return false
@@ -221,65 +251,68 @@ export class WriteV1Decoder extends WriteDecoder {
    * Handles labels in several places: copies them together, followed by a copy of the other fields, and reads the
    * series again.
    */
-  #scattered(start: number, end: number): void {
+  #readScatteredSeries(start: number, end: number): void {
     const reader = this.reader
     const { bytes, view } = reader
-    // A tag may be padded, as a varint of several bytes. `#series` would not recognize such a label in the copy either,
-    // and the two methods would call each other forever.
-    if (bytes === this.#gathered) throw reader.problem('a label with a padded tag', 0)
+    // A tag may be padded, as a varint of several bytes. `#readSeries` would not recognize such a label in the copy
+    // either, and the two methods would call each other forever.
+    if (bytes === this.#gathered) throw reader.problem('a label with a padded tag')
+
     const size = end - start
     if (this.#gathered.length < size) this.#gathered = new Uint8Array(size * 2)
     const gathered = this.#gathered
     let to = 0
     // The first pass copies the labels, and the second one all other fields
-    for (const wanted of [true, false]) {
+    for (const copiesLabels of [true, false]) {
       reader.at = start
       while (reader.at < end) {
         const from = reader.at
         const tag = reader.tag()
         reader.skip(tag)
-        if ((tag === labelsTag) !== wanted) continue
+        if ((tag === labelTag) !== copiesLabels) continue
         gathered.set(bytes.subarray(from, reader.at), to)
         to += reader.at - from
       }
     }
+
     reader.reset(gathered, new DataView(gathered.buffer), 0, to)
-    this.#series(to)
+    this.#readSeries(to)
     reader.reset(bytes, view, end, end)
   }
 
-  #open(start: number, end: number): number {
+  #openSeries(start: number, end: number): number {
     const reader = this.reader
     this.canonical.length = 0
-    if (usualLabels(reader.bytes, start, end, this.canonical)) {
+    if (writeUsualLabels(reader.bytes, start, end, this.canonical)) {
       return this.openBytes(this.canonical.written(), reader.bytes, reader.view, start, end)
     }
-    this.#labels(start, end)
+    this.#readLabelRanges(start, end)
+    // The message holds both the labels and the key for the cache
     return this.open(reader.bytes, reader.bytes, reader.view, start, end)
   }
 
   protected override printKey(key: Uint8Array): string {
     this.reader.reset(key, viewOf(key), 0, key.length)
-    this.#labels(0, key.length)
+    this.#readLabelRanges(0, key.length)
     return this.ranges.print(key)
   }
 
   /** Notes in `this.ranges` where the names and values of the labels in [start, end) are. */
-  #labels(start: number, end: number): void {
+  #readLabelRanges(start: number, end: number): void {
     const reader = this.reader
-    const outer = reader.end
+    const outerEnd = reader.end
     this.ranges.clear()
     reader.at = start
     while (reader.at < end) {
       reader.at++ // the tag, which is always that of a label
-      this.#label(reader.span())
+      this.#readLabelRange(reader.span())
     }
-    reader.end = outer
+    reader.end = outerEnd
   }
 
-  #label(end: number): void {
+  #readLabelRange(end: number): void {
     const reader = this.reader
-    const outer = reader.end
+    const outerEnd = reader.end
     reader.end = end
     let nameStart = 0
     let nameEnd = 0
@@ -287,51 +320,51 @@ export class WriteV1Decoder extends WriteDecoder {
     let valueEnd = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a) {
+      if (tag === labelNameTag) {
         nameEnd = reader.span()
         nameStart = reader.at
         reader.at = nameEnd
-      } else if (tag === 0x12) {
+      } else if (tag === labelValueTag) {
         valueEnd = reader.span()
         valueStart = reader.at
         reader.at = valueEnd
-      } else if (tag >>> 3 <= 2) throw reader.wrongType(tag)
+      } else if (fieldNumber(tag) <= fieldNumber(labelValueTag)) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
-    reader.end = outer
+    reader.end = outerEnd
     this.ranges.push(nameStart, nameEnd, valueStart, valueEnd)
   }
 
-  #exemplar(handle: number, end: number): void {
+  #readExemplar(handle: number, end: number): void {
     const reader = this.reader
-    const outer = reader.end
+    const outerEnd = reader.end
     reader.end = end
     const pairs: [string, string][] = []
     let value = 0
     let timeMs = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a) pairs.push(this.#exemplarLabel(reader.span()))
-      else if (tag === 0x11) value = reader.double()
-      else if (tag === 0x18) timeMs = reader.int64()
-      else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+      if (tag === exemplarLabelTag) pairs.push(this.#readExemplarLabel(reader.span()))
+      else if (tag === exemplarValueTag) value = reader.double()
+      else if (tag === exemplarTimeTag) timeMs = reader.int64()
+      else if (fieldNumber(tag) <= fieldNumber(exemplarTimeTag)) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
-    reader.end = outer
+    reader.end = outerEnd
     // invalid exemplars never fail a request of version 1
     if (timeMs > this.timeMaxMs || !exemplarFits(pairs.flat())) return
     const labels: Labels = labelsFrom(pairs)
     this.columns.exemplars.push({ handle, labels, value, timeMs, hasTime: timeMs !== 0 })
   }
 
-  #exemplarLabel(end: number): [string, string] {
+  #readExemplarLabel(end: number): [string, string] {
     const reader = this.reader
     let name = ''
     let value = ''
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a) name = reader.text()
-      else if (tag === 0x12) value = reader.text()
+      if (tag === labelNameTag) name = reader.text()
+      else if (tag === labelValueTag) value = reader.text()
       else reader.skip(tag)
     }
     if (reader.at !== end) throw reader.short()
@@ -340,6 +373,6 @@ export class WriteV1Decoder extends WriteDecoder {
 }
 
 /** For `addHistogram`: the error messages of version 1 do not name the series. */
-function noSeries(): string {
+function noSeriesSuffix(): string {
   return ''
 }

@@ -5,16 +5,18 @@
 //   Sample      1 value   2 timestamp   3 start_timestamp
 //   Exemplar    1 labels_refs   2 value   3 timestamp        Metadata  1 type   3 help_ref   4 unit_ref
 //
-// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers
-// differ from request to request, so the key of a series consists of the texts that its references stand for, each
-// preceded by its length. The cache maps that key to the series' handle, the storage's number for it.
+// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification.
 //
-// The code compares tags, which are the field number * 8 + the wire type. `reader.span()` reads the length of a field,
-// and returns its end.
+// A request has each text once, as a symbol, and a reference (ref) is the index of a symbol. References differ from
+// request to request, so the key of a series consists of the texts that they stand for, each preceded by its length.
+// The cache maps that key to the series' handle, the storage's number for it.
+//
+// `reader.span()` reads the length of a field, and returns its end.
 import { ByteReader, ByteWriter } from '../../src/core/base/bytes.ts'
 import { exemplarFits, type Appender } from '../../src/core/model/appender.ts'
 import { labelsFrom, metricNameLabel } from '../../src/core/model/labels.ts'
 import { metricTypes, type MetricType } from '../../src/core/model/metadata.ts'
+import { fieldNumber } from './protobuf.ts'
 import type { SeriesCacheOptions } from './series-cache.ts'
 import { textOf } from './series-labels.ts'
 import { StartZeros } from './start-zeros.ts'
@@ -30,6 +32,39 @@ export type WriteV2Options = Readonly<{
   startTimes: boolean
 }>
 
+// A tag is the field number * 8 + the wire type. Unknown fields are skipped. `wrongType` is the error for a known field
+// number with another wire type.
+const symbolTag = 0x22
+const seriesTag = 0x2a
+
+const singleRefTag = 0x08
+const packedRefsTag = 0x0a
+const sampleTag = 0x12
+const histogramTag = 0x1a
+const exemplarTag = 0x22
+const metadataTag = 0x2a
+
+const metadataTypeTag = 0x08
+const helpRefTag = 0x18
+const unitRefTag = 0x20
+const sampleValueTag = 0x09
+const sampleTimeTag = 0x10
+const sampleStartTag = 0x18
+const exemplarValueTag = 0x11
+const exemplarTimeTag = 0x18
+
+/** A type is sent as its index in `metricTypes`. */
+const unknownType = 0
+/** The first symbol is the empty text. */
+const emptyRef = 0
+/** How many references of a series an error message shows: two for each label. */
+const printedRefsMax = 64
+
+const typeLabel = '__type__'
+const unitLabel = '__unit__'
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
 /** The suffixes to remove from the name of a series to get that of its family, which the metadata describes. */
 const seriesSuffixes: Partial<Record<MetricType, RegExp>> = {
   histogram: /_(bucket|sum|count|created)$/,
@@ -37,13 +72,18 @@ const seriesSuffixes: Partial<Record<MetricType, RegExp>> = {
   summary: /_(sum|count|created)$/,
 }
 
+function isRequestField(tag: number): boolean {
+  const field = fieldNumber(tag)
+  return field === fieldNumber(symbolTag) || field === fieldNumber(seriesTag)
+}
+
 export class WriteV2Decoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   readonly #options: WriteV2Options
-  /** Where the text of each symbol is in the message. `#symbols` is their number. */
+  /** Where the text of each symbol is in the message. */
   #symbolStart = new Uint32Array(1024)
   #symbolEnd = new Uint32Array(1024)
-  #symbols = 0
+  #symbolCount = 0
   /** The symbol `__name__` of this message; −1 until it is found. */
   #nameSymbol = -1
   /** The symbols of the current series' labels: names and values in turn. */
@@ -61,140 +101,160 @@ export class WriteV2Decoder extends WriteDecoder {
   protected message(): void {
     const reader = this.reader
     const end = reader.end
-    this.#symbols = 0
+    this.#symbolCount = 0
     this.#nameSymbol = -1
     this.withoutMetadata = 0
     this.zeros.clear()
-    // symbols may come after the series that refer to them
+
+    // The first pass finds the symbols, which may come after the series that refer to them
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x22) {
+      if (tag === symbolTag) {
         const stop = reader.span()
-        if (this.#symbols === this.#symbolStart.length) this.#growSymbols()
-        this.#symbolStart[this.#symbols] = reader.at
-        this.#symbolEnd[this.#symbols++] = stop
+        if (this.#symbolCount === this.#symbolStart.length) this.#growSymbols()
+        this.#symbolStart[this.#symbolCount] = reader.at
+        this.#symbolEnd[this.#symbolCount++] = stop
         reader.at = stop
-      } else if (tag >>> 3 === 4 || (tag >>> 3 === 5 && tag !== 0x2a)) throw reader.wrongType(tag)
+      } else if (tag !== seriesTag && isRequestField(tag)) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
+
+    // The second pass reads the series
     reader.at = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag !== 0x2a) {
+      if (tag !== seriesTag) {
         reader.skip(tag)
         continue
       }
       const stop = reader.span()
       reader.end = stop
-      this.#series(stop)
+      this.#readSeries(stop)
       reader.end = end
     }
   }
 
-  #series(end: number): void {
+  #readSeries(end: number): void {
     const reader = this.reader
     const start = reader.at
-    let samples = 0
-    let histograms = 0
-    let type = 0
-    let help = 0
-    let unit = 0
+    let sampleCount = 0
+    let histogramCount = 0
+    let type = unknownType
+    let helpRef = emptyRef
+    let unitRef = emptyRef
     this.#refCount = 0
-    // reads the labels and metadata first, because fields may be in any order
+
+    // The first pass reads the labels and metadata, because fields may be in any order
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a || tag === 0x08) this.#readRefs(tag)
-      else if (tag === 0x2a) {
+      if (tag === packedRefsTag || tag === singleRefTag) this.#readRefs(tag)
+      else if (tag === metadataTag) {
         const stop = reader.span()
         while (reader.at < stop) {
-          const field = reader.tag()
-          if (field === 0x08) type = reader.uint32()
-          else if (field === 0x18) help = reader.uint32()
-          else if (field === 0x20) unit = reader.uint32()
-          else reader.skip(field)
+          const innerTag = reader.tag()
+          if (innerTag === metadataTypeTag) type = reader.uint32()
+          else if (innerTag === helpRefTag) helpRef = reader.uint32()
+          else if (innerTag === unitRefTag) unitRef = reader.uint32()
+          else reader.skip(innerTag)
         }
         if (reader.at !== stop) throw reader.short()
       } else {
-        if (tag === 0x12) samples++
-        else if (tag === 0x1a) histograms++
-        else if (tag !== 0x22 && tag >>> 3 <= 5) throw reader.wrongType(tag)
+        if (tag === sampleTag) sampleCount++
+        else if (tag === histogramTag) histogramCount++
+        else if (tag !== exemplarTag && fieldNumber(tag) <= fieldNumber(metadataTag)) throw reader.wrongType(tag)
         reader.skip(tag)
       }
     }
-    const bad = this.#checkRefs('labelRefs')
-    if (bad !== '') {
-      this.refuse(`parsing labels for series [${this.#refs.subarray(0, this.#refCount).join(' ')}]: ${bad}`)
-      this.invalidLabels += samples + histograms
+
+    const refsProblem = this.#checkRefs()
+    if (refsProblem !== null) {
+      this.refuse(`parsing labels for series [${this.#refs.subarray(0, this.#refCount).join(' ')}]: ${refsProblem}`)
+      this.invalidLabels += sampleCount + histogramCount
       return
     }
-    if (unit >= this.#symbols || help >= this.#symbols) {
-      const which = unit >= this.#symbols ? `unit_ref ${unit}` : `help_ref ${help}`
+    if (unitRef >= this.#symbolCount || helpRef >= this.#symbolCount) {
+      const size = this.#symbolCount
+      const invalidRef = unitRef >= size ? `unit_ref ${unitRef}` : `help_ref ${helpRef}`
       const refs = this.#refs.subarray(0, this.#refCount).join(' ')
       this.refuse(
-        `parsing metadata for series [${refs}]: metadata ${which} outside of symbols table (size ${this.#symbols})`,
+        `parsing metadata for series [${refs}]: metadata ${invalidRef} outside of symbols table (size ${size})`,
       )
       return
     }
-    const handle = this.#handle(type, unit)
+
+    const handle = this.#findOrOpenSeries(type, unitRef)
     if (handle < 0) {
-      this.invalidLabels += samples + histograms
+      this.invalidLabels += sampleCount + histogramCount
       this.refuse(`invalid metric name or labels, got ${this.#printSeries()}: ${this.lastFault}`)
       return
     }
-    if (samples + histograms === 0) {
+    if (sampleCount === 0 && histogramCount === 0) {
       this.refuse(`TimeSeries must contain at least one sample or histogram for series ${this.#printSeries()}`)
       return
     }
-    if (type === 0 && this.#symbolLength(unit) === 0 && this.#symbolLength(help) === 0)
-      this.withoutMetadata += samples + histograms
-    else this.#metadata(type, help, unit, histograms > 0)
+
+    const lacksMetadata = type === unknownType && this.#symbolLength(unitRef) === 0 && this.#symbolLength(helpRef) === 0
+    if (lacksMetadata) this.withoutMetadata += sampleCount + histogramCount
+    else this.#recordMetadata(type, helpRef, unitRef, histogramCount > 0)
+
+    // The second pass reads the samples, histograms and exemplars
     reader.at = start
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x12) this.#sample(handle, reader.span())
-      else if (tag === 0x1a) {
-        const read = readHistogram(reader, reader.span())
-        const isTaken = this.addHistogram(handle, read.histogram, read.timeMs, read.startTimeMs, this.#forSeries)
-        if (isTaken && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
-      } else if (tag === 0x22) this.#exemplar(handle, reader.span())
+      if (tag === sampleTag) this.#readSample(handle, reader.span())
+      else if (tag === histogramTag) {
+        const decoded = readHistogram(reader, reader.span())
+        const isAdded = this.addHistogram(
+          handle,
+          decoded.histogram,
+          decoded.timeMs,
+          decoded.startTimeMs,
+          this.#errorSuffix,
+        )
+        if (isAdded && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
+      } else if (tag === exemplarTag) this.#readExemplar(handle, reader.span())
       else reader.skip(tag)
     }
   }
 
-  /** Records the metadata of the series' family, unless that was done recently. `help` and `unit` are symbols. */
-  #metadata(typeNumber: number, help: number, unit: number, isNative: boolean): void {
+  /** Records the metadata of the series' family, unless that was done recently. */
+  #recordMetadata(typeNumber: number, helpRef: number, unitRef: number, isNativeHistogram: boolean): void {
     const refs = this.#refs
-    let at = 0
-    while (at < this.#refCount && refs[at] !== this.#nameSymbol && this.#symbol(refs[at]!) !== metricNameLabel) at += 2
-    if (at === this.#refCount) return
-    this.#nameSymbol = refs[at]!
-    const name = refs[at + 1]!
+    let nameIndex = 0
+    for (; nameIndex < this.#refCount; nameIndex += 2) {
+      const label = refs[nameIndex]!
+      if (label === this.#nameSymbol || this.#symbolText(label) === metricNameLabel) break
+    }
+    if (nameIndex === this.#refCount) return
+    this.#nameSymbol = refs[nameIndex]!
+
+    const name = refs[nameIndex + 1]!
     if (!this.wantsMetadata(this.#symbolStart[name]!, this.#symbolEnd[name]!)) return
     const type = metricTypes[typeNumber] ?? 'unknown'
     const text = (symbol: number): string => this.textAt(this.#symbolStart[symbol]!, this.#symbolEnd[symbol]!)
-    // Replacing '' changes nothing: the name of a native histogram has no suffix
-    const family = text(name).replace(isNative ? '' : (seriesSuffixes[type] ?? ''), '')
-    this.addMetadata(family, { type, help: text(help), unit: text(unit) })
+    const suffix = isNativeHistogram ? undefined : seriesSuffixes[type]
+    const family = suffix === undefined ? text(name) : text(name).replace(suffix, '')
+    this.addMetadata(family, { type, help: text(helpRef), unit: text(unitRef) })
   }
 
-  #sample(handle: number, end: number): void {
+  #readSample(handle: number, end: number): void {
     const reader = this.reader
-    const outer = reader.end
+    const outerEnd = reader.end
     reader.end = end
     let value = 0
     let time = 0
     let startTime = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x09) value = reader.double()
-      else if (tag === 0x10) time = reader.int64()
-      else if (tag === 0x18) startTime = reader.int64()
-      else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+      if (tag === sampleValueTag) value = reader.double()
+      else if (tag === sampleTimeTag) time = reader.int64()
+      else if (tag === sampleStartTag) startTime = reader.int64()
+      else if (fieldNumber(tag) <= fieldNumber(sampleStartTag)) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
-    reader.end = outer
+    reader.end = outerEnd
     if (time > this.timeMaxMs) {
-      this.refuse(tooFarAhead + this.#forSeries())
+      this.refuse(tooFarAhead + this.#errorSuffix())
       return
     }
     if (this.#options.startZeros) this.zeros.before(this.columns, handle, startTime, time)
@@ -202,94 +262,99 @@ export class WriteV2Decoder extends WriteDecoder {
     if (this.#options.startTimes) this.columns.startedAt(startTime)
   }
 
-  #exemplar(handle: number, end: number): void {
+  #readExemplar(handle: number, end: number): void {
     const reader = this.reader
-    const outer = reader.end
+    const outerEnd = reader.end
     reader.end = end
     let value = 0
     let timeMs = 0
     // the exemplar's references are read into new memory, because error messages still need those of the series
-    const refs = this.#refs
-    const count = this.#refCount
+    const seriesRefs = this.#refs
+    const seriesRefCount = this.#refCount
     this.#refs = new Uint32Array(8)
     this.#refCount = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x0a || tag === 0x08) this.#readRefs(tag)
-      else if (tag === 0x11) value = reader.double()
-      else if (tag === 0x18) timeMs = reader.int64()
-      else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+      if (tag === packedRefsTag || tag === singleRefTag) this.#readRefs(tag)
+      else if (tag === exemplarValueTag) value = reader.double()
+      else if (tag === exemplarTimeTag) timeMs = reader.int64()
+      else if (fieldNumber(tag) <= fieldNumber(exemplarTimeTag)) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
-    reader.end = outer
-    const bad = this.#checkRefs('labelRefs')
+    reader.end = outerEnd
+
+    const refsProblem = this.#checkRefs()
     const pairs: [string, string][] = []
-    if (bad === '') {
+    if (refsProblem === null) {
       for (let i = 0; i < this.#refCount; i += 2)
-        pairs.push([this.#symbol(this.#refs[i]!), this.#symbol(this.#refs[i + 1]!)])
+        pairs.push([this.#symbolText(this.#refs[i]!), this.#symbolText(this.#refs[i + 1]!)])
     }
-    this.#refs = refs
-    this.#refCount = count
-    if (bad !== '') this.refuse(`parsing exemplar for series ${this.#printSeries()}: ${bad}`)
+    this.#refs = seriesRefs
+    this.#refCount = seriesRefCount
+
+    if (refsProblem !== null) this.refuse(`parsing exemplar for series ${this.#printSeries()}: ${refsProblem}`)
     else if (timeMs <= this.timeMaxMs && exemplarFits(pairs.flat())) {
       this.columns.exemplars.push({ handle, labels: labelsFrom(pairs), value, timeMs, hasTime: timeMs !== 0 })
     }
   }
 
+  /** Appends to `#refs` a packed list of references, or a single one, for which the loop runs once. */
   #readRefs(tag: number): void {
     const reader = this.reader
-    const packed = tag === 0x0a
-    const stop = packed ? reader.span() : reader.at + 1
+    const isPacked = tag === packedRefsTag
+    const stop = isPacked ? reader.span() : reader.at + 1
     do {
-      if (packed && reader.at >= stop) break
+      if (isPacked && reader.at >= stop) break
       if (this.#refCount === this.#refs.length) {
         const refs = new Uint32Array(this.#refs.length * 2)
         refs.set(this.#refs)
         this.#refs = refs
       }
       this.#refs[this.#refCount++] = reader.uint32()
-    } while (packed)
-    if (packed && reader.at !== stop) throw reader.short()
+    } while (isPacked)
+    if (isPacked && reader.at !== stop) throw reader.short()
   }
 
-  /** Returns the problem with `#refs`; '' if they are valid. */
-  #checkRefs(what: string): string {
-    if (this.#refCount % 2 !== 0) return `invalid ${what} length ${this.#refCount}`
+  /** Returns the problem with `#refs`; null if they are valid. */
+  #checkRefs(): string | null {
+    if (this.#refCount % 2 !== 0) return `invalid labelRefs length ${this.#refCount}`
     for (let i = 0; i < this.#refCount; i += 2) {
       const name = this.#refs[i]!
       const value = this.#refs[i + 1]!
-      if (name >= this.#symbols || value >= this.#symbols) {
-        return `${what} ${name} (name) = ${value} (value) outside of symbols table (size ${this.#symbols})`
+      if (name >= this.#symbolCount || value >= this.#symbolCount) {
+        return `labelRefs ${name} (name) = ${value} (value) outside of symbols table (size ${this.#symbolCount})`
       }
     }
-    return ''
+    return null
   }
 
   /** Returns the handle of the series, or −1 if its labels are invalid. The references must already be checked. */
-  #handle(type: number, unit: number): number {
+  #findOrOpenSeries(type: number, unitRef: number): number {
     const reader = this.reader
     const bytes = reader.bytes
     const key = this.#key
     key.length = 0
     for (let i = 0; i < this.#refCount; i++) {
-      const from = this.#symbolStart[this.#refs[i]!]!
-      const to = this.#symbolEnd[this.#refs[i]!]!
+      const ref = this.#refs[i]!
+      const from = this.#symbolStart[ref]!
+      const to = this.#symbolEnd[ref]!
       key.uvarint(to - from)
       key.part(bytes, from, to)
     }
-    const overrides =
-      this.#options.typeAndUnitLabels && ((type > 0 && type < metricTypes.length) || this.#symbolLength(unit) > 0)
-    if (overrides) {
+    const hasType = type > unknownType && type < metricTypes.length
+    const addsTypeOrUnit = this.#options.typeAndUnitLabels && (hasType || this.#symbolLength(unitRef) > 0)
+    if (addsTypeOrUnit) {
       key.u8(type)
-      key.raw(bytes.subarray(this.#symbolStart[unit]!, this.#symbolEnd[unit]!))
+      key.raw(bytes.subarray(this.#symbolStart[unitRef]!, this.#symbolEnd[unitRef]!))
     }
-    const known = this.known(key)
-    if (known >= 0) return known
-    return overrides ? this.#openTyped(type, unit) : this.#openRefs()
+
+    const cachedHandle = this.known(key)
+    if (cachedHandle >= 0) return cachedHandle
+    return addsTypeOrUnit ? this.#openTyped(type, unitRef) : this.#openRefs()
   }
 
   protected override printKey(key: Uint8Array): string {
-    // A key may end with a type and a unit, which look like the beginning of a label
+    // With this option, a key may end with a type and a unit, which cannot be told from the beginning of a label
     if (this.#options.typeAndUnitLabels) return ''
     const reader = new ByteReader(key)
     this.ranges.clear()
@@ -312,7 +377,7 @@ export class WriteV2Decoder extends WriteDecoder {
    * Opens a series with type and unit labels from the metadata.
    * The message does not contain the texts of these two labels, so all labels are first copied into a new buffer.
    */
-  #openTyped(type: number, unit: number): number {
+  #openTyped(type: number, unitRef: number): number {
     const texts = new ByteWriter(1024)
     this.ranges.clear()
     const add = (name: Uint8Array, value: Uint8Array): void => {
@@ -323,12 +388,13 @@ export class WriteV2Decoder extends WriteDecoder {
       this.ranges.push(nameStart, valueStart, valueStart, texts.length)
     }
     for (let i = 0; i < this.#refCount; i += 2) {
-      const name = this.#symbol(this.#refs[i]!)
+      const name = this.#symbolText(this.#refs[i]!)
       if (name !== typeLabel && name !== unitLabel)
         add(this.#symbolBytes(this.#refs[i]!), this.#symbolBytes(this.#refs[i + 1]!))
     }
-    if (type > 0 && type < metricTypes.length) add(utf8.encode(typeLabel), utf8.encode(metricTypes[type]))
-    if (this.#symbolLength(unit) > 0) add(utf8.encode(unitLabel), this.#symbolBytes(unit))
+    const hasType = type > unknownType && type < metricTypes.length
+    if (hasType) add(encoder.encode(typeLabel), encoder.encode(metricTypes[type]))
+    if (this.#symbolLength(unitRef) > 0) add(encoder.encode(unitLabel), this.#symbolBytes(unitRef))
     return this.open(texts.bytes, this.#key.bytes, this.#key.view, 0, this.#key.length)
   }
 
@@ -347,21 +413,20 @@ export class WriteV2Decoder extends WriteDecoder {
   #symbolBytes(ref: number): Uint8Array {
     return this.reader.bytes.subarray(this.#symbolStart[ref]!, this.#symbolEnd[ref]!)
   }
-  #symbol(ref: number): string {
-    return utf8Text.decode(this.#symbolBytes(ref))
+  #symbolText(ref: number): string {
+    return decoder.decode(this.#symbolBytes(ref))
   }
 
-  readonly #forSeries = (): string => ` for series ${this.#printSeries()}`
+  readonly #errorSuffix = (): string => ` for series ${this.#printSeries()}`
 
   #printSeries(): string {
     const parts: string[] = []
-    for (let i = 0; i + 1 < Math.min(this.#refCount, 64); i += 2) {
+    for (let i = 0; i + 1 < Math.min(this.#refCount, printedRefsMax); i += 2) {
       const name = this.#refs[i]!
       const value = this.#refs[i + 1]!
-      const text = textOf(this.reader.bytes, this.#symbolStart[value]!, this.#symbolEnd[value]!)
-      parts.push(
-        `${textOf(this.reader.bytes, this.#symbolStart[name]!, this.#symbolEnd[name]!)}=${JSON.stringify(text)}`,
-      )
+      const nameText = textOf(this.reader.bytes, this.#symbolStart[name]!, this.#symbolEnd[name]!)
+      const valueText = textOf(this.reader.bytes, this.#symbolStart[value]!, this.#symbolEnd[value]!)
+      parts.push(`${nameText}=${JSON.stringify(valueText)}`)
     }
     return `{${parts.join(', ')}}`
   }
@@ -375,8 +440,3 @@ export class WriteV2Decoder extends WriteDecoder {
     this.#symbolEnd = ends
   }
 }
-
-const typeLabel = '__type__'
-const unitLabel = '__unit__'
-const utf8 = new TextEncoder()
-const utf8Text = new TextDecoder('utf-8', { ignoreBOM: true })

@@ -18,6 +18,7 @@ const scalars: Readonly<Record<string, Type>> = {
 
 /** The types and services of these files and of those that they import. */
 export function registryOf(files: readonly ProtoFile[]): FileRegistry {
+  // The registry needs each file after those that it imports
   const importsFirst = new Set(files.flatMap((file) => [...file.imports, file]))
   return createFileRegistry(create(FileDescriptorSetSchema, { file: Array.from(importsFirst, describeFile) }))
 }
@@ -45,21 +46,22 @@ function describeFile(file: ProtoFile) {
 }
 
 function describeMessage(file: ProtoFile, message: string) {
-  const fields = Object.entries(file.messages[message]!)
-  // A field is [number, type, group], where `group` is `repeated`, the name of its oneof, or missing
-  const oneofs = [
-    ...new Set(fields.flatMap(([, [, , group]]) => (group === undefined || group === 'repeated' ? [] : [group]))),
-  ]
+  // The third item of a field in the table is `repeated`, the name of the field's oneof, or missing
+  const fields = Object.entries(file.messages[message]!).map(([name, [number, type, group]]) => {
+    const isRepeated = group === 'repeated'
+    return { name, number, type, isRepeated, oneof: isRepeated ? undefined : group }
+  })
+  const oneofs = [...new Set(fields.map(({ oneof }) => oneof))].filter((oneof) => oneof !== undefined)
   const enums = Object.entries(file.enums).filter(([path]) => path.startsWith(`${message}.`))
   return {
     name: message,
-    field: fields.map(([name, [number, type, group = '']]) => ({
+    field: fields.map(({ name, number, type, isRepeated, oneof }) => ({
       name,
       number,
       jsonName: name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase()),
-      label: group === 'repeated' ? Label.REPEATED : Label.OPTIONAL,
+      label: isRepeated ? Label.REPEATED : Label.OPTIONAL,
       ...describeType(file, type),
-      ...(oneofs.includes(group) && { oneofIndex: oneofs.indexOf(group) }),
+      ...(oneof !== undefined && { oneofIndex: oneofs.indexOf(oneof) }),
     })),
     enumType: enums.map(([path, values]) => ({
       name: path.slice(message.length + 1),

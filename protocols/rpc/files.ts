@@ -71,10 +71,10 @@ const statusFile: ProtoFile = {
 }
 
 /**
- * @param values the names of the states. Prometheus' Alertmanager uses one set of names in its JSON responses, and
- * another in the descriptor that reflection sends, so this file exists in both forms.
+ * Prometheus' Alertmanager has one set of names for the states in its JSON responses, and another in the descriptor
+ * that reflection sends. So this file exists in both forms.
  */
-const healthFileOf = (values: readonly string[]): ProtoFile => ({
+const healthFileOf = (stateNames: readonly string[]): ProtoFile => ({
   name: 'grpc/health/v1/health.proto',
   package: 'grpc.health.v1',
   goPackage: 'google.golang.org/grpc/health/grpc_health_v1',
@@ -83,7 +83,7 @@ const healthFileOf = (values: readonly string[]): ProtoFile => ({
     HealthCheckRequest: { service: [1, 'string'] },
     HealthCheckResponse: { status: [1, 'HealthCheckResponse.ServingStatus'] },
   },
-  enums: { 'HealthCheckResponse.ServingStatus': values },
+  enums: { 'HealthCheckResponse.ServingStatus': stateNames },
   services: {
     Health: {
       Check: { input: 'HealthCheckRequest', output: 'HealthCheckResponse' },

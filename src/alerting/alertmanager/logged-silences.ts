@@ -3,22 +3,26 @@
 import type { Logger } from '../../core/base/logger.ts'
 import { silenceState, type Silence, type Silences } from './shared-state.ts'
 
+/** A time in UTC, without fractions of a second. */
+function printSeconds(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 'YYYY-MM-DDThh:mm:ss'.length)}Z`
+}
+
 export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => number): Silences {
-  const log = (what: string, silence: Silence | null): void => {
+  const log = (message: string, silence: Silence | null): void => {
     if (silence === null) return
-    const time = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`
     const fields = {
       Id: silence.id,
       CreatedBy: silence.createdBy,
       Comment: silence.comment,
-      StartsAt: time(silence.startsAtMs),
-      EndsAt: time(silence.endsAtMs),
+      StartsAt: printSeconds(silence.startsAtMs),
+      EndsAt: printSeconds(silence.endsAtMs),
       Matchers: silence.matcherSets
         .flat()
         .map(({ name, kind, value }) => name + kind + value)
         .join(','),
     }
-    logger.info(fields, what)
+    logger.info(fields, message)
   }
   const isOver = (silence: Silence | null): boolean => silence === null || silenceState(silence, nowMs()) === 'expired'
   return {

@@ -10,19 +10,19 @@ export class Maintenance {
   readonly #options: StateOptions
   readonly #metrics: StateMetrics
   readonly #file: StateFile | null
-  readonly #collect: () => void
+  readonly #removeExpired: () => void
   /** Null after `close`, so that no further run is scheduled. */
   #timer: Timer | null = null
 
   /**
    * @param file null if the state is only in memory
-   * @param collect removes the expired entries from memory
+   * @param removeExpired removes the expired entries from memory
    */
-  constructor(options: StateOptions, metrics: StateMetrics, file: StateFile | null, collect: () => void) {
+  constructor(options: StateOptions, metrics: StateMetrics, file: StateFile | null, removeExpired: () => void) {
     this.#options = options
     this.#metrics = metrics
     this.#file = file
-    this.#collect = collect
+    this.#removeExpired = removeExpired
     this.#schedule()
   }
 
@@ -39,13 +39,14 @@ export class Maintenance {
     const { clock, logger } = this.#options
     this.#metrics.maintenances.inc()
     const startMs = clock.monotonicMs()
-    this.#collect()
+    this.#removeExpired()
     const collectedMs = clock.monotonicMs()
-    this.#metrics.collected.observe((collectedMs - startMs) / 1000)
+    this.#metrics.gcSeconds.observe((collectedMs - startMs) / 1000)
     if (this.#file === null) return
     try {
-      this.#metrics.writtenBytes.set(await this.#file.compact())
-      this.#metrics.written.observe((clock.monotonicMs() - collectedMs) / 1000)
+      const fileBytes = await this.#file.compact()
+      this.#metrics.snapshotBytes.set(fileBytes)
+      this.#metrics.snapshotSeconds.observe((clock.monotonicMs() - collectedMs) / 1000)
     } catch (thrown) {
       this.#metrics.maintenanceErrors.inc()
       logger.error({ err: messageOf(thrown) }, 'Running maintenance failed')

@@ -8,7 +8,7 @@
 //
 // An amendment changes an entry although nothing was sent. It keeps the time of sending, plus a nanosecond so that it
 // wins on the peers.
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
 import {
   decodeNotification,
   encodeNotification,
@@ -28,6 +28,14 @@ type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; sentMonotonicMs: nu
 /** An entry that is dated further ahead than this comes from a wrong clock (see `#isFarAhead`). */
 const futureMsMax = 86_400_000
 
+function withoutLengthPrefix(bytes: Uint8Array): Uint8Array {
+  let message = bytes
+  splitDelimited(bytes, (delimited) => {
+    message = delimited.message
+  })
+  return message
+}
+
 export class NotificationStore implements NotificationLog, GossipedState {
   /** The name of this state in messages between peers. */
   readonly key = 'nfl'
@@ -38,26 +46,22 @@ export class NotificationStore implements NotificationLog, GossipedState {
   readonly #metrics: StateMetrics
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
-  #closed = false
+  #isClosed = false
 
   /**
    * Reads the file. If the disk fails, the state is kept in memory until it works again.
-   * @param loadsExpired whether to load expired entries too. This is needed if alerts survive restarts: to send their
-   * resolution requires the entries that expired while the process was down.
+   * @param loadsExpired whether to load expired entries too. This is needed if alerts survive restarts: their
+   * resolution is sent only if the log has an entry for them, which may have expired while the process was down.
    */
   constructor(options: StateOptions, loadsExpired = false) {
     this.#options = options
     const { clock, metrics, file, logger } = options
     this.#metrics = stateMetrics(metrics, 'alertmanager_nflog', 'notification log')
-    this.#file =
-      file === null
-        ? null
-        : new StateFile(
-            { ...file, clock, logger },
-            ({ whole, message }) => void this.#keep(message, whole, loadsExpired),
-            () => Array.from(this.#entries.values(), ({ bytes }) => bytes),
-          )
-    this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#collect())
+
+    const loadMessage = ({ whole, message }: Delimited): void => void this.#storeIfNewer(message, whole, loadsExpired)
+    const encodeAll = (): Uint8Array[] => Array.from(this.#entries.values(), ({ bytes }) => bytes)
+    this.#file = file === null ? null : new StateFile({ ...file, clock, logger }, loadMessage, encodeAll)
+    this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#removeExpired())
   }
 
   get isEmpty(): boolean {
@@ -73,10 +77,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
     this.#metrics.queries.inc()
     const entry = this.#entries.get(notificationKey(groupKey, receiver))
     if (entry === undefined) return null
-    let message = entry.bytes
-    // Removes the length from before the message
-    splitDelimited(entry.bytes, (delimited) => (message = delimited.message))
-    const { sentAtNs, expiresAtNs, ...notification } = decodeNotification(message)
+
+    const { sentAtNs, expiresAtNs, ...notification } = decodeNotification(withoutLengthPrefix(entry.bytes))
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)
     return {
       ...notification,
@@ -91,8 +93,9 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const { clock } = this.#options
     const last = this.#entries.get(notificationKey(notification.groupKey, notification.receiver))
     // Always newer than the last entry, even if the clock has not advanced, was set back, or a peer's clock is ahead
-    const leastMs = last === undefined || this.#isFarAhead(last.sentAtNs) ? 0 : nsToMs(last.sentAtNs) + 1
-    return this.#write(notification, keepMs, msToNs(Math.max(leastMs, clock.nowMs())), this.#monotonicMs())
+    const sentAtMsMin = last === undefined || this.#isFarAhead(last.sentAtNs) ? 0 : nsToMs(last.sentAtNs) + 1
+    const sentAtNs = msToNs(Math.max(sentAtMsMin, clock.nowMs()))
+    return this.#write(notification, keepMs, sentAtNs, this.#monotonicMs())
   }
 
   amend(notification: Notification, keepMs: number): Promise<void> {
@@ -110,7 +113,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const entry = { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: this.#monotonicMs() + keepMs }
     this.#entries.set(notificationKey(notification.groupKey, notification.receiver), entry)
     this.broadcast(bytes)
-    if ((await this.#file?.append(bytes)) === false) this.#metrics.maintenanceErrors.inc()
+    const isDurable = await this.#file?.append(bytes)
+    if (isDurable === false) this.#metrics.maintenanceErrors.inc()
   }
 
   /** In whole milliseconds like wall time, so that differences are exact. */
@@ -128,11 +132,11 @@ export class NotificationStore implements NotificationLog, GossipedState {
 
   /** Takes entries from a peer. With `passOn`, those that are new to this store are broadcast to the other peers. */
   merge(data: Uint8Array, passOn: boolean): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { logger } = this.#options
     const end = splitDelimited(data, ({ whole, message }) => {
       try {
-        const bytes = this.#keep(message, whole)
+        const bytes = this.#storeIfNewer(message, whole)
         if (bytes === null) return
         void this.#file?.append(bytes)
         if (!passOn) return
@@ -153,24 +157,28 @@ export class NotificationStore implements NotificationLog, GossipedState {
     return nsToMs(sentAtNs) > this.#options.clock.nowMs() + futureMsMax
   }
 
-  #replaces(sentAtNs: bigint, knownNs: bigint): boolean {
-    const isKnownAhead = this.#isFarAhead(knownNs)
-    return this.#isFarAhead(sentAtNs) === isKnownAhead ? sentAtNs > knownNs : isKnownAhead
+  /** Whether an entry replaces the stored one. If only one of them is from a wrong clock, the other one wins. */
+  #replaces(sentAtNs: bigint, storedNs: bigint): boolean {
+    const isStoredAhead = this.#isFarAhead(storedNs)
+    if (this.#isFarAhead(sentAtNs) !== isStoredAhead) return isStoredAhead
+    return sentAtNs > storedNs
   }
 
   /**
    * Stores an entry if it is newer than the known one and has not expired. Returns the stored bytes, or null.
    * @param whole the same message with its length before it
    */
-  #keep(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
+  #storeIfNewer(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
     const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, { headOnly: true })
     const nowMs = this.#options.clock.nowMs()
     const monotonicMs = this.#monotonicMs()
-    const leftMs = nsToMs(expiresAtNs) - nowMs
-    if (!mayBeExpired && leftMs <= 0) return null
+    const remainingMs = nsToMs(expiresAtNs) - nowMs
+    if (!mayBeExpired && remainingMs <= 0) return null
+
     const key = notificationKey(groupKey, receiver)
     const before = this.#entries.get(key)
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
+
     // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
     const bytes = new Uint8Array(whole)
     // An entry from a wrong clock counts as sent at the epoch, so that its repeat is due
@@ -179,7 +187,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     // a millisecond.
     const isAmended = before !== undefined && nsToMs(before.sentAtNs) === nsToMs(sentAtNs)
     const sentMonotonicMs = isAmended ? before.sentMonotonicMs : monotonicMs - ageMs
-    this.#entries.set(key, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + leftMs })
+    this.#entries.set(key, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + remainingMs })
     return bytes
   }
 
@@ -187,7 +195,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
    * Peers that run Prometheus' Alertmanager let entries expire after twice the repeat interval, which may be before the
    * next flush of the group. So expired entries are kept for one more maintenance interval.
    */
-  #collect(): void {
+  #removeExpired(): void {
     const endedMs = this.#monotonicMs() - this.#options.maintenanceMs
     for (const [key, { expiresMonotonicMs }] of this.#entries)
       if (expiresMonotonicMs <= endedMs) this.#entries.delete(key)
@@ -196,7 +204,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
   /** Rewrites the file and closes it. */
   close(): Promise<void> {
     // Peers may still send entries for a moment; `merge` now ignores them
-    this.#closed = true
+    this.#isClosed = true
     return this.#maintenance.close()
   }
 }

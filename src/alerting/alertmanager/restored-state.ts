@@ -16,12 +16,12 @@ const yearMs = 365 * 86_400_000
  */
 export function makeRepeatsDue(disk: Disk, path: string): void {
   if (!disk.exists(path)) return
-  const entries: Uint8Array[] = []
+  const encodedEntries: Uint8Array[] = []
   splitDelimited(disk.read(path), ({ message }) => {
     const entry = decodeNotification(message)
-    entries.push(encodeNotification({ ...entry, sentAtNs: entry.sentAtNs - msToNs(yearMs) }))
+    encodedEntries.push(encodeNotification({ ...entry, sentAtNs: entry.sentAtNs - msToNs(yearMs) }))
   })
-  replaceFile(disk, path, Buffer.concat(entries))
+  replaceFile(disk, path, Buffer.concat(encodedEntries))
 }
 
 /**

@@ -58,8 +58,10 @@ export function silenceState(
   nowMs: number,
 ): SilenceState {
   const { startsAtMs, endsAtMs, updatedAtMs } = silence
-  if (nowMs >= endsAtMs || endsAtMs === updatedAtMs) return 'expired'
-  return nowMs >= startsAtMs || updatedAtMs >= startsAtMs ? 'active' : 'pending'
+  const wasExpiredByUpdate = endsAtMs === updatedAtMs
+  if (nowMs >= endsAtMs || wasExpiredByUpdate) return 'expired'
+  const hadStartedAtUpdate = updatedAtMs >= startsAtMs
+  return nowMs >= startsAtMs || hadStartedAtUpdate ? 'active' : 'pending'
 }
 
 // Notification log ----------------------------------------------------------------------------------------------------
@@ -120,8 +122,8 @@ export interface Peer {
   /** Whether this node reaches no other node of its hive. */
   readonly isCutOff?: boolean
   /**
-   * Changes whenever this node returns to its hive after a partition. What was due before must then be decided again,
-   * once the peer has settled.
+   * Changes whenever this node returns to its hive after a partition. Notifications that were due before must then be
+   * decided again, once the peer has settled.
    */
   readonly rejoinedMs?: number | undefined
   /** Whether the peer is settling after such a return. */

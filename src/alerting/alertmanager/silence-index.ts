@@ -11,20 +11,29 @@ import type { Silence } from './shared-state.ts'
 type Entry = Readonly<{
   id: string
   matchers: readonly CompiledMatcher[]
-  /** The lists that contain this entry, each given as a map and a key in it. */
-  lists: readonly (readonly [Map<string, Entry[]>, string])[]
+  /** The lists that contain this entry. */
+  lists: readonly ListAddress[]
 }>
 
-/** In the cost that `#chooseLists` minimizes, each list counts 1, plus 1 for every this many entries in it. */
-const longList = 8
+/** Names the list `map.get(key)`. */
+type ListAddress = Readonly<{ map: Map<string, Entry[]>; key: string }>
+
+/** The key of the only list in `#unindexed`. */
+const unindexedKey = ''
+
+/** For `listCost`: this many entries in a list cost as much as one more list. */
+const entriesPerCost = 8
+
+/** The cost of adding an entry to a list, which `#chooseLists` minimizes. */
+const listCost = (list: readonly Entry[] = []): number => 1 + Math.floor(list.length / entriesPerCost)
 
 export class SilenceIndex {
   /** By the id of their silence. */
   readonly #entries = new Map<string, readonly Entry[]>()
   /** Label name → value → sets of matchers that require this value. */
   readonly #byValue = new Map<string, Map<string, Entry[]>>()
-  /** Entries that require no exact value. Their only list has the key '', so that it is addressed like the others. */
-  readonly #unindexed = new Map<string, Entry[]>([['', []]])
+  /** Entries that require no exact value. Their only list is in a map too, so that it has a `ListAddress`. */
+  readonly #unindexed = new Map<string, Entry[]>().set(unindexedKey, [])
 
   /** The number of silences. */
   get size(): number {
@@ -45,41 +54,47 @@ export class SilenceIndex {
         return entry
       })
     for (const entry of entries) {
-      for (const [lists, key] of entry.lists) {
-        pushTo(lists, key, entry)
-      }
+      for (const { map, key } of entry.lists) pushTo(map, key, entry)
     }
     this.#entries.set(id, entries)
   }
 
   remove(id: string): void {
     for (const entry of this.#entries.get(id) ?? []) {
-      for (const [lists, key] of entry.lists) {
-        const list = lists.get(key)!
-        const at = list.indexOf(entry)
-        assert(at >= 0, 'a silence is missing from its index, so another one would be removed')
-        if (list.length === 1 && lists !== this.#unindexed) lists.delete(key)
-        else list.splice(at, 1)
+      for (const { map, key } of entry.lists) {
+        const list = map.get(key)!
+        const index = list.indexOf(entry)
+        assert(index >= 0, 'a silence is missing from its index, so another one would be removed')
+        if (list.length === 1 && map !== this.#unindexed) map.delete(key)
+        else list.splice(index, 1)
       }
     }
     this.#entries.delete(id)
   }
 
-  /** Ids of the silences with a set of matchers that matches. @param tested is called with the number of tested sets */
-  matching(labels: Labels, tested: (count: number) => void): Set<string> {
+  /**
+   * Ids of the silences with a set of matchers that matches.
+   * @param onTested is called with the number of sets that were tested
+   */
+  matching(labels: Labels, onTested: (count: number) => void): Set<string> {
     const found = new Set<string>()
-    let count = 0
-    const test = (list: readonly Entry[] | undefined): void => {
+    let testedCount = 0
+    const testList = (list: readonly Entry[] | undefined): void => {
       if (list === undefined) return
-      count += list.length
+      testedCount += list.length
       for (const { id, matchers } of list) {
         if (!found.has(id) && matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
           found.add(id)
       }
     }
-    for (let i = 0; i < labels.length; i += 2) test(this.#byValue.get(labels[i]!)?.get(labels[i + 1]!))
-    test(this.#unindexed.get(''))
-    tested(count)
+
+    for (let i = 0; i < labels.length; i += 2) {
+      const name = labels[i]!
+      const value = labels[i + 1]!
+      testList(this.#byValue.get(name)?.get(value))
+    }
+    testList(this.#unindexed.get(unindexedKey))
+    onTested(testedCount)
     return found
   }
 
@@ -88,27 +103,25 @@ export class SilenceIndex {
    * short lists. Length matters because thousands of acknowledgements may have the same `alertname`. If they were
    * indexed under it, each of their alerts would be tested against all of them.
    */
-  #chooseLists(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
+  #chooseLists(matchers: readonly CompiledMatcher[]): ListAddress[] {
     let best: CompiledMatcher | null = null
     let bestCost = Infinity
     for (const matcher of matchers) {
       const { setMatches, isNegative, isEmptyMatch } = matcher
       // `setMatches` lists the values of a matcher such as `="a"` or `=~"a|b"`. A matcher that accepts other values, or
       // a missing label, cannot be found by an alert's labels.
-      if (setMatches === null || setMatches.length === 0 || isNegative || isEmptyMatch) continue
+      if (setMatches === null || setMatches.length === 0) continue
+      if (isNegative || isEmptyMatch) continue
       const lists = this.#byValue.get(matcher.name)
-      const cost = setMatches.reduce(
-        (sum, value) => sum + 1 + Math.floor((lists?.get(value)?.length ?? 0) / longList),
-        0,
-      )
+      const cost = setMatches.reduce((sum, value) => sum + listCost(lists?.get(value)), 0)
       if (cost >= bestCost) continue
       best = matcher
       bestCost = cost
     }
 
-    if (best === null) return [[this.#unindexed, '']]
-    let values = this.#byValue.get(best.name)
-    if (values === undefined) this.#byValue.set(best.name, (values = new Map()))
-    return best.setMatches!.map((value) => [values, value])
+    if (best === null) return [{ map: this.#unindexed, key: unindexedKey }]
+    const map = this.#byValue.get(best.name) ?? new Map<string, Entry[]>()
+    this.#byValue.set(best.name, map)
+    return best.setMatches!.map((value) => ({ map, key: value }))
   }
 }

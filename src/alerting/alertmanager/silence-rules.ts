@@ -12,13 +12,13 @@ export function checkDraft(draft: SilenceDraft, startsAtMs: number, isLabelName:
     throw new PromhiveError('BAD_REQUEST', `invalid silence: ${why}`)
   }
   if (draft.matcherSets.length === 0) refuse('at least one matcher set required')
-  draft.matcherSets.forEach((set, at) => {
-    if (set.length === 0) refuse(`matcher set ${at} is empty`)
-    set.forEach((matcher, i) => {
+  draft.matcherSets.forEach((set, setIndex) => {
+    if (set.length === 0) refuse(`matcher set ${setIndex} is empty`)
+    set.forEach((matcher, matcherIndex) => {
       const why = matcherProblem(matcher, isLabelName)
-      if (why !== null) refuse(`invalid label matcher ${i} in set ${at}: ${why}`)
+      if (why !== null) refuse(`invalid label matcher ${matcherIndex} in set ${setIndex}: ${why}`)
     })
-    if (set.every(matchesEmpty)) refuse(`matcher set ${at}: at least one matcher must not match the empty string`)
+    if (set.every(matchesEmpty)) refuse(`matcher set ${setIndex}: at least one matcher must not match the empty string`)
   })
   if (!Number.isFinite(startsAtMs)) refuse('invalid zero start timestamp')
   if (!Number.isFinite(draft.endsAtMs)) refuse('invalid zero end timestamp')
@@ -41,17 +41,22 @@ function matchesEmpty({ kind, value }: Matcher): boolean {
   return kind === '=~' && compileRegex(value, { anchored: false }).test('')
 }
 
+/** Starts are compared in seconds: clients send back the start that the API gave them, perhaps without its fraction. */
+const floorToSecond = (ms: number): number => Math.floor(ms / 1000) * 1000
+
 /** Whether a silence may be changed to `draft` without changing which alerts were silenced in the past. */
 export function mayChangeInPlace(before: Silence, draft: SilenceDraft, startsAtMs: number, nowMs: number): boolean {
   if (!sameSets(before.matcherSets, draft.matcherSets)) return false
-  // An occurrence of a schedule stays within its window, so a longer silence takes its place
-  const isLonger = startsAtMs < Math.floor(before.startsAtMs / 1000) * 1000 || draft.endsAtMs > before.endsAtMs
-  // An id that parses is that of an occurrence: the silence for one period of a recurring silence
-  if (isLonger && parseOccurrenceId(before.id) !== null) return false
+
+  // An occurrence is the silence for one period of a recurring silence. It must stay within that period, so it cannot
+  // be made longer in place.
+  const isOccurrence = parseOccurrenceId(before.id) !== null
+  const isLonger = startsAtMs < floorToSecond(before.startsAtMs) || draft.endsAtMs > before.endsAtMs
+  if (isOccurrence && isLonger) return false
+
   switch (silenceState(before, nowMs)) {
     case 'active':
-      // clients send back the start that the API gave them, which may have lost its fractions of a second
-      return Math.floor(before.startsAtMs / 1000) === Math.floor(startsAtMs / 1000) && draft.endsAtMs >= nowMs
+      return floorToSecond(before.startsAtMs) === floorToSecond(startsAtMs) && draft.endsAtMs >= nowMs
     case 'pending':
       return startsAtMs >= nowMs
     case 'expired':

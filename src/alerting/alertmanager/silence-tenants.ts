@@ -4,8 +4,8 @@ import type { Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../core/model/matching.ts'
 
 /**
- * Results of `listedValues`, by set of matchers and label. They are needed for each silenced alert, and a long pattern
- * is too large for the cache of compiled matchers.
+ * Results of `listedValues`, by set of matchers and label. They are needed for each silenced alert. Without this cache,
+ * a long pattern would be compiled each time, because it is too large for the cache of compiled matchers.
  */
 const cache = new WeakMap<readonly Matcher[], Map<string, readonly string[] | null>>()
 
@@ -13,25 +13,38 @@ const cache = new WeakMap<readonly Matcher[], Map<string, readonly string[] | nu
 export function listedValues(set: readonly Matcher[], label: string): readonly string[] | null {
   const matchers = set.filter(({ name }) => name === label)
   if (matchers.every(({ kind }) => kind === '=')) return valuesOf(compileMatchers(matchers))
+
   const byLabel = cache.get(set) ?? new Map<string, readonly string[] | null>()
-  if (!byLabel.has(label)) cache.set(set, byLabel.set(label, valuesOf(compileMatchers(matchers))))
+  if (!byLabel.has(label)) {
+    byLabel.set(label, valuesOf(compileMatchers(matchers)))
+    cache.set(set, byLabel)
+  }
   return byLabel.get(label) ?? null
 }
 
 /** Takes the candidates from a matcher with a finite list of values (`setMatches`), and keeps those that pass all. */
 function valuesOf(matchers: readonly CompiledMatcher[]): readonly string[] | null {
-  const listed = matchers.find(({ isNegative, setMatches }) => !isNegative && setMatches !== null)
-  return listed?.setMatches!.filter((value) => matchers.every((one) => one.matches(value))) ?? null
+  const finiteMatcher = matchers.find(({ isNegative, setMatches }) => !isNegative && setMatches !== null)
+  if (finiteMatcher === undefined) return null
+  return finiteMatcher.setMatches!.filter((value) => matchers.every((matcher) => matcher.matches(value)))
 }
 
-/** The key under which a silence counts against limits: its tenants, or '' if it is not restricted to any. */
+/** The key of silences that are not restricted to tenants. */
+export const noTenants = ''
+
+/**
+ * The key under which a silence counts against limits: its tenants, or `noTenants`.
+ * @param label the label that names tenants; '' if there is none.
+ */
 export function tenantsKey(matcherSets: readonly (readonly Matcher[])[], label: string): string {
-  if (label === '') return ''
+  if (label === '') return noTenants
   try {
     const lists = matcherSets.map((set) => listedValues(set, label))
-    return lists.every((list) => list !== null) ? JSON.stringify([...new Set(lists.flat())].sort()) : ''
+    if (lists.includes(null)) return noTenants
+    const tenants = [...new Set(lists.flat())].sort()
+    return JSON.stringify(tenants)
   } catch {
     // A peer may send a pattern that is invalid here. The store has logged it, and it mutes nothing.
-    return ''
+    return noTenants
   }
 }

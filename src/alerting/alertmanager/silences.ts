@@ -21,7 +21,7 @@ import {
   silenceBytes,
   type MeshSilence,
 } from '../../../protocols/alertmanager/silence.ts'
-import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { splitDelimited, type Delimited } from '../../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../../protocols/alertmanager/timestamp.ts'
 import { isScheduleId, parseOccurrenceId } from '../../../protocols/http/schedules.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
@@ -33,7 +33,7 @@ import { corrected } from './schedules/occurrences.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
 import { SilenceIndex } from './silence-index.ts'
 import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
-import { tenantsKey } from './silence-tenants.ts'
+import { noTenants, tenantsKey } from './silence-tenants.ts'
 import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
@@ -63,14 +63,22 @@ export type SilenceOptions = StateOptions &
  */
 export type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
+// The factors of `memoryOfSilence`
+const silenceOverheadBytes = 1_500
+const bytesPerEncodedByte = 5
+const annotationOverheadBytes = 100
+const matcherOverheadBytes = 400
+
 /**
  * Estimates the bytes that a silence takes in memory: its encoding, its compiled matchers, its entries in the index,
  * and its share of a list of all silences.
  */
 function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
-  const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
+  let bytes = silenceOverheadBytes + bytesPerEncodedByte * encodedBytes
+  bytes += annotationOverheadBytes * Object.keys(annotations).length
   // A compiled regular expression counts twice, because it grows while it is used
-  return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
+  for (const matcher of matcherSets.flat()) bytes += matcherOverheadBytes + 2 * keptPatternBytes(matcher)
+  return bytes
 }
 
 export function versionOf(mesh: MeshSilence, bytes: Uint8Array): Version {
@@ -100,7 +108,7 @@ export class SilenceStore implements Silences, GossipedState {
   readonly #collectErrors: Numbers
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
-  #closed = false
+  #isClosed = false
   /** Versions that are being written to the disk, by id. Readers do not see them yet. */
   readonly #writing = new Map<string, Version>()
   /** The last unfinished change of each existing silence, by id. */
@@ -129,11 +137,12 @@ export class SilenceStore implements Silences, GossipedState {
       'alertmanager_silences_gc_errors_total',
       'How many silences had no time to expire at.',
     )
+
     const versions = metrics.gauge(
       'alertmanager_silences_version_index_size',
       'The number of silences whose last version is known.',
     )
-    const held = metrics.gauge(
+    const stateSize = metrics.gauge(
       'alertmanager_silences_state_size',
       'The number of silences in the state, those kept after their retention among them.',
     )
@@ -143,21 +152,17 @@ export class SilenceStore implements Silences, GossipedState {
     )
     const states = metrics.gauge('alertmanager_silences', 'How many silences by state.', ['state'])
     metrics.collect(() => {
-      held.set(this.#versions.size)
+      stateSize.set(this.#versions.size)
       versions.set(this.#versions.size)
       indexed.set(this.#index.size)
       for (const [state, count] of Object.entries(this.count())) states.labels(state).set(count)
       return []
     })
 
-    this.#file =
-      file === null
-        ? null
-        : new StateFile(
-            { ...file, clock, logger },
-            ({ whole, message }) => void this.#storeIfNewer(decodeSilence(message), whole, 'load_snapshot'),
-            () => Array.from(this.#versions.values(), ({ bytes }) => bytes),
-          )
+    const loadMessage = ({ whole, message }: Delimited): void =>
+      void this.#storeIfNewer(decodeSilence(message), whole, 'load_snapshot')
+    const encodeAll = (): Uint8Array[] => Array.from(this.#versions.values(), ({ bytes }) => bytes)
+    this.#file = file === null ? null : new StateFile({ ...file, clock, logger }, loadMessage, encodeAll)
     this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#collectGarbage())
   }
 
@@ -187,11 +192,11 @@ export class SilenceStore implements Silences, GossipedState {
     const startMs = clock.monotonicMs()
     const nowMs = clock.nowMs()
     const found: Silence[] = []
-    const tested = (count: number): void => {
+    const onTested = (count: number): void => {
       this.#scanned.inc(count)
       this.#skipped.inc(Math.max(0, this.#index.size - count))
     }
-    for (const id of this.#index.matching(labels, tested)) {
+    for (const id of this.#index.matching(labels, onTested)) {
       const { silence } = this.#versions.get(id)!.mesh
       if (withExpired || silenceState(silence, nowMs) !== 'expired') found.push(silence)
     }
@@ -230,7 +235,9 @@ export class SilenceStore implements Silences, GossipedState {
    * one would start from the old version.
    */
   async #inOrder<T>(id: string, change: () => Promise<T>): Promise<T> {
-    const result = this.#changing.get(id)?.then(change, change) ?? change()
+    const previousChange = this.#changing.get(id)
+    // The change runs whether the previous one has succeeded or failed
+    const result = previousChange === undefined ? change() : previousChange.then(change, change)
     this.#changing.set(id, result)
     try {
       return await result
@@ -274,11 +281,13 @@ export class SilenceStore implements Silences, GossipedState {
   /** A silence with a new id. Throws BAD_REQUEST if it exceeds a limit. */
   #firstVersion(draft: SilenceDraft, startsAtMs: number): MeshSilence {
     const { silencesMax, random } = this.#options
-    const held = silencesMax > 0 ? this.#countSilencesOf(this.#tenantsOf(draft)) : 0
-    if (silencesMax > 0 && held + 1 > silencesMax) {
-      throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${held} (limit: ${silencesMax})`)
+    if (silencesMax > 0) {
+      const count = this.#countSilencesOf(this.#tenantsOf(draft))
+      if (count + 1 > silencesMax)
+        throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${count} (limit: ${silencesMax})`)
     }
-    return this.#versionFromDraft(draft, randomId(random), msToNs(startsAtMs), new Uint8Array(0))
+    const noUnknownFields = new Uint8Array(0)
+    return this.#versionFromDraft(draft, randomId(random), msToNs(startsAtMs), noUnknownFields)
   }
 
   async #expire(id: string): Promise<void> {
@@ -289,7 +298,9 @@ export class SilenceStore implements Silences, GossipedState {
     const nowMs = this.#options.clock.nowMs()
     if (silenceState(mesh.silence, nowMs) === 'expired') return
     const endsAtNs = msToNs(nowMs)
-    await this.put(this.#stamped({ ...mesh, endsAtNs, startsAtNs: earlierOf(mesh.startsAtNs, endsAtNs) }, nowMs))
+    // A pending silence must not start after its end
+    const startsAtNs = earlierOf(mesh.startsAtNs, endsAtNs)
+    await this.put(this.#stamped({ ...mesh, endsAtNs, startsAtNs }, nowMs))
   }
 
   /**
@@ -337,8 +348,8 @@ export class SilenceStore implements Silences, GossipedState {
    */
   #stamped(mesh: MeshSilence, nowMs = this.#options.clock.nowMs()): MeshSilence {
     const nowNs = msToNs(nowMs)
-    const known = this.version(mesh.silence.id)
-    const lastNs = known?.updatedAtNs ?? 0n
+    const stored = this.version(mesh.silence.id)
+    const lastNs = stored?.updatedAtNs ?? 0n
     const updatedAtNs = lastNs < nowNs ? nowNs : lastNs + 1n
     const times = {
       startsAtMs: nsToMs(mesh.startsAtNs),
@@ -346,12 +357,12 @@ export class SilenceStore implements Silences, GossipedState {
       updatedAtMs: nsToMs(updatedAtNs),
     }
     // An occurrence keeps the retention that its schedule has chosen, on which the limits of schedules rely
-    const isOccurrence = known !== null && parseOccurrenceId(mesh.silence.id) !== null
+    const isOccurrence = stored !== null && parseOccurrenceId(mesh.silence.id) !== null
     return {
       ...mesh,
       silence: { ...mesh.silence, ...times },
       updatedAtNs,
-      expiresAtNs: isOccurrence ? known.expiresAtNs : mesh.endsAtNs + msToNs(this.#options.retentionMs),
+      expiresAtNs: isOccurrence ? stored.expiresAtNs : mesh.endsAtNs + msToNs(this.#options.retentionMs),
     }
   }
 
@@ -365,8 +376,8 @@ export class SilenceStore implements Silences, GossipedState {
 
     const apply = (): void => {
       this.#writing.delete(mesh.silence.id)
-      const kept = this.#storeIfNewer(mesh, bytes, 'index')
-      if (kept !== null) this.broadcast(kept)
+      const storedBytes = this.#storeIfNewer(mesh, bytes, 'index')
+      if (storedBytes !== null) this.broadcast(storedBytes)
     }
     if (this.#file !== null) return this.#file.append(bytes, apply)
     apply()
@@ -382,20 +393,22 @@ export class SilenceStore implements Silences, GossipedState {
 
   /** Takes silences from a peer. With `passOn`, those that are new to this store are broadcast to the other peers. */
   merge(data: Uint8Array, passOn: boolean): void {
-    if (this.#closed) return
+    if (this.#isClosed) return
     const { logger, clock } = this.#options
     const end = splitDelimited(data, ({ whole, message }) => {
       try {
         const mesh = decodeSilence(message)
         if (nsToMs(mesh.expiresAtNs) < clock.nowMs()) return
-        const ended = this.#endedAgain(mesh)
-        if (ended !== null) return this.#replace(ended)
-        const kept = this.#storeIfNewer(mesh, whole, 'index')
+
+        const override = this.#overrideRevival(mesh)
+        if (override !== null) return this.#putAtOnce(override)
+
+        const storedBytes = this.#storeIfNewer(mesh, whole, 'index')
         // The peer's version is not newer than ours
-        if (kept === null) return this.#resendEnd(mesh)
-        this.#write(kept)
+        if (storedBytes === null) return this.#resendEnd(mesh)
+        this.#appendWithoutWaiting(storedBytes)
         if (!passOn) return
-        this.broadcast(kept)
+        this.broadcast(storedBytes)
         this.#metrics.passedOn.inc()
       } catch (thrown) {
         logger.warn({ err: messageOf(thrown) }, 'A peer sent a silence that cannot be read')
@@ -408,20 +421,20 @@ export class SilenceStore implements Silences, GossipedState {
    * Keeps an expired occurrence of a schedule expired, even if a peer that had not heard of the expiry has edited it
    * since. Returns the version that overrides such an edit; null if `received` is no such edit.
    */
-  #endedAgain(received: MeshSilence): MeshSilence | null {
-    const known = this.version(received.silence.id)
-    if (known === null || known.updatedAtNs >= received.updatedAtNs) return null
-    if (parseOccurrenceId(known.silence.id) === null) return null
+  #overrideRevival(received: MeshSilence): MeshSilence | null {
+    const stored = this.version(received.silence.id)
+    if (stored === null || stored.updatedAtNs >= received.updatedAtNs) return null
+    if (parseOccurrenceId(stored.silence.id) === null) return null
     const nowMs = this.#options.clock.nowMs()
     const isRevived =
-      silenceState(known.silence, nowMs) === 'expired' && silenceState(received.silence, nowMs) !== 'expired'
-    return isRevived ? corrected(received, known.silence) : null
+      silenceState(stored.silence, nowMs) === 'expired' && silenceState(received.silence, nowMs) !== 'expired'
+    return isRevived ? corrected(received, stored.silence) : null
   }
 
   /** Like `put`, but takes effect before it is written. */
-  #replace(mesh: MeshSilence): void {
+  #putAtOnce(mesh: MeshSilence): void {
     const bytes = this.#storeIfNewer(mesh, encodeSilence(mesh), 'index')!
-    this.#write(bytes)
+    this.#appendWithoutWaiting(bytes)
     this.broadcast(bytes)
   }
 
@@ -430,10 +443,10 @@ export class SilenceStore implements Silences, GossipedState {
    * so that peer would go on muting alerts. The current version is therefore broadcast, with a new retention, because
    * `merge` ignores versions that are past theirs.
    */
-  #resendEnd(old: MeshSilence): void {
-    const version = this.#versions.get(old.silence.id)!
-    if (!this.#isPastRetention(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return
-    this.keepUntil(old.silence.id, this.#options.clock.nowMs() + this.#options.retentionMs)
+  #resendEnd(outdated: MeshSilence): void {
+    const version = this.#versions.get(outdated.silence.id)!
+    if (!this.#isPastRetention(version) || outdated.updatedAtNs >= version.mesh.updatedAtNs) return
+    this.keepUntil(outdated.silence.id, this.#options.clock.nowMs() + this.#options.retentionMs)
   }
 
   /** Extends the retention of a known silence, and broadcasts it. Never shortens it. */
@@ -443,12 +456,12 @@ export class SilenceStore implements Silences, GossipedState {
     const mesh = { ...version.mesh, expiresAtNs: msToNs(expiresAtMs) }
     const bytes = encodeSilence(mesh)
     this.#versions.set(id, { ...version, mesh, bytes, expiresAtMs })
-    this.#write(bytes)
+    this.#appendWithoutWaiting(bytes)
     this.broadcast(bytes)
   }
 
   /** Writes a silence from a peer without waiting for the disk, because the peer would send a lost one again. */
-  #write(bytes: Uint8Array): void {
+  #appendWithoutWaiting(bytes: Uint8Array): void {
     void this.#file?.append(bytes)
   }
 
@@ -467,10 +480,10 @@ export class SilenceStore implements Silences, GossipedState {
     const olderVersionsExpireNs = before === undefined ? 0n : laterOf(before.expiresAtNs, before.rememberNs)
     const rememberNs = earlierOf(olderVersionsExpireNs, latestNs)
     const mustRememberLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
-    const kept = mustRememberLonger ? { ...mesh, rememberNs } : mesh
-    const bytes = mustRememberLonger ? encodeSilence(kept) : new Uint8Array(encoded)
+    const toStore = mustRememberLonger ? { ...mesh, rememberNs } : mesh
+    const bytes = mustRememberLonger ? encodeSilence(toStore) : new Uint8Array(encoded)
 
-    this.#versions.set(silence.id, versionOf(kept, bytes))
+    this.#versions.set(silence.id, versionOf(toStore, bytes))
     try {
       if (!isScheduleId(silence.id)) this.#index.put(silence)
     } catch (thrown) {
@@ -481,6 +494,7 @@ export class SilenceStore implements Silences, GossipedState {
     return bytes
   }
 
+  /** Whether readers see this version. */
   #isListed(version: Version): boolean {
     return !this.#isPastRetention(version) && !isScheduleId(version.mesh.silence.id)
   }
@@ -490,7 +504,8 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   #checkTotalSize(silence: Silence, size: number): void {
-    const excess = this.#excess(silence, size, ({ bytes }) => bytes.length, limits.silencesBytesMax)
+    const encodedSizeOf = ({ bytes }: Version): number => bytes.length
+    const excess = this.#excess(silence, size, encodedSizeOf, limits.silencesBytesMax)
     if (excess !== null)
       throw new PromhiveError(
         'BAD_REQUEST',
@@ -498,9 +513,9 @@ export class SilenceStore implements Silences, GossipedState {
       )
 
     const { memoryBytesMax = Infinity } = this.#options
-    if (
-      this.#excess(silence, memoryOfSilence(silence, size), ({ memoryBytes }) => memoryBytes, memoryBytesMax) !== null
-    )
+    const memoryOf = ({ memoryBytes }: Version): number => memoryBytes
+    const fitsMemory = this.#excess(silence, memoryOfSilence(silence, size), memoryOf, memoryBytesMax) === null
+    if (!fitsMemory)
       throw new PromhiveError(
         'BAD_REQUEST',
         `cannot store the silence: ${memoryExcess('all silences', memoryBytesMax)}`,
@@ -522,15 +537,15 @@ export class SilenceStore implements Silences, GossipedState {
     const growth = size - (before === undefined ? 0 : sizeOf(before))
     const totalOf = (versions: readonly Version[]): number =>
       versions.reduce((sum, version) => sum + sizeOf(version), growth)
-    const held = this.#heldVersions()
-    const total = totalOf(held)
+    const counted = this.#countedVersions()
+    const total = totalOf(counted)
     // `limitForTenant` is lower for a tenant that holds much, which leaves a reserve for the others. If the silence
     // would fit even if its tenant held everything, the tenant's real size need not be computed.
     if (growth <= 0 || total <= limitForTenant(limit, total)) return null
 
     const tenants = this.#tenantsOf(silence)
-    const tenantBytes =
-      tenants === '' ? 0 : totalOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
+    const hasSameTenants = ({ mesh }: Version): boolean => this.#tenantsOf(mesh.silence) === tenants
+    const tenantBytes = tenants === noTenants ? 0 : totalOf(counted.filter(hasSameTenants))
     const bytesMax = Math.floor(limitForTenant(limit, tenantBytes))
     return total > bytesMax ? { total, bytesMax } : null
   }
@@ -541,19 +556,19 @@ export class SilenceStore implements Silences, GossipedState {
    */
   #countSilencesOf(tenants: string): number {
     const nowMs = this.#options.clock.nowMs()
-    const counts = (silence: Silence): boolean =>
+    const isCounted = (silence: Silence): boolean =>
       parseOccurrenceId(silence.id) === null || silenceState(silence, nowMs) !== 'expired'
-    const silences = this.#heldVersions().map(({ mesh }) => mesh.silence)
-    return silences.filter((silence) => this.#tenantsOf(silence) === tenants && counts(silence)).length
+    const silences = this.#countedVersions().map(({ mesh }) => mesh.silence)
+    return silences.filter((silence) => this.#tenantsOf(silence) === tenants && isCounted(silence)).length
   }
 
   /** The versions that count against limits. Those being written count too, or concurrent requests would all fit. */
-  #heldVersions(): Version[] {
+  #countedVersions(): Version[] {
     const unchanged = [...this.#versions.values()].filter(({ mesh }) => !this.#writing.has(mesh.silence.id))
     return [...unchanged, ...this.#writing.values()].filter((version) => this.#isListed(version))
   }
 
-  /** A key for the tenants to which a silence is restricted; '' if it is not restricted. */
+  /** A key for the tenants to which a silence is restricted; `noTenants` if it is not restricted. */
   #tenantsOf({ matcherSets }: Pick<Silence, 'matcherSets'>): string {
     return tenantsKey(matcherSets, this.#options.tenantLabel?.() ?? '')
   }
@@ -572,7 +587,7 @@ export class SilenceStore implements Silences, GossipedState {
   /** Rewrites the file and closes it. */
   close(): Promise<void> {
     // peers may still send silences for a moment
-    this.#closed = true
+    this.#isClosed = true
     return this.#maintenance.close()
   }
 }

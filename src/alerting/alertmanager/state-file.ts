@@ -38,8 +38,8 @@ export class StateFile {
   readonly #dependencies: Dependencies
   readonly #disk: Disk
   readonly #path: string
-  readonly #read: (message: Delimited) => void
-  readonly #all: () => Iterable<Uint8Array>
+  readonly #loadMessage: (message: Delimited) => void
+  readonly #encodeAll: () => Iterable<Uint8Array>
   /** Null until the file has been both read and opened for writing. A file that was never read must not be replaced. */
   #file: DiskFile | null = null
   /** The offset of the next append. */
@@ -57,17 +57,21 @@ export class StateFile {
 
   /**
    * Reads the file, or creates it. Does not throw if the disk fails.
-   * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file.
-   *   May be called again with the same message
-   * @param all returns all entries as messages with their lengths, for `compact`. They are taken while the file is
-   *   written, so a lazy iterator must have its own list of the entries
+   * @param loadMessage throws if a message is invalid; this message and all later ones are then saved in a separate
+   *   file. May be called again with the same message
+   * @param encodeAll returns all entries as messages with their lengths, for `compact`. They are taken while the file
+   *   is written, so a lazy iterator must have its own list of the entries
    */
-  constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => Iterable<Uint8Array>) {
+  constructor(
+    dependencies: Dependencies,
+    loadMessage: (message: Delimited) => void,
+    encodeAll: () => Iterable<Uint8Array>,
+  ) {
     this.#dependencies = dependencies
     this.#disk = dependencies.disk
     this.#path = dependencies.path
-    this.#read = read
-    this.#all = all
+    this.#loadMessage = loadMessage
+    this.#encodeAll = encodeAll
     try {
       this.#open()
     } catch (thrown) {
@@ -100,12 +104,14 @@ export class StateFile {
             : 'State file is damaged: the rest is moved to a separate file',
         )
       }
-      this.#end = this.#compactedBytes = validBytes
+      this.#end = validBytes
+      this.#compactedBytes = validBytes
     } catch (thrown) {
       file.close()
       throw thrown
     }
-    return (this.#file = file)
+    this.#file = file
+    return file
   }
 
   /**
@@ -114,7 +120,8 @@ export class StateFile {
    */
   #setAside(bytes: Uint8Array): string {
     for (let number = 1; ; number++) {
-      const path = `${this.#path}.damaged${number === 1 ? '' : `.${number}`}`
+      const suffix = number === 1 ? '' : `.${number}`
+      const path = `${this.#path}.damaged${suffix}`
       if (!this.#disk.exists(path)) {
         replaceFile(this.#disk, path, bytes)
         return path
@@ -147,7 +154,7 @@ export class StateFile {
     splitDelimited(bytes, (message) => {
       if (problem !== null) return
       try {
-        this.#read(message)
+        this.#loadMessage(message)
         validBytes += message.whole.length
       } catch (thrown) {
         problem = messageOf(thrown)
@@ -163,8 +170,12 @@ export class StateFile {
    */
   append(bytes: Uint8Array, apply: () => void = () => {}): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#pendingAppends.push({ bytes, done: (isDurable) => (apply(), resolve(isDurable)) })
-      this.#run()
+      const done = (isDurable: boolean): void => {
+        apply()
+        resolve(isDurable)
+      }
+      this.#pendingAppends.push({ bytes, done })
+      this.#ensureRunning()
     })
   }
 
@@ -172,7 +183,7 @@ export class StateFile {
   compact(): Promise<number> {
     return new Promise((done, fail) => {
       this.#compactions.push({ done, fail })
-      this.#run()
+      this.#ensureRunning()
     })
   }
 
@@ -184,11 +195,11 @@ export class StateFile {
     this.#file?.close()
   }
 
-  #run(): void {
-    this.#running ??= this.#work()
+  #ensureRunning(): void {
+    this.#running ??= this.#processQueue()
   }
 
-  async #work(): Promise<void> {
+  async #processQueue(): Promise<void> {
     // messages that are appended in the same turn of the event loop share one write
     await Promise.resolve()
     while (this.#pendingAppends.length > 0 || this.#compactions.length > 0) {
@@ -218,8 +229,9 @@ export class StateFile {
       }
     }
     for (const { done } of batch) done(!this.#isFailing)
-    if (!this.#isFailing && this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax)
-      this.compact().catch(() => {})
+
+    const hasGrownTooMuch = this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax
+    if (!this.#isFailing && hasGrownTooMuch) this.compact().catch(() => {})
   }
 
   /** Truncates a partly written message, because Prometheus' Alertmanager would not start with one in the file. */
@@ -235,9 +247,10 @@ export class StateFile {
     const disk = this.#disk
     const path = this.#path
     // A file that could not be opened so far is read first, so that the rewrite keeps its entries
-    const before = this.#file ?? this.#open()
-    const parts = this.#all()
+    const oldFile = this.#file ?? this.#open()
+    const parts = this.#encodeAll()
     makeDurableDirectory(disk, directoryOf(path))
+
     let end = 0
     this.#file = await replaceFileAsync(disk, { path, draft: `${path}.new`, staysOpen: true }, async (file) => {
       for (const batch of byteBatches(parts, batchBytes)) {
@@ -245,7 +258,9 @@ export class StateFile {
         end += sizeOf(batch)
       }
     })
-    this.#end = this.#compactedBytes = end
+    this.#end = end
+    this.#compactedBytes = end
+
     try {
       // a crash may bring the old file back until the new name is synced, so recovery waits for this sync
       disk.syncDirectory(directoryOf(path))
@@ -254,7 +269,7 @@ export class StateFile {
       this.#fail(thrown)
       throw thrown
     } finally {
-      before.close()
+      oldFile.close()
     }
     return this.#end
   }

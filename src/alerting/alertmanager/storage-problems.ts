@@ -15,6 +15,8 @@ const consequences = {
 }
 export type StateFileName = keyof typeof consequences
 
+const noDetails: readonly string[] = []
+
 /** Returns the `onProblem` callback for each file. */
 export function storageProblems(metrics: MetricsRegistry, notices: Notices | undefined) {
   const failing = metrics.gauge(
@@ -24,12 +26,12 @@ export function storageProblems(metrics: MetricsRegistry, notices: Notices | und
   )
   return (file: StateFileName): ((problem: string | null) => void) => {
     const gauge = failing.labels(file)
-    let shown: string | null = null
+    let shownNotice: string | null = null
     return (problem) => {
       gauge.set(problem === null ? 0 : 1)
-      if (shown !== null) notices?.remove(shown)
-      shown = problem === null ? null : `${consequences[file]}: ${problem}`
-      if (shown !== null) notices?.add(shown, [], manualTopics.alertmanagerFiles)
+      if (shownNotice !== null) notices?.remove(shownNotice)
+      shownNotice = problem === null ? null : `${consequences[file]}: ${problem}`
+      if (shownNotice !== null) notices?.add(shownNotice, noDetails, manualTopics.alertmanagerFiles)
     }
   }
 }

@@ -15,13 +15,13 @@ export function encodeAlert({ identity, ...fields }: Alert): Uint8Array {
   const body = codec.pack({ ...fields, labels: identity.labels } satisfies Encoded)
   const checksum = Buffer.alloc(checksumBytes)
   checksum.writeUInt32LE(crc32c(body))
-  const whole = encodeDelimited(checksum, body)
-  // `whole` has its own copy, so the memory of a large body is released at once
+  const encoded = encodeDelimited(checksum, body)
+  // `encoded` has its own copy, so the memory of a large body is released at once
   freePacked(body)
-  return whole
+  return encoded
 }
 
-/** A single alert, which may be as large as a request, is not copied again. */
+/** Joins the encodings. That of a single alert, which may be as large as a request, is returned without a copy. */
 export const encodeAlerts = (alerts: readonly Alert[]): Uint8Array =>
   alerts.length === 1 ? encodeAlert(alerts[0]!) : Buffer.concat(alerts.map(encodeAlert))
 
@@ -32,8 +32,11 @@ export const encodeAlerts = (alerts: readonly Alert[]): Uint8Array =>
  */
 export function decodeAlert(message: Uint8Array, identityOf: (labels: Labels) => AlertIdentity): Alert {
   const body = message.subarray(checksumBytes)
-  if (body.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(body))
-    throw new Error('the checksum of an alert is wrong')
+  if (body.length === 0 || readChecksum(message) !== crc32c(body)) throw new Error('the checksum of an alert is wrong')
   const { labels, ...fields } = codec.unpack(body) as Encoded
   return { ...fields, identity: identityOf(labels) }
+}
+
+function readChecksum(message: Uint8Array): number {
+  return Buffer.from(message.buffer, message.byteOffset, checksumBytes).readUInt32LE()
 }

@@ -26,21 +26,26 @@ const rareAlertsMax = 100
 /** While the memory is full, resolved alerts are swept at most this often. */
 const sweepEveryMs = 10_000
 
+// Estimates of the memory that an alert needs besides the characters of its strings
+const alertOverheadBytes = 1_024
+const stringOverheadBytes = 32
+/** The names and values of 16 labels. Alerts with fewer labels are charged for this many strings. */
+const labelStringsMin = 32
+
 /** V8 takes two bytes for every character of a string if any of them is outside of Latin-1. */
 const textBytes = (text: string): number => (/[\u0100-\uffff]/.test(text) ? 2 : 1) * text.length
 
 /** Estimates the memory of an alert: its strings, and the overhead in the store, its groups and their timers. */
 function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
-  // The fixed part includes the strings of 16 labels
-  const fixedBytes = 1_024 + 32 * Math.max(32, identity.labels.length)
-  return annotations.reduce(
-    (bytes, text) => bytes + 32 + textBytes(text),
-    fixedBytes + 2 * textBytes(identity.key) + textBytes(generatorUrl),
-  )
+  // The text of the labels is in memory twice: in the labels, and in the key
+  const labelBytes =
+    stringOverheadBytes * Math.max(labelStringsMin, identity.labels.length) + 2 * textBytes(identity.key)
+  const annotationBytes = annotations.reduce((bytes, text) => bytes + stringOverheadBytes + textBytes(text), 0)
+  return alertOverheadBytes + labelBytes + annotationBytes + textBytes(generatorUrl)
 }
 
 /** Most updates only repeat an alert, so unchanged annotations and links are shared with its previous version. */
-function withKnownTexts({ annotations, generatorUrl }: Alert, next: Alert): Alert {
+function withSharedTexts({ annotations, generatorUrl }: Alert, next: Alert): Alert {
   const isSame = labelsEqual(annotations, next.annotations) && generatorUrl === next.generatorUrl
   return isSame ? { ...next, annotations, generatorUrl } : next
 }
@@ -49,7 +54,7 @@ export class AlertStore {
   readonly #limits: AlertLimits
   /** By `identity.key`, a string that is unique to the alert's labels. */
   readonly #alerts = new Map<string, Alert>()
-  /** The keys of the alerts of each name and tenant (`#nameOf`). */
+  /** The keys of the alerts of each name and tenant (`#nameKey`). */
   readonly #byName = new Map<string, Set<string>>()
   /** The keys of the alerts of each of the server's rules. Alerts that other senders have posted have no `origin`. */
   readonly #byRule = new Map<string, Set<string>>()
@@ -70,7 +75,7 @@ export class AlertStore {
   /** Sets the label that names an alert's tenant ('' for no tenants), and recounts the usage of each tenant. */
   setTenantLabel(label: string): void {
     const alerts = [...this.#alerts.values()]
-    for (const alert of alerts) this.#forget(alert.identity.key, alert)
+    for (const alert of alerts) this.#remove(alert.identity.key, alert)
     this.#tenantLabel = label
     for (const alert of alerts) this.#add(alert)
   }
@@ -95,9 +100,11 @@ export class AlertStore {
    */
   put(alert: Alert, nowMs: number, merge = mergeAlert): Alert | AlertRefusal {
     const before = this.#alerts.get(alert.identity.key)
-    if (before !== undefined) return this.#update(before, merge(before, withKnownTexts(before, alert), nowMs))
-    if (!this.#hasRoomForName(this.#nameOf(alert), nowMs)) return 'name'
-    if (!this.#hasMemoryFor(alert) && Math.abs(nowMs - this.#sweptMs) >= sweepEveryMs) this.sweep(nowMs)
+    if (before !== undefined) return this.#update(before, merge(before, withSharedTexts(before, alert), nowMs))
+
+    if (!this.#makeRoomForName(this.#nameKey(alert), nowMs)) return 'name'
+    const maySweep = Math.abs(nowMs - this.#sweptMs) >= sweepEveryMs
+    if (!this.#hasMemoryFor(alert) && maySweep) this.sweep(nowMs)
     if (!this.#hasMemoryFor(alert)) return 'memory'
     this.#add(alert)
     return alert
@@ -106,51 +113,53 @@ export class AlertStore {
   #add(alert: Alert): void {
     const { key } = alert.identity
     assert(!this.#alerts.has(key), 'an alert is added twice')
-    addTo(this.#byName, this.#nameOf(alert), key)
-    addTo(this.#byRule, alert.origin?.rule, key)
+    addToIndex(this.#byName, this.#nameKey(alert), key)
+    addToIndex(this.#byRule, alert.origin?.rule, key)
     this.#alerts.set(key, alert)
     this.#charge(alert, bytesOf(alert))
   }
 
+  /** '' for an alert without a tenant. */
   #tenantOf({ identity }: Alert): string {
     return labelValue(identity.labels, this.#tenantLabel)
   }
 
-  #nameOf(alert: Alert): string {
+  #nameKey(alert: Alert): string {
     return this.#tenantLabel === '' ? alert.identity.name : labelsKey([this.#tenantOf(alert), alert.identity.name])
   }
 
-  /** Adds `growth` bytes to the memory of all alerts, and to that of the alert's tenant. It may be negative. */
-  #charge(alert: Alert, growth: number): void {
+  /** Adds `growthBytes` to the memory of all alerts, and to that of the alert's tenant. It may be negative. */
+  #charge(alert: Alert, growthBytes: number): void {
     const tenant = this.#tenantOf(alert)
-    const bytes = (this.#bytesByTenant.get(tenant) ?? 0) + growth
+    const bytes = (this.#bytesByTenant.get(tenant) ?? 0) + growthBytes
     assert(bytes >= 0, 'alerts free more memory than they were charged')
     if (bytes === 0) this.#bytesByTenant.delete(tenant)
     else this.#bytesByTenant.set(tenant, bytes)
-    this.#bytes += growth
+    this.#bytes += growthBytes
   }
 
-  /** Whether there is memory for `growth` more bytes. The last part of it is reserved for tenants that use little. */
-  #fits(alert: Alert, growth: number): boolean {
+  /** Whether `growthBytes` more fit. The last part of the memory is reserved for tenants that use little. */
+  #fits(alert: Alert, growthBytes: number): boolean {
     const tenant = this.#tenantOf(alert)
-    const tenantBytes = tenant === '' ? 0 : (this.#bytesByTenant.get(tenant) ?? 0) + growth
-    return this.#bytes + growth <= limitForTenant(this.#limits.bytesMax ?? Infinity, tenantBytes)
+    const tenantBytes = tenant === '' ? 0 : (this.#bytesByTenant.get(tenant) ?? 0) + growthBytes
+    return this.#bytes + growthBytes <= limitForTenant(this.#limits.bytesMax ?? Infinity, tenantBytes)
   }
 
   /** Replaces a stored alert. If longer annotations or a longer link do not fit in memory, it keeps its old ones. */
   #update(before: Alert, merged: Alert): Alert {
     const { annotations, generatorUrl } = before
-    const growth =
-      merged.annotations === annotations && merged.generatorUrl === generatorUrl ? 0 : bytesOf(merged) - bytesOf(before)
-    const fits = growth <= 0 || this.#fits(before, growth)
-    const now = fits ? merged : { ...merged, annotations, generatorUrl }
-    if (fits && growth !== 0) this.#charge(before, growth)
-    this.#alerts.set(now.identity.key, now)
-    if (now.origin?.rule !== before.origin?.rule) {
-      removeFrom(this.#byRule, before.origin?.rule, now.identity.key)
-      addTo(this.#byRule, now.origin?.rule, now.identity.key)
+    const hasSameTexts = merged.annotations === annotations && merged.generatorUrl === generatorUrl
+    const growthBytes = hasSameTexts ? 0 : bytesOf(merged) - bytesOf(before)
+    const fits = growthBytes <= 0 || this.#fits(before, growthBytes)
+    const updated = fits ? merged : { ...merged, annotations, generatorUrl }
+    if (fits && growthBytes !== 0) this.#charge(before, growthBytes)
+
+    this.#alerts.set(updated.identity.key, updated)
+    if (updated.origin?.rule !== before.origin?.rule) {
+      removeFromIndex(this.#byRule, before.origin?.rule, updated.identity.key)
+      addToIndex(this.#byRule, updated.origin?.rule, updated.identity.key)
     }
-    return now
+    return updated
   }
 
   all(): Iterable<Alert> {
@@ -160,43 +169,45 @@ export class AlertStore {
   /** Forgets resolved alerts. */
   sweep(nowMs: number, isOver: (alert: Alert, atMs: number) => boolean = isResolved): void {
     this.#sweptMs = nowMs
-    for (const [key, alert] of this.#alerts) if (isOver(alert, nowMs)) this.#forget(key, alert)
+    for (const [key, alert] of this.#alerts) if (isOver(alert, nowMs)) this.#remove(key, alert)
   }
 
-  #forget(key: string, alert: Alert): void {
+  #remove(key: string, alert: Alert): void {
     assert(this.#alerts.get(key) === alert, 'an alert is removed that has been updated')
     this.#alerts.delete(key)
     this.#charge(alert, -bytesOf(alert))
-    removeFrom(this.#byName, this.#nameOf(alert), key)
-    removeFrom(this.#byRule, alert.origin?.rule, key)
+    removeFromIndex(this.#byName, this.#nameKey(alert), key)
+    removeFromIndex(this.#byRule, alert.origin?.rule, key)
   }
 
   /** Whether `perNameMax` allows another alert of this name. May remove resolved alerts to make room. */
-  #hasRoomForName(name: string, nowMs: number): boolean {
+  #makeRoomForName(name: string, nowMs: number): boolean {
     const { perNameMax } = this.#limits
-    const same = this.#byName.get(name)
-    if (perNameMax <= 0 || same === undefined || same.size < perNameMax) return true
+    const sameNameKeys = this.#byName.get(name)
+    if (perNameMax <= 0 || sameNameKeys === undefined || sameNameKeys.size < perNameMax) return true
     // Make room by dropping the resolved alerts of this name
-    for (const other of same) {
-      const alert = this.#alerts.get(other)!
-      if (isResolved(alert, nowMs)) this.#forget(other, alert)
+    for (const key of sameNameKeys) {
+      const alert = this.#alerts.get(key)!
+      if (isResolved(alert, nowMs)) this.#remove(key, alert)
     }
-    return same.size < perNameMax
+    return sameNameKeys.size < perNameMax
   }
 
   #hasMemoryFor(alert: Alert): boolean {
-    const isRare = (this.#byName.get(this.#nameOf(alert))?.size ?? 0) < rareAlertsMax
-    return isRare
-      ? this.#fits(alert, bytesOf(alert))
-      : this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
+    const sameNameCount = this.#byName.get(this.#nameKey(alert))?.size ?? 0
+    if (sameNameCount < rareAlertsMax) return this.#fits(alert, bytesOf(alert))
+    return this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
   }
 }
 
-function addTo(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
-  if (name !== undefined) index.set(name, (index.get(name) ?? new Set<string>()).add(key))
+function addToIndex(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
+  if (name === undefined) return
+  const keys = index.get(name) ?? new Set<string>()
+  keys.add(key)
+  index.set(name, keys)
 }
 
-function removeFrom(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
+function removeFromIndex(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
   if (name === undefined) return
   const keys = index.get(name)
   keys?.delete(key)

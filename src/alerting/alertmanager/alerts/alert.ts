@@ -66,24 +66,25 @@ export class AlertIdentity {
  * @see prometheus/common model.LabelSet.Fingerprint, alertmanager notify.hashAlert
  */
 function hashedBytes(labels: Labels): Uint8Array {
+  // A UTF-16 code unit takes at most three bytes of UTF-8, and each text is followed by a separator
   const bytesMax = labels.reduce((sum, text) => sum + 3 * text.length + 1, 0)
   if (scratch.length < bytesMax) scratch = new Uint8Array(2 * bytesMax)
-  let at = 0
+  let offset = 0
   for (const text of labels) {
-    const startsAt = at
+    const textStart = offset
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i)
       if (code >= 0x80) {
         const bytes = utf8Bytes(text)
-        scratch.set(bytes, startsAt)
-        at = startsAt + bytes.length
+        scratch.set(bytes, textStart)
+        offset = textStart + bytes.length
         break
       }
-      scratch[at++] = code
+      scratch[offset++] = code
     }
-    scratch[at++] = 0xff
+    scratch[offset++] = 0xff
   }
-  return scratch.subarray(0, at)
+  return scratch.subarray(0, offset)
 }
 let scratch = new Uint8Array(1024)
 
@@ -120,6 +121,7 @@ export function latestStartMs(alert: Alert): number {
   return alert.latestStartMs ?? alert.startsAt.ms
 }
 
+/** The alert's `latestStartMs` after the update `next`. */
 function latestStartAfter(before: Alert, next: Alert, nowMs: number): number {
   if (isResolved(before, nowMs)) return latestStartMs(next)
   // An update without a start continues the incident, unless the alert was held because its sender was unreachable
@@ -142,28 +144,31 @@ export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
   const isWithin = (moment: Moment): boolean =>
     compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
   const latestMs = latestStartAfter(before, next, nowMs)
-  if (!isWithin(next.endsAt) && !isWithin(next.startsAt))
-    return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
+  const overlaps = isWithin(next.endsAt) || isWithin(next.startsAt)
+  if (!overlaps) return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
+
   const startsAt = compareMoments(before.startsAt, next.startsAt) < 0 ? before.startsAt : next.startsAt
-  // A later end of the known version is kept if both versions are resolved. For a firing update, it is kept if a sender
-  // has set it.
-  const oldEndHolds = isResolved(next, nowMs) ? isResolved(before, nowMs) : !before.endsByTimeout
-  const endsAt = oldEndHolds && compareMoments(before.endsAt, next.endsAt) > 0 ? before.endsAt : next.endsAt
+  // A later end of the known version is kept if both versions are resolved. If the update is firing, that end is kept
+  // only if a sender has set it, and it is not just a timeout.
+  const mayKeepOldEnd = isResolved(next, nowMs) ? isResolved(before, nowMs) : !before.endsByTimeout
+  const endsAt = mayKeepOldEnd && compareMoments(before.endsAt, next.endsAt) > 0 ? before.endsAt : next.endsAt
   return { ...next, startsAt, endsAt, latestStartMs: latestMs }
 }
 
 /** The order of alerts in notifications: by job, by instance, then by their labels. */
 export function compareAlerts(a: Alert, b: Alert): number {
-  const x = a.identity.labels
-  const y = b.identity.labels
+  const aLabels = a.identity.labels
+  const bLabels = b.identity.labels
   for (const name of ['job', 'instance']) {
-    const left = labelValue(x, name)
-    const right = labelValue(y, name)
+    const left = labelValue(aLabels, name)
+    const right = labelValue(bLabels, name)
     if (left === right) continue
     // An alert without the label comes last
-    return left === '' ? 1 : right === '' ? -1 : compareText(left, right)
+    if (left === '') return 1
+    if (right === '') return -1
+    return compareText(left, right)
   }
-  return compareLabelSets(x, y)
+  return compareLabelSets(aLabels, bLabels)
 }
 
 /**
@@ -173,10 +178,10 @@ export function compareAlerts(a: Alert, b: Alert): number {
 export function compareLabelSets(a: Labels, b: Labels): number {
   if (a.length !== b.length) return a.length - b.length
   for (let i = 0; i < a.length; i += 2) {
-    const name = compareText(a[i]!, b[i]!)
-    if (name !== 0) return -name // the set that lacks the earlier name comes first
-    const value = compareText(a[i + 1]!, b[i + 1]!)
-    if (value !== 0) return value
+    const nameOrder = compareText(a[i]!, b[i]!)
+    if (nameOrder !== 0) return -nameOrder // the set that lacks the earlier name comes first
+    const valueOrder = compareText(a[i + 1]!, b[i + 1]!)
+    if (valueOrder !== 0) return valueOrder
   }
   return 0
 }

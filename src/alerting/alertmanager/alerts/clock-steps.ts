@@ -6,11 +6,11 @@ import type { Clock } from '../../../core/ports/clock.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 import { hasEnded } from './versions.ts'
 
-/** Smaller differences are drift or skew, which the lifetime of an alert absorbs. */
+/** A smaller change of the clock is not treated as a step: alerts live long enough that it does not matter. */
 export const stepMsMin = 1_000
 /**
- * The longest time for which a posted alert is extended while its sender may be unable to repeat it. If an alert's end
- * is much further away, the sender means it as the real end, and not as a timeout.
+ * The grace period: the longest time for which an alert that another program has posted is extended while that sender
+ * may be unable to repeat it. An end that is much further away is meant as the real end, and not as a timeout.
  */
 export const postedGraceMsMax = 3_600_000
 
@@ -46,6 +46,7 @@ export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Ale
   // `hasEnded`: the alert was already over at its last update
   const wasResolved = hasEnded(alert) || isResolved(alert, nowMs - stepMs)
   if (wasResolved && isResolved(alert, nowMs)) return alert
+
   const { startsAt, endsAt, updatedAtMs } = alert
   // An alert without an `origin` was posted by another program, and is not from the server's own rules
   const hasSendersEnd = !wasResolved && alert.origin === undefined && !alert.endsByTimeout
@@ -63,12 +64,11 @@ export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Ale
 
 /**
  * The new value of an end that the sender has set. The sender's clock may or may not have stepped too, so the later of
- * the original and the moved end applies, within the grace period. After a step back, Prometheus repeats no alert until
- * its clock has caught up.
+ * the original and the moved end applies, within the grace period.
  */
 function sendersEndMs(endsAtMs: number, stepMs: number, nowMs: number): number {
   const movedMs = endsAtMs + stepMs
-  return stepMs < 0
-    ? Math.min(endsAtMs, movedMs + postedGraceMsMax)
-    : Math.max(endsAtMs, Math.min(movedMs, nowMs + postedGraceMsMax))
+  // After a step back the original end is later. It is needed: Prometheus repeats no alert until its clock catches up.
+  if (stepMs < 0) return Math.min(endsAtMs, movedMs + postedGraceMsMax)
+  return Math.max(endsAtMs, Math.min(movedMs, nowMs + postedGraceMsMax))
 }

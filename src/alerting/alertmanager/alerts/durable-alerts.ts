@@ -8,7 +8,7 @@
 //
 // Each update of an alert has a version, a timestamp by which all nodes order the updates. An alert "has ended"
 // (`hasEnded`) if an update has recorded it as over. One that has merely expired is resolved, but can still be renewed.
-import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
+import { splitDelimited, type Delimited } from '../../../../protocols/alertmanager/delimited.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { momentOf } from '../../../core/model/moment.ts'
 import { StateFile } from '../state-file.ts'
@@ -66,14 +66,16 @@ export class DurableAlerts implements GossipedState {
     this.#holder = holder
     this.#sweepUntilMs = sweepUntilMs
     this.#onSave = onSave
-    // The first function takes each message that is read, and the second lists all alerts for a rewrite of the file
-    this.#file = new StateFile(
-      { ...file, clock, logger },
-      ({ message }) => {
-        if (this.#isFileValid) this.#collect(message, this.#loaded)
-      },
-      () => [...this.#loaded.values(), ...holder.retained()].values().map(encodeAlert),
-    )
+
+    const loadMessage = ({ message }: Delimited): void => {
+      if (this.#isFileValid) this.#decodeInto(message, this.#loaded)
+    }
+    const encodeAll = (): Iterable<Uint8Array> => {
+      const alerts = [...this.#loaded.values(), ...holder.retained()]
+      // An iterator encodes each alert only when the file is ready to write it
+      return alerts.values().map(encodeAlert)
+    }
+    this.#file = new StateFile({ ...file, clock, logger }, loadMessage, encodeAll)
     this.#routeLoaded()
   }
 
@@ -102,8 +104,10 @@ export class DurableAlerts implements GossipedState {
   /** Stores the newer ones of the alerts that another node has sent, and appends them to the file. */
   merge(data: Uint8Array): void {
     const received = new Map<string, Alert>()
-    splitDelimited(data, ({ message }) => this.#collect(message, received))
-    // Nodes sweep at different times, and would otherwise give each other old resolutions for ever
+    splitDelimited(data, ({ message }) => this.#decodeInto(message, received))
+
+    // Resolved alerts that this node may already have swept are ignored. Nodes sweep at different times, and would
+    // otherwise give each other old resolutions for ever.
     const sweptMs = this.#sweepUntilMs()
     const isSwept = (alert: Alert): boolean =>
       hasEnded(alert) && maySweep(alert, sweptMs) && !this.#holder.store.get(alert.identity)
@@ -112,10 +116,10 @@ export class DurableAlerts implements GossipedState {
   }
 
   /** Decodes an alert, and puts it into `newest` unless that has a version which is at least as new. */
-  #collect(message: Uint8Array, newest: Map<string, Alert>): void {
+  #decodeInto(message: Uint8Array, newest: Map<string, Alert>): void {
     const alert = decodeAlert(message, (labels: Labels) => this.#holder.store.identityOf(labels))
-    const known = newest.get(alert.identity.key)
-    if (known === undefined || isNewer(alert, known)) newest.set(alert.identity.key, alert)
+    const stored = newest.get(alert.identity.key)
+    if (stored === undefined || isNewer(alert, stored)) newest.set(alert.identity.key, alert)
   }
 
   /**
@@ -126,20 +130,21 @@ export class DurableAlerts implements GossipedState {
     const nowMs = this.#holder.nowMs()
     const adopted: Alert[] = []
     for (const received of alerts) {
-      const known = this.#holder.store.get(received.identity)
-      if (known !== undefined && !isNewer(received, known)) continue
+      const stored = this.#holder.store.get(received.identity)
+      if (stored !== undefined && !isNewer(received, stored)) continue
       // An update from the future comes from a clock that is ahead, so its times are moved back
       const aheadMs = received.updatedAtMs - nowMs
       const alert = aheadMs < stepMsMin ? received : afterClockStep(received, -aheadMs, nowMs)
       if (!hasEnded(alert)) adopted.push(renewed(alert, nowMs) ?? alert)
-      else adopted.push(isResolved(alert, nowMs) ? alert : { ...alert, endsAt: momentOf(nowMs) })
+      else if (isResolved(alert, nowMs)) adopted.push(alert)
+      else adopted.push({ ...alert, endsAt: momentOf(nowMs) })
     }
     return this.#holder.replace(adopted)
   }
 
   /**
-   * Forgets all alerts, also on disk. A drained node does this, because its alerts may since have been resolved, and
-   * the other nodes may no longer remember that.
+   * Forgets all alerts, also on disk. A node that was drained (taken out of its hive) does this, because its alerts
+   * may since have been resolved, and the other nodes may no longer remember those resolutions.
    */
   discard(): void {
     this.#isFileValid = false
@@ -151,9 +156,9 @@ export class DurableAlerts implements GossipedState {
   /** Renews the alerts that have not ended, to give their senders time to repeat them. */
   renew(): void {
     const nowMs = this.#holder.nowMs()
-    this.#holder.replace(
-      [...this.#holder.store.all()].flatMap((alert) => (hasEnded(alert) ? [] : (renewed(alert, nowMs) ?? []))),
-    )
+    const unended = [...this.#holder.store.all()].filter((alert) => !hasEnded(alert))
+    const renewals = unended.map((alert) => renewed(alert, nowMs)).filter((alert) => alert !== null)
+    this.#holder.replace(renewals)
   }
 
   /** Records which alerts have expired, so that no process renews them. */
@@ -180,11 +185,14 @@ export class DurableAlerts implements GossipedState {
 /** The alert with its lifetime starting now; null if enough of it is left. */
 function renewed(alert: Alert, nowMs: number): Alert | null {
   // The lifetime of an alert that another program has posted (it has no `origin`) is capped
-  const lifetimeMs = Math.min(
-    alert.endsAt.ms - alert.updatedAtMs,
-    alert.origin === undefined ? postedGraceMsMax : Infinity,
-  )
-  return alert.endsAt.ms - nowMs >= sufficientShare * lifetimeMs
-    ? null
-    : { ...alert, updatedAtMs: nowMs, endsAt: momentOf(nowMs + lifetimeMs), confirmedUntilMs: confirmedUntilMs(alert) }
+  const lifetimeMsMax = alert.origin === undefined ? postedGraceMsMax : Infinity
+  const lifetimeMs = Math.min(alert.endsAt.ms - alert.updatedAtMs, lifetimeMsMax)
+  const remainingMs = alert.endsAt.ms - nowMs
+  if (remainingMs >= sufficientShare * lifetimeMs) return null
+  return {
+    ...alert,
+    updatedAtMs: nowMs,
+    endsAt: momentOf(nowMs + lifetimeMs),
+    confirmedUntilMs: confirmedUntilMs(alert),
+  }
 }

@@ -27,8 +27,8 @@ export function completeAlert(
   options: Readonly<{ nowMs: number; resolveTimeoutMs: number; identityOf: (labels: Labels) => AlertIdentity }>,
 ): Alert {
   const { nowMs, resolveTimeoutMs, identityOf } = options
-  const start = given(startsAt)
-  const end = given(endsAt)
+  const start = nullIfZero(startsAt)
+  const end = nullIfZero(endsAt)
   return {
     identity: identityOf(labels),
     annotations,
@@ -42,7 +42,7 @@ export function completeAlert(
   }
 }
 
-function given(moment: Moment | null): Moment | null {
+function nullIfZero(moment: Moment | null): Moment | null {
   return moment === null || isZeroMoment(moment) ? null : moment
 }
 
@@ -54,13 +54,13 @@ export function checkAlert(
   { identity: { labels }, annotations, startsAt, endsAt }: Alert,
   mode: MatcherMode,
 ): string | null {
-  if (endsAt.ms < startsAt.ms || (endsAt.ms === startsAt.ms && endsAt.nanos < startsAt.nanos))
-    return 'start time must be before end time'
+  const endsBeforeStart = endsAt.ms === startsAt.ms ? endsAt.nanos < startsAt.nanos : endsAt.ms < startsAt.ms
+  if (endsBeforeStart) return 'start time must be before end time'
   if (labels.length === 0) return 'at least one label pair required'
-  const inLabels = pairsProblem(labels, mode)
-  if (inLabels !== null) return `invalid label set: ${inLabels}`
-  const inAnnotations = pairsProblem(annotations, mode)
-  return inAnnotations === null ? null : `invalid annotations: ${inAnnotations}`
+  const labelsProblem = pairsProblem(labels, mode)
+  if (labelsProblem !== null) return `invalid label set: ${labelsProblem}`
+  const annotationsProblem = pairsProblem(annotations, mode)
+  return annotationsProblem === null ? null : `invalid annotations: ${annotationsProblem}`
 }
 
 function pairsProblem(pairs: Labels, mode: MatcherMode): string | null {

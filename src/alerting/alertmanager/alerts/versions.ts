@@ -28,18 +28,23 @@ function observedAtMs(alert: Alert): number {
 export function nextVersion(before: Alert | undefined, update: Alert): Alert | null {
   const observedMs = observedAtMs(update)
   if (before === undefined) return { ...update, version: observedMs }
-  const isChange = hasEnded(before) !== hasEnded(update)
+
+  const changesState = hasEnded(before) !== hasEnded(update)
   // An observation from the future comes from a wrong clock, and must not block updates
-  const isOlder = observedMs <= observedAtMs(before) && observedAtMs(before) <= update.updatedAtMs
-  if (update.origin !== undefined && before.origin !== undefined && isChange && isOlder) return null
+  const isBeforePlausible = observedAtMs(before) <= update.updatedAtMs
+  const isOlder = isBeforePlausible && observedMs <= observedAtMs(before)
+  const areBothFromRules = update.origin !== undefined && before.origin !== undefined
+  if (areBothFromRules && changesState && isOlder) return null
+
   // Senders repeat resolutions, and post each update to all nodes
   const isRepeated =
-    !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
+    !changesState && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
   const confirmedMs = confirmedAfter(before, update)
   const isConfirmed = !hasEnded(update) && confirmedMs > confirmedUntilMs(before)
-  // An update that brings no new state, no confirmation and no first origin keeps the known version
-  const isKnown = isRepeated && !isConfirmed && (update.origin === undefined || before.origin !== undefined)
-  const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
+  const addsOrigin = update.origin !== undefined && before.origin === undefined
+  const addsNothing = isRepeated && !isConfirmed && !addsOrigin
+  const version = addsNothing ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
+
   // Keep the origin with the newer observation. A node that extends an alert before it has evaluated the rule does not
   // know when the alert was last seen.
   const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
@@ -68,6 +73,8 @@ export const maySweep = (alert: Alert, untilMs: number): boolean =>
  * Compares versions; if they are equal, an ended alert is newer than a firing one. An alert keeps its version when it
  * expires, so that any update from its sender replaces the expiry.
  */
-export function isNewer(alert: Alert, known: Alert): boolean {
-  return (versionOf(alert) - versionOf(known) || Number(hasEnded(alert)) - Number(hasEnded(known))) > 0
+export function isNewer(alert: Alert, stored: Alert): boolean {
+  if (versionOf(alert) > versionOf(stored)) return true
+  if (versionOf(alert) < versionOf(stored)) return false
+  return hasEnded(alert) && !hasEnded(stored)
 }

@@ -18,21 +18,19 @@ export type EventData = Json
 
 /** Prints a time in UTC as protobuf's JSON does: with 0, 3, 6 or 9 fractional digits. */
 export function timestamp(moment: Moment): string {
-  const digits = (text: string): string => text.padEnd(Math.ceil(text.length / 3) * 3, '0')
-  return printMoment({ ...moment, offsetMinutes: 0 }).replace(
-    /\.(\d+)Z$/,
-    (_, fraction: string) => `.${digits(fraction)}Z`,
-  )
+  const padToTriples = (digits: string): string => digits.padEnd(Math.ceil(digits.length / 3) * 3, '0')
+  const utcText = printMoment({ ...moment, offsetMinutes: 0 })
+  return utcText.replace(/\.(\d+)Z$/, (_, fraction: string) => `.${padToTriples(fraction)}Z`)
 }
 
 /** Returns undefined for empty labels, so that the field is left out. */
 const labelMap = (labels: Labels): Json | undefined => (labels.length === 0 ? undefined : labelsToObject(labels))
 /** Converts a fingerprint to the decimal text of a 64-bit integer. */
-const unsigned = (hexadecimal: string): string => BigInt(`0x${hexadecimal}`).toString()
+const decimalFingerprint = (hexadecimal: string): string => BigInt(`0x${hexadecimal}`).toString()
 
 function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved: boolean): Json {
   return omitEmpty({
-    fingerprint: unsigned(identity.fingerprint),
+    fingerprint: decimalFingerprint(identity.fingerprint),
     name: identity.name,
     labels: labelMap(identity.labels),
     annotations: labelMap(annotations),
@@ -42,14 +40,14 @@ function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved:
   })
 }
 
-const reference = ({ fingerprint }: AlertIdentity): Json => ({ fingerprint: unsigned(fingerprint) })
+const fingerprintJson = ({ fingerprint }: AlertIdentity): Json => ({ fingerprint: decimalFingerprint(fingerprint) })
 /** The message `GroupedAlert`: an alert's fingerprint and its details. */
-const grouped = (alert: Alert, atMs: number): Json => ({
-  ...reference(alert.identity),
+const groupedAlertJson = (alert: Alert, atMs: number): Json => ({
+  ...fingerprintJson(alert.identity),
   details: alertJson(alert, isResolved(alert, atMs)),
 })
 
-function groupInfo({ key, labels, route }: AlertGroup): Json {
+function groupInfoJson({ key, labels, route }: AlertGroup): Json {
   return omitEmpty({
     groupKey: key,
     groupLabels: labelMap(labels),
@@ -86,11 +84,10 @@ function silenceJson({
   const startsAt = timestamp(momentOf(startsAtMs))
   const endsAt = timestamp(momentOf(endsAtMs))
   const updatedAt = timestamp(momentOf(updatedAtMs))
-  const notes = Object.keys(annotations).length === 0 ? undefined : annotations
   return omitEmpty({
     id,
     matchers: sets[0]?.matchers,
-    annotations: notes,
+    annotations: Object.keys(annotations).length === 0 ? undefined : annotations,
     startsAt,
     endsAt,
     updatedAt,
@@ -100,8 +97,8 @@ function silenceJson({
   })
 }
 
-const mutedAlert = ({ labels, fingerprint }: AlertIdentity): Json =>
-  omitEmpty({ labels: labelMap(labels), fingerprint: unsigned(fingerprint) })
+const mutedAlertJson = ({ labels, fingerprint }: AlertIdentity): Json =>
+  omitEmpty({ labels: labelMap(labels), fingerprint: decimalFingerprint(fingerprint) })
 
 export const started = (version: string, buildContext: string): EventData => ({
   alertmanagerStartupEvent: { version, buildContext },
@@ -112,11 +109,11 @@ export const alertCreated = (alert: Alert, atMs: number): EventData => ({
   alertCreated: { alert: alertJson(alert, isResolved(alert, atMs)) },
 })
 export const alertGrouped = (group: AlertGroup, alert: Alert, atMs: number): EventData => ({
-  alertGrouped: { alert: grouped(alert, atMs), groupInfo: groupInfo(group) },
+  alertGrouped: { alert: groupedAlertJson(alert, atMs), groupInfo: groupInfoJson(group) },
 })
 /** The alert has left its group, and all receivers that want resolved alerts were notified of its end. */
 export const alertResolved = (group: AlertGroup, alert: Alert, atMs: number): EventData => ({
-  alertResolved: { alert: grouped(alert, atMs), groupInfo: groupInfo(group) },
+  alertResolved: { alert: groupedAlertJson(alert, atMs), groupInfo: groupInfoJson(group) },
 })
 
 const reasons: Readonly<Partial<Record<NotificationReason, string>>> = {
@@ -134,7 +131,7 @@ export type SentNotification = Readonly<{
   /** Alerts in the notification. */
   alerts: readonly Alert[]
   /** Inhibited and silenced alerts. */
-  quiet: readonly Alert[]
+  muted: readonly Alert[]
   reason: NotificationReason
   /** The kind of integration, such as `slack`. */
   integration: string
@@ -147,7 +144,7 @@ export function notified({
   group,
   groupId,
   alerts,
-  quiet,
+  muted,
   reason,
   integration,
   index,
@@ -157,18 +154,19 @@ export function notified({
   const resolved = alerts.filter((alert) => isResolved(alert, atMs))
   return {
     notification: omitEmpty({
-      alerts: [...alerts, ...quiet].map((alert) => grouped(alert, atMs)),
-      firingAlerts: firing!.map(({ identity }) => reference(identity)),
-      resolvedAlerts: resolved!.map(({ identity }) => reference(identity)),
-      mutedAlerts: quiet.map(({ identity }) => reference(identity)),
+      alerts: [...alerts, ...muted].map((alert) => groupedAlertJson(alert, atMs)),
+      firingAlerts: firing.map(({ identity }) => fingerprintJson(identity)),
+      resolvedAlerts: resolved.map(({ identity }) => fingerprintJson(identity)),
+      mutedAlerts: muted.map(({ identity }) => fingerprintJson(identity)),
       groupInfo: omitEmpty({
-        ...groupInfo(group),
+        ...groupInfoJson(group),
         matchers: group.route.matchers.map(matcherJson),
         groupUuid: groupId,
       }),
       repeatInterval: `${group.route.repeatIntervalMs / 1000}s`,
       reason: reasons[reason],
       flushId: String(group.flushes),
+      // Protobuf leaves out an index of 0, and `omitEmpty` removes the empty text
       integration: omitEmpty({ name: integration, index: index === 0 ? '' : String(index) }),
     }),
   }
@@ -177,7 +175,7 @@ export function notified({
 export const silenceCreated = (silence: Silence): EventData => ({ silenceCreated: { silence: silenceJson(silence) } })
 export const silenceUpdated = (silence: Silence): EventData => ({ silenceUpdated: { silence: silenceJson(silence) } })
 export const silenceMutedAlert = (silence: Silence, alert: AlertIdentity): EventData => ({
-  silenceMutedAlert: { silence: silenceJson(silence), mutedAlert: mutedAlert(alert) },
+  silenceMutedAlert: { silence: silenceJson(silence), mutedAlert: mutedAlertJson(alert) },
 })
 export const inhibitionMutedAlert = ({ source, rule }: Inhibition, alert: AlertIdentity): EventData => ({
   inhibitionMutedAlert: {
@@ -189,7 +187,7 @@ export const inhibitionMutedAlert = ({ source, rule }: Inhibition, alert: AlertI
         name: rule.name,
       }),
     ],
-    mutedAlert: mutedAlert(alert),
-    inhibitingFingerprints: [unsigned(source.fingerprint)],
+    mutedAlert: mutedAlertJson(alert),
+    inhibitingFingerprints: [decimalFingerprint(source.fingerprint)],
   },
 })

@@ -54,22 +54,28 @@ const eventType = protoFile(`
   message Time { int64 seconds = 1; int32 nanos = 2; }
 `)('Event')
 
-export const eventProtobuf = (json: object): Uint8Array => eventType.encode(messageOf(json) as object)
+export const eventProtobuf = (json: object): Uint8Array => eventType.encode(toMessage(json) as object)
 
-/** Converts maps and times, whose JSON differs from their messages. */
-function messageOf(json: unknown): unknown {
-  if (Array.isArray(json)) return json.map(messageOf)
+const mapFieldName = /^(labels|groupLabels|annotations)$/
+const timeFieldName = /^(@timestamp|repeatInterval|\w+At)$/
+
+/** Converts JSON to the input of the encoder. Only maps and times differ between the two. */
+function toMessage(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(toMessage)
   if (typeof json !== 'object' || json === null) return json
   // The key `@timestamp` is the field `timestamp`
-  return Object.fromEntries(Object.entries(json).map(([name, value]) => [name.replace('@', ''), fieldOf(name, value)]))
+  return Object.fromEntries(
+    Object.entries(json).map(([name, value]) => [name.replace('@', ''), toFieldValue(name, value)]),
+  )
 }
 
-function fieldOf(field: string, json: unknown): unknown {
-  if (/^(labels|groupLabels|annotations)$/.test(field))
-    return Object.entries(json as object).map(([name, value]) => ({ name, value }))
-  if (!/^(@timestamp|repeatInterval|\w+At)$/.test(field)) return messageOf(json)
-  // `2026-01-02T03:04:05.123456789Z`, or `14400.5s`
-  const [whole = '', fraction = ''] = (json as string).slice(0, -1).split('.')
+function toFieldValue(field: string, json: unknown): unknown {
+  if (mapFieldName.test(field)) return Object.entries(json as object).map(([name, value]) => ({ name, value }))
+  if (!timeFieldName.test(field)) return toMessage(json)
+
+  // A time such as `2026-01-02T03:04:05.123456789Z`, or a duration such as `14400.5s`
+  const withoutLastLetter = (json as string).slice(0, -1)
+  const [whole = '', fraction = ''] = withoutLastLetter.split('.')
   return {
     seconds: field === 'repeatInterval' ? Number(whole) : Date.parse(`${whole}Z`) / 1000,
     nanos: Number(fraction.padEnd(9, '0')),

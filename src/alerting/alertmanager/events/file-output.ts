@@ -8,20 +8,20 @@ import type { EventOutput } from './output.ts'
 /** After the file has been open for this long, the next event reopens it. */
 const openMsMax = 1_000
 /** The maximum number of events that are buffered while the file is being reopened. */
-const heldMax = 8_192
+const bufferedMax = 8_192
 
 export class FileOutput implements EventOutput {
   readonly name: string
   readonly #path: string
   readonly #clock: Clock
-  readonly #open: OpenLineFile
+  readonly #openFile: OpenLineFile
   readonly #onLost: LinesLost
   /** Null while the file is being reopened. */
   #file: LineFile | null
   /** On the monotonic clock. */
   #openedMs: number
   /** The events that wait for the file to be reopened. */
-  #held: string[] = []
+  #buffered: string[] = []
   #reopening = Promise.resolve()
 
   /** @throws PromhiveError where the file cannot be opened. */
@@ -29,9 +29,9 @@ export class FileOutput implements EventOutput {
     this.name = name
     this.#path = path
     this.#clock = deps.clock
-    this.#open = deps.openFile
+    this.#openFile = deps.openFile
     this.#onLost = onLost
-    this.#file = this.#open(path, onLost)
+    this.#file = this.#openFile(path, onLost)
     this.#openedMs = this.#clock.monotonicMs()
   }
 
@@ -41,8 +41,8 @@ export class FileOutput implements EventOutput {
       this.#file.write(event)
       return true
     }
-    if (this.#held.length >= heldMax) return false
-    this.#held.push(event)
+    if (this.#buffered.length >= bufferedMax) return false
+    this.#buffered.push(event)
     if (this.#file !== null) this.#reopening = this.#reopen(this.#file)
     return true
   }
@@ -56,15 +56,15 @@ export class FileOutput implements EventOutput {
   async #reopen(old: LineFile): Promise<void> {
     this.#file = null
     await old.close()
-    const held = this.#held
-    this.#held = []
+    const buffered = this.#buffered
+    this.#buffered = []
     try {
-      this.#file = this.#open(this.#path, this.#onLost)
-      for (const event of held) this.#file.write(event)
+      this.#file = this.#openFile(this.#path, this.#onLost)
+      for (const event of buffered) this.#file.write(event)
     } catch (thrown) {
-      this.#onLost(held.length, messageOf(thrown))
+      this.#onLost(buffered.length, messageOf(thrown))
       // the next event tries to open the file again
-      this.#file = nowhere
+      this.#file = unopenedFile
       this.#openedMs = -Infinity
       return
     }
@@ -73,4 +73,4 @@ export class FileOutput implements EventOutput {
 }
 
 /** Stands in for a file that could not be opened. It counts as due for reopening, so nothing is written to it. */
-const nowhere: LineFile = { write: () => {}, close: () => Promise.resolve() }
+const unopenedFile: LineFile = { write: () => {}, close: () => Promise.resolve() }

@@ -21,7 +21,9 @@ const retryMsMax = 5_000
 /** How long `close` waits for events that have not been delivered. */
 const closingMsMax = 10_000
 /** The queue holds this many events in addition to `buffer_size`, because Alertmanager's Kafka client does too. */
-const heldMax = 10_000
+const extraQueuedMax = 10_000
+/** The room that is allowed for the framing of each record in a batch. */
+const recordOverheadBytes = 32
 
 export type KafkaDependencies = Readonly<{
   clock: Clock
@@ -41,10 +43,10 @@ export class KafkaOutput implements EventOutput {
   readonly #dependencies: KafkaDependencies
   readonly #key: Uint8Array
   readonly #listeners: Listeners
-  readonly #waiting: KafkaRecord[] = []
+  readonly #queue: KafkaRecord[] = []
   readonly #producer: KafkaProducer
   /** The loop that sends the queue; null while the queue is empty. */
-  #work: Promise<void> | null = null
+  #deliveryLoop: Promise<void> | null = null
   #isClosing = false
   /** `close` has waited for `closingMsMax`, so failed batches are no longer retried. */
   #hasCloseTimedOut = false
@@ -59,10 +61,10 @@ export class KafkaOutput implements EventOutput {
   }
 
   write(event: string): boolean {
-    if (this.#waiting.length >= this.#options.bufferSize + heldMax) return false
+    if (this.#queue.length >= this.#options.bufferSize + extraQueuedMax) return false
     const value = this.#options.format === 'json' ? utf8Bytes(event) : eventProtobuf(JSON.parse(event) as object)
-    this.#waiting.push({ timeMs: this.#dependencies.clock.nowMs(), value })
-    this.#work ??= this.#deliver()
+    this.#queue.push({ timeMs: this.#dependencies.clock.nowMs(), value })
+    this.#deliveryLoop ??= this.#deliverQueue()
     return true
   }
 
@@ -72,30 +74,29 @@ export class KafkaOutput implements EventOutput {
       this.#hasCloseTimedOut = true
       this.#producer.close()
     })
-    await this.#work
+    await this.#deliveryLoop
     timer.cancel()
     this.#producer.close()
   }
 
-  async #deliver(): Promise<void> {
-    while (this.#waiting.length > 0) {
+  async #deliverQueue(): Promise<void> {
+    while (this.#queue.length > 0) {
       if (!this.#isClosing) await this.#dependencies.clock.sleep(lingerMs)
-      const records = this.#next()
+      const records = this.#nextBatch()
       await this.#send(records)
-      this.#waiting.splice(0, records.length)
+      this.#queue.splice(0, records.length)
     }
-    this.#work = null
+    this.#deliveryLoop = null
   }
 
   /** The events of the next batch. They stay in the queue until they are delivered. */
-  #next(): readonly KafkaRecord[] {
+  #nextBatch(): readonly KafkaRecord[] {
     let count = 0
-    for (let bytes = 0; count < this.#waiting.length; count++) {
-      // 32 bytes are allowed for the framing of each record
-      bytes += this.#waiting[count]!.value.length + this.#key.length + 32
+    for (let bytes = 0; count < this.#queue.length; count++) {
+      bytes += this.#queue[count]!.value.length + this.#key.length + recordOverheadBytes
       if (count > 0 && bytes > batchBytesMax) break
     }
-    return this.#waiting.slice(0, count)
+    return this.#queue.slice(0, count)
   }
 
   async #send(records: readonly KafkaRecord[]): Promise<void> {

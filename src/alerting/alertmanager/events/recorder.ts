@@ -37,14 +37,16 @@ export type RecorderDependencies = Readonly<{
 
 /** The wait before outputs are opened again after a shortage, such as one of file descriptors. */
 const reopenMs = 2_000
+const lostEventsPerWarning = 1000
 
 export class EventRecorder {
   readonly #deps: RecorderDependencies
-  readonly #recorded
-  readonly #bytes
-  readonly #lost
-  readonly #unproduced
-  readonly #retried
+  // Counters, whose help texts are in the constructor
+  readonly #recordedCounter
+  readonly #bytesCounter
+  readonly #lostCounter
+  readonly #kafkaErrorCounter
+  readonly #kafkaRetryCounter
   readonly #groupIds = new WeakMap<AlertGroup, string>()
   #options = noEventOutputs
   #outputs: readonly EventOutput[] = []
@@ -53,28 +55,27 @@ export class EventRecorder {
   constructor(deps: RecorderDependencies) {
     const { metrics } = deps
     this.#deps = deps
-    // The fields without a declared type are these counters
-    this.#recorded = metrics.counter('alertmanager_events_recorded_total', 'Events that were handed to an output.', [
-      'event_type',
-      'output',
-      'result',
-    ])
-    this.#bytes = metrics.counter(
+    this.#recordedCounter = metrics.counter(
+      'alertmanager_events_recorded_total',
+      'Events that were handed to an output.',
+      ['event_type', 'output', 'result'],
+    )
+    this.#bytesCounter = metrics.counter(
       'alertmanager_event_recorder_bytes_written_total',
       'Bytes of events that were handed to an output.',
       ['event_type', 'output'],
     )
-    this.#lost = metrics.counter(
+    this.#lostCounter = metrics.counter(
       'alertmanager_event_output_drops_total',
       'Events an output had no room for, or could not write.',
       ['output'],
     )
-    this.#unproduced = metrics.counter(
+    this.#kafkaErrorCounter = metrics.counter(
       'alertmanager_event_kafka_produce_errors_total',
       'Events that a Kafka broker did not accept.',
       ['output', 'error_type'],
     )
-    this.#retried = metrics.counter(
+    this.#kafkaRetryCounter = metrics.counter(
       'promhive_alertmanager_event_kafka_retries_total',
       'Failed attempts to send events to Kafka that are retried.',
       ['output', 'error_type'],
@@ -91,12 +92,16 @@ export class EventRecorder {
     const opened: EventOutput[] = []
     try {
       for (const { name, path } of options.files) {
-        const shown = `file:${name || path}`
-        opened.push(new FileOutput(shown, path, this.#deps, (count, why) => this.#lose(shown, count, why)))
+        const outputName = `file:${name || path}`
+        const onLost = (count: number, why: string): void => this.#countLost(outputName, { count, why })
+        opened.push(new FileOutput(outputName, path, this.#deps, onLost))
       }
-      for (const webhook of options.webhooks)
-        opened.push(new WebhookOutput(webhook, this.#deps, (name, count, why) => this.#lose(name, count, why), opened))
-      for (const kafka of options.kafkas) opened.push(this.#kafka(kafka))
+      for (const webhook of options.webhooks) {
+        const onLost = (name: string, count: number, why: string): void => this.#countLost(name, { count, why })
+        // The output compares its name with those in `opened`, to make it unique
+        opened.push(new WebhookOutput(webhook, this.#deps, onLost, opened))
+      }
+      for (const kafka of options.kafkas) opened.push(this.#openKafka(kafka))
     } catch (thrown) {
       this.#deps.logger.error(
         { err: messageOf(thrown) },
@@ -107,7 +112,8 @@ export class EventRecorder {
       if (isShortage(thrown)) this.#reopening = this.#deps.clock.after(reopenMs, () => this.apply(options))
       return
     }
-    for (const name of options.stdouts) opened.push(this.#stdout(name))
+
+    for (const name of options.stdouts) opened.push(this.#openStdout(name))
     this.#closeAll(this.#outputs)
     this.#options = options
     this.#outputs = opened
@@ -116,29 +122,30 @@ export class EventRecorder {
   record(data: EventData): void {
     if (this.#outputs.length === 0) return
     const { clock, instance, position } = this.#deps
-    const place = position()
+    const clusterPosition = position()
     const event = {
       '@timestamp': timestamp(momentOf(clock.nowMs())),
       instance,
       data,
-      ...(place > 0 && { clusterPosition: place }),
+      ...(clusterPosition > 0 && { clusterPosition }),
     }
     const text = JSON.stringify(event)
+
     // The only key of `data` names the kind of event, such as `alertCreated`
     const kind = snakeCase(Object.keys(data)[0]!)
     for (const output of this.#outputs) {
-      const isTaken = output.write(text)
-      this.#recorded.labels(kind, output.name, isTaken ? 'success' : 'error').inc()
-      if (isTaken) this.#bytes.labels(kind, output.name).inc(utf8Length(text))
-      else this.#lose(output.name, 1, 'too many events wait')
+      const isQueued = output.write(text)
+      this.#recordedCounter.labels(kind, output.name, isQueued ? 'success' : 'error').inc()
+      if (isQueued) this.#bytesCounter.labels(kind, output.name).inc(utf8Length(text))
+      else this.#countLost(output.name, { count: 1, why: 'too many events wait' })
     }
   }
 
   /** A UUID that a group keeps for as long as it exists. */
   idOf(group: AlertGroup): string {
-    const known = this.#groupIds.get(group) ?? randomId(this.#deps.random)
-    this.#groupIds.set(group, known)
-    return known
+    const id = this.#groupIds.get(group) ?? randomId(this.#deps.random)
+    this.#groupIds.set(group, id)
+    return id
   }
 
   async close(): Promise<void> {
@@ -148,22 +155,25 @@ export class EventRecorder {
     await Promise.all(outputs.map((output) => output.close()))
   }
 
-  #kafka(options: KafkaOutputOptions): EventOutput {
+  #openKafka(options: KafkaOutputOptions): EventOutput {
     const output: KafkaOutput = new KafkaOutput(options, this.#deps, {
       onLost: (count, { kind, message }) => {
-        this.#unproduced.labels(output.name, kind).inc(count)
+        this.#kafkaErrorCounter.labels(output.name, kind).inc(count)
         this.#deps.logger.warn({ output: output.name, count, err: message }, 'Events are lost')
       },
-      onRetry: ({ kind }) => this.#retried.labels(output.name, kind).inc(),
+      onRetry: ({ kind }) => this.#kafkaRetryCounter.labels(output.name, kind).inc(),
     })
     return output
   }
 
-  #stdout(name: string): EventOutput {
+  #openStdout(name: string): EventOutput {
     const { print } = this.#deps
     return {
       name: name === '' ? 'stdout' : `stdout:${name}`,
-      write: (event) => (print(`${event}\n`), true),
+      write: (event) => {
+        print(`${event}\n`)
+        return true
+      },
       close: () => Promise.resolve(),
     }
   }
@@ -178,11 +188,10 @@ export class EventRecorder {
     }
   }
 
-  /** Counts events that an output has lost. */
-  #lose(output: string, count: number, why: string): void {
-    // one warning for a thousand lost events
-    if (this.#lost.labels(output).value % 1000 === 0) this.#deps.logger.warn({ output, err: why }, 'Events are lost')
-    this.#lost.labels(output).inc(count)
+  #countLost(output: string, { count, why }: Readonly<{ count: number; why: string }>): void {
+    const lost = this.#lostCounter.labels(output)
+    if (lost.value % lostEventsPerWarning === 0) this.#deps.logger.warn({ output, err: why }, 'Events are lost')
+    lost.inc(count)
   }
 }
 

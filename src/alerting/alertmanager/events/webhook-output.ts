@@ -14,12 +14,20 @@ import type { EventOutput, WebhookOutputOptions } from './output.ts'
 import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 /** The maximum number of queued events, unless a batch is configured to be larger. */
-const waitingMax = 1_024
+const queuedMax = 1_024
 const retryMsMax = 30_000
 /** How long `close` waits for events that have not been delivered. */
 const closingMsMax = 10_000
+const quotedUrl = /"[a-z]+:\/\/[^"]*"/gi
 
 type Dependencies = Readonly<{ clock: Clock; http: Http; logger: Logger }>
+
+/** The part of a URL that may be shown, because the rest may be secret: `https://example.com`. */
+function schemeAndHost(url: string): string {
+  // Splitting at the two slashes gives the scheme, an empty text, and the host
+  const partCount = 3
+  return withoutCredentials(url).split(/[/?#]/, partCount).join('/')
+}
 
 export class WebhookOutput implements EventOutput {
   readonly name: string
@@ -29,17 +37,17 @@ export class WebhookOutput implements EventOutput {
   readonly #onLost: (name: string, count: number, why: string) => void
   /** Aborts the running requests when `close` has waited for `closingMsMax`. */
   readonly #closeTimeout = new Cancel()
-  #waiting: string[] = []
+  #queue: string[] = []
   /** The number of requests that are running, or waiting for a retry. */
-  #busy = 0
+  #activeRequests = 0
   #batchTimer: Timer | null = null
   /** Whether a batch has waited long enough to be sent although it is not full. */
   #isBatchDue = false
   /** Set by `close`, and called once nothing is left to send. */
-  #closed: (() => void) | null = null
+  #onDrained: (() => void) | null = null
 
   /**
-   * @param earlier the outputs that were opened before this one. If its name is taken, it gets a suffix such as `#2`.
+   * @param earlier the outputs that were opened before this one. A name that is taken gets a suffix such as `#2`.
    */
   constructor(
     options: WebhookOutputOptions,
@@ -47,10 +55,10 @@ export class WebhookOutput implements EventOutput {
     onLost: (name: string, count: number, why: string) => void,
     earlier: readonly EventOutput[] = [],
   ) {
-    // only scheme and host, because the rest of the URL may be secret
-    const name = `webhook:${options.name || withoutCredentials(options.url).split(/[/?#]/, 3).join('/')}`
+    const name = `webhook:${options.name || schemeAndHost(options.url)}`
     this.name = name
-    for (let number = 2; earlier.some((other) => other.name === this.name); number++) this.name = `${name}#${number}`
+    const takenNames = new Set(earlier.map((output) => output.name))
+    for (let number = 2; takenNames.has(this.name); number++) this.name = `${name}#${number}`
     this.#options = options
     this.#deps = deps
     this.#client = deps.http.client(options.http)
@@ -58,59 +66,63 @@ export class WebhookOutput implements EventOutput {
   }
 
   write(event: string): boolean {
-    if (this.#waiting.length >= Math.max(waitingMax, this.#options.batch?.eventsMax ?? 0)) return false
-    this.#waiting.push(event)
-    this.#next()
+    if (this.#queue.length >= Math.max(queuedMax, this.#options.batch?.eventsMax ?? 0)) return false
+    this.#queue.push(event)
+    this.#startRequests()
     return true
   }
 
   async close(): Promise<void> {
     const timer = this.#deps.clock.after(closingMsMax, () => this.#closeTimeout.cancel())
     await new Promise<void>((resolve) => {
-      this.#closed = resolve
-      this.#next()
+      this.#onDrained = resolve
+      this.#startRequests()
     })
     timer.cancel()
     await this.#client.close()
   }
 
   /** Starts as many requests as the queue and the limit allow. */
-  #next(): void {
-    while (this.#busy < this.#options.workers) {
-      const events = this.#take()
+  #startRequests(): void {
+    while (this.#activeRequests < this.#options.workers) {
+      const events = this.#takeEvents()
       if (events.length === 0) break
-      this.#busy++
+      this.#activeRequests++
       void this.#deliver(events).then(() => {
-        this.#busy--
-        this.#next()
+        this.#activeRequests--
+        this.#startRequests()
       })
     }
-    if (this.#busy === 0 && this.#waiting.length === 0) this.#closed?.()
+    if (this.#activeRequests === 0 && this.#queue.length === 0) this.#onDrained?.()
   }
 
   /** The events of the next request: one, or a batch. A batch that is not full waits a moment for more events. */
-  #take(): readonly string[] {
+  #takeEvents(): readonly string[] {
     const { batch } = this.#options
-    if (batch === null) return this.#waiting.splice(0, 1)
+    if (batch === null) return this.#queue.splice(0, 1)
     let count = 0
     // The JSON array adds two brackets, and a comma for each event
-    for (let bytes = 2; count < this.#waiting.length && count < batch.eventsMax; count++) {
-      bytes += utf8Length(this.#waiting[count]!) + 1
+    for (let bytes = 2; count < this.#queue.length && count < batch.eventsMax; count++) {
+      bytes += utf8Length(this.#queue[count]!) + 1
       if (count > 0 && bytes > batch.bytesMax) break
     }
-    const isFull = count === batch.eventsMax || count < this.#waiting.length
-    if (count > 0 && !isFull && !this.#isBatchDue && this.#closed === null) {
+
+    const isFull = count === batch.eventsMax || count < this.#queue.length
+    const isClosing = this.#onDrained !== null
+    const mustSend = isFull || this.#isBatchDue || isClosing
+    if (count > 0 && !mustSend) {
       this.#batchTimer ??= this.#deps.clock.after(batch.waitMs, () => {
         this.#batchTimer = null
         this.#isBatchDue = true
-        this.#next()
+        this.#startRequests()
       })
       return []
     }
+
     this.#batchTimer?.cancel()
     this.#batchTimer = null
     this.#isBatchDue = false
-    return this.#waiting.splice(0, count)
+    return this.#queue.splice(0, count)
   }
 
   async #deliver(events: readonly string[]): Promise<void> {
@@ -136,13 +148,13 @@ export class WebhookOutput implements EventOutput {
         headers,
         body,
         timeoutMs,
-        bodyBytesMax: 0,
+        bodyBytesMax: 0, // only the limit of the HTTP adapter applies
         signal: this.#closeTimeout,
         repeatable: true,
       })
       return status >= 200 && status < 300 ? null : `HTTP ${status}`
     } catch (thrown) {
-      return messageOf(thrown).replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
+      return messageOf(thrown).replace(quotedUrl, '"<redacted>"')
     }
   }
 }

@@ -11,7 +11,8 @@ export type ParsedMatchers =
 /** Matchers between commas; braces around them, and a comma at the end, are optional. */
 export function parseClassicMatchers(text: string): ParsedMatchers {
   const matchers: Matcher[] = []
-  for (const part of splitAtCommas(text.replace(/^\{/, '').replace(/\}$/, ''))) {
+  const withoutBraces = text.replace(/^\{/, '').replace(/\}$/, '')
+  for (const part of splitAtCommas(withoutBraces)) {
     const { value: matcher, problem } = parseClassicMatcher(part)
     if (problem !== null) return { matchers: null, problem }
     matchers.push(matcher)
@@ -23,52 +24,64 @@ export function parseClassicMatchers(text: string): ParsedMatchers {
 function splitAtCommas(text: string): string[] {
   const parts: string[] = []
   let part = ''
-  let quoted = false
-  let escaped = false
+  let isInQuotes = false
+  let isEscaped = false
   for (const char of text) {
-    if (char === ',' && !quoted) {
+    if (char === ',' && !isInQuotes) {
       parts.push(part)
       part = ''
       continue
     }
-    if (char === '"') {
-      if (!escaped) quoted = !quoted
-      escaped = false
-    } else escaped = char === '\\' ? !escaped : false
+    if (char === '"' && !isEscaped) isInQuotes = !isInQuotes
+    isEscaped = char === '\\' && !isEscaped
     part += char
   }
   const last = part.trim()
   return last === '' ? parts : [...parts, last]
 }
 
-// The value is matched greedily, because a lazy match takes quadratic time for long runs of white space.
-// The three groups are the name, the operator and the value.
-const shape =
-  /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*((?:[\s\S]*[^\t\n\f\r ])?)[\t\n\f\r ]*$/
+const spaces = /[\t\n\f\r ]*/.source
+const nameGroup = /([a-zA-Z_:][a-zA-Z0-9_:]*)/.source
+const operatorGroup = /(=~|=|!=|!~)/.source
+/**
+ * Everything up to the last character that is no white space. It is matched greedily, because a lazy match takes
+ * quadratic time for long runs of white space.
+ */
+const valueGroup = /((?:[\s\S]*[^\t\n\f\r ])?)/.source
+const matcherPattern = new RegExp(`^${spaces}${nameGroup}${spaces}${operatorGroup}${spaces}${valueGroup}${spaces}$`)
+
+/** The text for a backslash and the character after it. */
+function resolveEscape(char: string): string {
+  if (char === 'n') return '\n'
+  if (char === '"' || char === '\\') return char
+  return `\\${char}`
+}
 
 /**
  * One matcher, or a message that says what is wrong. Escapes are OpenMetrics': `\n`, `\"`, `\\`; any other backslash
  * stands for itself.
  */
 export function parseClassicMatcher(text: string): Result<Matcher> {
-  const found = shape.exec(text)
-  if (found === null) return failure(`bad matcher format: ${text}`)
-  const [, name, kind, written] = found as unknown as [string, string, MatchKind, string]
-  if (!written.isWellFormed()) return failure(`matcher value not valid UTF-8: ${written}`)
-  const isQuoted = written.startsWith('"')
-  const raw = isQuoted ? written.slice(1) : written
-  const unescaped = `matcher value contains unescaped double quote: ${written}`
+  const match = matcherPattern.exec(text)
+  if (match === null) return failure(`bad matcher format: ${text}`)
+  const [, name, kind, writtenValue] = match as unknown as [string, string, MatchKind, string]
+  if (!writtenValue.isWellFormed()) return failure(`matcher value not valid UTF-8: ${writtenValue}`)
+
+  const isQuoted = writtenValue.startsWith('"')
+  const raw = isQuoted ? writtenValue.slice(1) : writtenValue
+  const quoteProblem = `matcher value contains unescaped double quote: ${writtenValue}`
   let value = ''
   let isClosed = !isQuoted
   for (let i = 0; i < raw.length; i++) {
     const char = raw[i]!
-    if (char === '\\' && i < raw.length - 1) {
-      const next = raw[++i]!
-      value += next === 'n' ? '\n' : next === '"' || next === '\\' ? next : `\\${next}`
+    const isLast = i === raw.length - 1
+    if (char === '\\' && !isLast) {
+      i++
+      value += resolveEscape(raw[i]!)
     } else if (char === '"') {
-      if (isClosed || i < raw.length - 1) return failure(unescaped)
+      if (isClosed || !isLast) return failure(quoteProblem)
       isClosed = true
     } else value += char
   }
-  return isClosed ? success({ name, kind, value }) : failure(unescaped)
+  return isClosed ? success({ name, kind, value }) : failure(quoteProblem)
 }

@@ -9,10 +9,11 @@ export function compileAlertMatcher(matcher: Matcher): CompiledMatcher {
   // A matcher with a finite list of values, such as `="a"` or `=~"a|b"`, has no `.` that could differ
   if (compiled.setMatches !== null) return compiled
   // Both dialects agree on values without a line break, so these keep the fast paths of PromQL's matchers.
-  const matches = (value: string): boolean =>
-    value.includes('\n')
-      ? compileRegex(`^(?:${matcher.value})$`).test(value) !== compiled.isNegative
-      : compiled.matches(value)
-  // Here not even `=~".*"` matches every value
+  const matches = (value: string): boolean => {
+    if (!value.includes('\n')) return compiled.matches(value)
+    const matchesPattern = compileRegex(`^(?:${matcher.value})$`).test(value)
+    return compiled.isNegative ? !matchesPattern : matchesPattern
+  }
+  // `isAllMatch` says that a matcher accepts every value. Here not even `=~".*"` does, because of line breaks.
   return { ...compiled, matches, isAllMatch: false }
 }

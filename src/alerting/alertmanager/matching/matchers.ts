@@ -31,7 +31,7 @@ export type ReadMatchers =
 
 /** Any number of matchers in one text. */
 export function readMatchers(text: string, mode: MatcherMode): ReadMatchers {
-  return compile(choose(text, mode, parseClassicMatchers, parseUtf8Matchers))
+  return compile(parseByMode(text, mode, parseClassicMatchers, parseUtf8Matchers))
 }
 
 /** Exactly one matcher without braces, as in filters of the API. */
@@ -39,18 +39,19 @@ export function readMatcher(text: string, mode: MatcherMode): ReadMatchers {
   if (mode !== 'classic' && (text.startsWith('{') || text.endsWith('}'))) {
     return { matchers: null, problem: `unexpected open or close brace: ${text}`, warning: null }
   }
-  const classic = (): ParsedMatchers => {
-    const { value: matcher, problem } = parseClassicMatcher(text)
-    return problem === null ? { matchers: [matcher], problem } : { matchers: null, problem }
-  }
-  const modern = (): ParsedMatchers => {
-    const parsed = parseUtf8Matchers(text)
-    const count = parsed.matchers?.length ?? 1
-    return count === 1
-      ? parsed
-      : { matchers: null, problem: count === 0 ? 'no matchers' : `expected 1 matcher, found ${count}` }
-  }
-  return compile(choose(text, mode, classic, modern))
+  return compile(parseByMode(text, mode, parseSingleClassic, parseSingleUtf8))
+}
+
+function parseSingleClassic(text: string): ParsedMatchers {
+  const { value: matcher, problem } = parseClassicMatcher(text)
+  return problem === null ? { matchers: [matcher], problem } : { matchers: null, problem }
+}
+
+function parseSingleUtf8(text: string): ParsedMatchers {
+  const parsed = parseUtf8Matchers(text)
+  if (parsed.matchers === null || parsed.matchers.length === 1) return parsed
+  const count = parsed.matchers.length
+  return { matchers: null, problem: count === 0 ? 'no matchers' : `expected 1 matcher, found ${count}` }
 }
 
 type Choice = Readonly<{ parsed: ParsedMatchers; warning: string | null }>
@@ -68,22 +69,28 @@ function compile({ parsed, warning }: Choice): ReadMatchers {
 
 type Parse = (text: string) => ParsedMatchers
 
-/** Parses a text in the syntax that the mode selects. The mode `fallback` tries both; "modern" is the UTF-8 syntax. */
-function choose(text: string, mode: MatcherMode, parseClassic: Parse, parseModern: Parse): Choice {
+/** Parses a text in the syntax that the mode selects. The mode `fallback` tries both. */
+function parseByMode(text: string, mode: MatcherMode, parseClassic: Parse, parseUtf8: Parse): Choice {
   if (mode === 'classic') return { parsed: parseClassic(text), warning: null }
-  const modern = parseModern(text)
-  if (mode === 'utf8-strict') return { parsed: modern, warning: null }
+  const utf8 = parseUtf8(text)
+  if (mode === 'utf8-strict') return { parsed: utf8, warning: null }
+
   const classic = parseClassic(text)
-  if (classic.matchers === null) return { parsed: modern.matchers === null ? classic : modern, warning: null }
-  if (modern.matchers === null) {
-    const warning = `matchers ${quote(text)} are read by the classic syntax alone (${modern.problem}); write them as ${printMatchers(classic.matchers)}`
+  if (classic.matchers === null) return { parsed: utf8.matchers === null ? classic : utf8, warning: null }
+  if (utf8.matchers === null) {
+    const warning =
+      `matchers ${quote(text)} are read by the classic syntax alone (${utf8.problem}); ` +
+      `write them as ${printMatchers(classic.matchers)}`
     return { parsed: classic, warning }
   }
-  const same =
-    modern.matchers.length === classic.matchers.length &&
-    modern.matchers.every((one, i) => sameMatcher(one, classic.matchers[i]!))
-  if (same) return { parsed: modern, warning: null }
-  const warning = `matchers ${quote(text)} mean ${printMatchers(classic.matchers)} in the classic syntax, which holds, and ${printMatchers(modern.matchers)} in the new one`
+
+  const doSyntaxesAgree =
+    utf8.matchers.length === classic.matchers.length &&
+    utf8.matchers.every((matcher, i) => sameMatcher(matcher, classic.matchers[i]!))
+  if (doSyntaxesAgree) return { parsed: utf8, warning: null }
+  const warning =
+    `matchers ${quote(text)} mean ${printMatchers(classic.matchers)} in the classic syntax, which holds, ` +
+    `and ${printMatchers(utf8.matchers)} in the new one`
   return { parsed: classic, warning }
 }
 
@@ -107,7 +114,8 @@ export function sortMatchers<M extends Matcher>(matchers: readonly M[]): readonl
 /** `severity=~"a|b"`. This text is part of group keys, which all peers of a cluster must agree on. */
 export function printMatcher({ name, kind, value }: Matcher): string {
   if (isReservedName(name)) return `${quote(name)}${kind}${quote(value)}`
-  return `${name}${kind}"${value.replace(/[\\\n"]/g, (char) => (char === '\n' ? '\\n' : `\\${char}`))}"`
+  const escapedValue = value.replace(/[\\\n"]/g, (char) => (char === '\n' ? '\\n' : `\\${char}`))
+  return `${name}${kind}"${escapedValue}"`
 }
 
 /** `{a="b",c=~"d"}` */

@@ -10,15 +10,18 @@ type TokenKind = '{' | '}' | ',' | MatchKind | 'quoted' | 'bare' | 'end'
 /** `from` and `to` count characters from 0, and `to` is exclusive. */
 type Token = Readonly<{ kind: TokenKind; text: string; from: number; to: number }>
 
-/** White space (Go's unicode.IsSpace), and the punctuation of the syntax. */
-const reserved = /[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000{}!=~,\\"'`]/
+/** White space, as Go's unicode.IsSpace defines it. */
 const space = /[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/
+const punctuation = /[{}!=~,\\"'`]/
+/** The characters that need quotes. */
+const reserved = new RegExp(`${space.source}|${punctuation.source}`)
 
 /** Whether a name has to be quoted in this syntax. */
 export function isReservedName(name: string): boolean {
   return reserved.test(name)
 }
 
+/** Most messages begin with the position of the mistake, as `from:to`. */
 class SyntaxProblem extends Error {}
 function fail(message: string): never {
   throw new SyntaxProblem(message)
@@ -26,7 +29,7 @@ function fail(message: string): never {
 
 export function parseUtf8Matchers(text: string): ParsedMatchers {
   try {
-    return { matchers: readMatchers(tokensOf(text)), problem: null }
+    return { matchers: readMatchers(tokenize(text)), problem: null }
   } catch (thrown) {
     if (thrown instanceof SyntaxProblem) return { matchers: null, problem: thrown.message }
     throw thrown
@@ -37,76 +40,90 @@ export function parseUtf8Matchers(text: string): ParsedMatchers {
  * Yields tokens one by one, so that only the first mistake is reported.
  * After the text, it yields `end` for ever.
  */
-function* tokensOf(text: string): Generator<Token, never> {
+function* tokenize(text: string): Generator<Token, never> {
   const chars = Array.from(text)
-  const part = (from: number, to: number): string => chars.slice(from, to).join('')
-  let at = 0
-  while (at < chars.length) {
-    const char = chars[at]!
-    const from = at++
-    const token = (kind: TokenKind): Token => ({ kind, text: part(from, at), from, to: at })
+  const textBetween = (from: number, to: number): string => chars.slice(from, to).join('')
+  let position = 0
+  while (position < chars.length) {
+    const char = chars[position]!
+    const from = position++
+    const token = (kind: TokenKind): Token => ({ kind, text: textBetween(from, position), from, to: position })
     if (space.test(char)) continue
     if (char === '{' || char === '}' || char === ',') yield token(char)
     else if (char === '=' || char === '!') {
-      const next = chars[at]
-      if (next === '~' || (char === '!' && next === '=')) at++
+      const next = chars[position]
+      const isTwoCharOperator = next === '~' || (char === '!' && next === '=')
+      if (isTwoCharOperator) position++
       else if (char === '!') {
-        const what = at >= chars.length ? 'unexpected end of input, expected one of' : '!: expected one of'
-        fail(`${from}:${at}: ${what} '=~'`)
+        const problem = position >= chars.length ? 'unexpected end of input, expected one of' : '!: expected one of'
+        fail(`${from}:${position}: ${problem} '=~'`)
       }
-      yield token(part(from, at) as MatchKind)
+      yield token(textBetween(from, position) as MatchKind)
     } else if (char === '"') {
-      while (at < chars.length && chars[at] !== '"') at += chars[at] === '\\' ? 2 : 1
-      if (at >= chars.length) fail(`${from}:${chars.length}: ${part(from, chars.length)}: missing end "`)
-      at++
+      // Finds the closing quote, and skips each character that follows a backslash
+      while (position < chars.length && chars[position] !== '"') position += chars[position] === '\\' ? 2 : 1
+      if (position >= chars.length) fail(`${from}:${chars.length}: ${textBetween(from, chars.length)}: missing end "`)
+      position++
       yield token('quoted')
-    } else if (reserved.test(char)) fail(`${from}:${at}: ${char}: invalid input`)
+    } else if (reserved.test(char)) fail(`${from}:${position}: ${char}: invalid input`)
     else {
-      while (at < chars.length && !reserved.test(chars[at]!)) at++
+      while (position < chars.length && !reserved.test(chars[position]!)) position++
       yield token('bare')
     }
   }
-  for (;;) yield { kind: 'end', text: '', from: at, to: at }
+  for (;;) yield { kind: 'end', text: '', from: position, to: position }
 }
 
 function readMatchers(tokens: Generator<Token, never>): Matcher[] {
-  const take = (): Token => tokens.next().value
+  const nextToken = (): Token => tokens.next().value
   const matchers: Matcher[] = []
-  const unexpected = ({ kind, text, from, to }: Token, wanted: string): never =>
-    fail(kind === 'end' ? `end of input: ${wanted}` : `${from}:${to}: unexpected ${text}: ${wanted}`)
-  let token = take()
+  const unexpected = ({ kind, text, from, to }: Token, expectation: string): never =>
+    fail(kind === 'end' ? `end of input: ${expectation}` : `${from}:${to}: unexpected ${text}: ${expectation}`)
+
+  let token = nextToken()
   const hasBrace = token.kind === '{'
-  if (hasBrace) token = take()
-  while (token.kind !== '}' && token.kind !== 'end') {
-    if (token.kind !== 'quoted' && token.kind !== 'bare') unexpected(token, 'expected label name')
-    const name = valueOf(token)
-    const operator = take()
+  if (hasBrace) token = nextToken()
+
+  while (!endsList(token)) {
+    if (!isText(token)) unexpected(token, 'expected label name')
+    const name = unquotedText(token)
+    const operator = nextToken()
     if (!isOperator(operator.kind)) unexpected(operator, "expected an operator such as '=', '!=', '=~' or '!~'")
-    const value = take()
-    if (value.kind !== 'quoted' && value.kind !== 'bare') unexpected(value, 'expected label value')
-    matchers.push({ name, kind: operator.kind as MatchKind, value: valueOf(value) })
-    token = take()
+    const value = nextToken()
+    if (!isText(value)) unexpected(value, 'expected label value')
+    matchers.push({ name, kind: operator.kind as MatchKind, value: unquotedText(value) })
+
+    token = nextToken()
     if (token.kind !== ',') {
-      if (token.kind !== '}' && token.kind !== 'end') unexpected(token, 'expected a comma or close brace')
+      if (!endsList(token)) unexpected(token, 'expected a comma or close brace')
       break
     }
-    token = take()
-    if (!['}', 'end', 'quoted', 'bare'].includes(token.kind))
-      unexpected(token, 'expected a matcher or close brace after comma')
+    token = nextToken()
+    if (!endsList(token) && !isText(token)) unexpected(token, 'expected a matcher or close brace after comma')
   }
+
   if (hasBrace) {
     if (token.kind !== '}') fail(`0:${token.to}: end of input: expected close brace`)
-    token = take()
+    token = nextToken()
   } else if (token.kind === '}') fail(`0:${token.to}: }: expected opening brace`)
   if (token.kind !== 'end') fail(`${token.from}:${token.to}: ${token.text}: expected end of input`)
   return matchers
+}
+
+function endsList({ kind }: Token): boolean {
+  return kind === '}' || kind === 'end'
+}
+
+/** Whether the token can be a name or a value. */
+function isText({ kind }: Token): boolean {
+  return kind === 'quoted' || kind === 'bare'
 }
 
 function isOperator(kind: TokenKind): kind is MatchKind {
   return kind === '=' || kind === '!=' || kind === '=~' || kind === '!~'
 }
 
-function valueOf({ kind, text, from, to }: Token): string {
+function unquotedText({ kind, text, from, to }: Token): string {
   if (kind !== 'quoted') return text
   const value = text.includes('\n') ? null : unquote(text)
   return value ?? fail(`${from}:${to}: ${text}: invalid input`)

@@ -90,14 +90,14 @@ const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], r
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
   // Includes expired silences. The first route that sees the end of an incident expires its acknowledgement, but slower
   // routes and retries must still know that the alert was acknowledged.
-  const found = silences.matching(alert.identity.labels, { withExpired: true })
-  if (found.length === 0) return noSilences
+  const matching = silences.matching(alert.identity.labels, { withExpired: true })
+  if (matching.length === 0) return noSilences
 
   const ids: string[] = []
   const ended: string[] = []
   let isAcknowledged = false
   let refiredAtMs = 0
-  for (const silence of found) {
+  for (const silence of matching) {
     const state = silenceState(silence, nowMs)
     if (state === 'pending') continue
 
@@ -105,18 +105,20 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
     if (acknowledgement !== null) {
       // The matchers also match alerts with more labels
       if (acknowledgement.alert.key !== alert.identity.key) continue
-      if (state === 'active' && isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
+      if (state === 'active' && hasIncidentEnded(acknowledgement, alert, nowMs)) ended.push(silence.id)
 
       if (!covers(acknowledgement, alert)) {
         // The acknowledgement is for an earlier start. Either the alert has fired again, or its sender has merely
         // restarted, in which case `startsAt` has not advanced.
-        if (alert.startsAt.ms > acknowledgement.firingSinceMs)
-          refiredAtMs = Math.max(refiredAtMs, Math.min(alert.startsAt.ms, acknowledgement.endsAtMs))
+        const hasFiredAgain = alert.startsAt.ms > acknowledgement.firingSinceMs
+        const unacknowledgedSinceMs = Math.min(alert.startsAt.ms, acknowledgement.endsAtMs)
+        if (hasFiredAgain) refiredAtMs = Math.max(refiredAtMs, unacknowledgedSinceMs)
         continue
       }
 
       // An expired acknowledgement still counts if the alert had resolved by its end
-      isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
+      const hasResolvedInTime = isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
+      if (state === 'active' || hasResolvedInTime) isAcknowledged = true
     }
     if (state === 'active') ids.push(silence.id)
   }
@@ -135,9 +137,10 @@ export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean 
  * Whether the alert shows that the acknowledged incident has ended. This is stricter than `!covers`, because the
  * acknowledgement is then expired on all peers.
  */
-function isOver({ firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
-  // A peer that is behind may still have the resolution of the previous incident
+function hasIncidentEnded({ firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
+  // An earlier end does not count: a peer that is behind may still have the resolution of the previous incident
   if (isResolved(alert, nowMs)) return alert.endsAt.ms >= Math.min(firingSinceMs, startsAtMs)
-  // A start before the acknowledgement may be from a sender that the acknowledging peer has not heard
+  // A new start counts only if it is after the user acknowledged. An earlier one may be the same incident, reported by
+  // a sender that the acknowledging peer has not heard.
   return latestStartMs(alert) > Math.max(firingSinceMs, startsAtMs)
 }

@@ -20,6 +20,9 @@ export type InhibitRuleOptions = Readonly<{
   tenantLabel?: string
 }>
 
+/** The tenant of an alert that lacks the tenant label. */
+const noTenant = ''
+
 class InhibitRule {
   readonly options: InhibitRuleOptions
   /** Source alerts by their tenant and the values of `equal`, then by the alert's key. */
@@ -29,10 +32,10 @@ class InhibitRule {
   }
   add(alert: Alert): void {
     const { labels, key } = alert.identity
-    const values = this.#valuesOf(labels, this.#tenantOf(labels))
-    const known = this.#sources.get(values)
-    if (known === undefined) this.#sources.set(values, new Map([[key, alert]]))
-    else known.set(key, alert)
+    const sourcesKey = this.#sourcesKey(labels, this.#tenantOf(labels))
+    const sources = this.#sources.get(sourcesKey)
+    if (sources === undefined) this.#sources.set(sourcesKey, new Map([[key, alert]]))
+    else sources.set(key, alert)
   }
   /**
    * The source that inhibits an alert with these labels.
@@ -40,31 +43,34 @@ class InhibitRule {
    */
   sourceFor(labels: Labels, nowMs: number): Alert | null {
     const tenant = this.#tenantOf(labels)
-    return (
-      this.#sourceOfTenant(tenant, labels, nowMs) ?? (tenant === '' ? null : this.#sourceOfTenant('', labels, nowMs))
-    )
+    const source = this.#sourceOfTenant(tenant, labels, nowMs)
+    if (source !== null || tenant === noTenant) return source
+    return this.#sourceOfTenant(noTenant, labels, nowMs)
   }
+
   #sourceOfTenant(tenant: string, labels: Labels, nowMs: number): Alert | null {
-    const sources = this.#sources.get(this.#valuesOf(labels, tenant))
+    const sources = this.#sources.get(this.#sourcesKey(labels, tenant))
     if (sources === undefined) return null
     const { sourceMatchers, targetMatchers } = this.options
-    const isBoth = matchesAll(sourceMatchers, labels)
+    const isAlsoSource = matchesAll(sourceMatchers, labels)
     for (const source of sources.values()) {
-      if (!isResolved(source, nowMs) && !(isBoth && matchesAll(targetMatchers, source.identity.labels))) return source
+      if (isResolved(source, nowMs)) continue
+      if (isAlsoSource && matchesAll(targetMatchers, source.identity.labels)) continue
+      return source
     }
     return null
   }
   sweep(nowMs: number): void {
-    for (const [values, sources] of this.#sources) {
+    for (const [sourcesKey, sources] of this.#sources) {
       for (const [key, source] of sources) if (isResolved(source, nowMs)) sources.delete(key)
-      if (sources.size === 0) this.#sources.delete(values)
+      if (sources.size === 0) this.#sources.delete(sourcesKey)
     }
   }
   #tenantOf(labels: Labels): string {
     return labelValue(labels, this.options.tenantLabel ?? '')
   }
-  /** The key in `#sources`. The tenant is '' for an alert without one. */
-  #valuesOf(labels: Labels, tenant: string): string {
+  /** The key in `#sources`. */
+  #sourcesKey(labels: Labels, tenant: string): string {
     return JSON.stringify(this.options.equal.map((name) => labelValue(labels, name))) + tenant
   }
 }
@@ -81,34 +87,35 @@ type Roles = Readonly<{ source: readonly InhibitRule[]; target: readonly Inhibit
 export class Inhibitor {
   readonly #rules: readonly InhibitRule[]
   /** Finds the rules whose source matchers match an alert's labels. */
-  readonly #sourcesFor: (labels: Labels) => readonly InhibitRule[]
+  readonly #findSourceRules: (labels: Labels) => readonly InhibitRule[]
   /** Finds the rules whose target matchers match them. */
-  readonly #targetsFor: (labels: Labels) => readonly InhibitRule[]
-  readonly #rolesOf = new WeakMap<AlertIdentity, Roles>()
+  readonly #findTargetRules: (labels: Labels) => readonly InhibitRule[]
+  readonly #rolesCache = new WeakMap<AlertIdentity, Roles>()
   constructor(rules: readonly InhibitRuleOptions[]) {
     this.#rules = rules.map((options) => new InhibitRule(options))
-    this.#sourcesFor = ruleIndex(this.#rules, ({ options }) => options.sourceMatchers)
-    this.#targetsFor = ruleIndex(this.#rules, ({ options }) => options.targetMatchers)
+    this.#findSourceRules = ruleIndex(this.#rules, ({ options }) => options.sourceMatchers)
+    this.#findTargetRules = ruleIndex(this.#rules, ({ options }) => options.targetMatchers)
   }
   /** To be called with every alert that is new or changed, before anyone is notified. */
   add(alert: Alert): void {
-    if (this.#rules.length > 0) for (const rule of this.#roles(alert.identity).source) rule.add(alert)
+    if (this.#rules.length === 0) return
+    for (const rule of this.#rolesOf(alert.identity).source) rule.add(alert)
   }
   inhibitionOf(target: AlertIdentity, nowMs: number): Inhibition | null {
     if (this.#rules.length === 0) return null
-    for (const rule of this.#roles(target).target) {
+    for (const rule of this.#rolesOf(target).target) {
       const source = rule.sourceFor(target.labels, nowMs)
       if (source !== null) return { source: source.identity, rule: rule.options }
     }
     return null
   }
-  #roles(alert: AlertIdentity): Roles {
-    const known = this.#rolesOf.get(alert)
-    if (known !== undefined) return known
-    const source = this.#sourcesFor(alert.labels)
-    const target = this.#targetsFor(alert.labels)
-    const roles = source.length + target.length === 0 ? noRoles : { source, target }
-    this.#rolesOf.set(alert, roles)
+  #rolesOf(alert: AlertIdentity): Roles {
+    const cached = this.#rolesCache.get(alert)
+    if (cached !== undefined) return cached
+    const source = this.#findSourceRules(alert.labels)
+    const target = this.#findTargetRules(alert.labels)
+    const roles = source.length === 0 && target.length === 0 ? noRoles : { source, target }
+    this.#rolesCache.set(alert, roles)
     return roles
   }
   /** Forgets resolved sources. */

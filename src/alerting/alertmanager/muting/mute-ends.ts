@@ -10,7 +10,7 @@ const aheadMsMax = 86_400_000
  * The progress of the search: the route is muted at least until `untilMs`. `isEnd` says that the muting ends then; if
  * it is false, later minutes have not been tried yet.
  */
-type Known = Readonly<{ untilMs: number; isEnd: boolean }>
+type Progress = Readonly<{ untilMs: number; isEnd: boolean }>
 
 export type MuteEnds = (route: Route, nowMs: number, beforeMs: number) => number | null
 
@@ -19,21 +19,23 @@ export type MuteEnds = (route: Route, nowMs: number, beforeMs: number) => number
  * now. It returns null if that time is not before `beforeMs`.
  */
 export function muteEnds(isMuted: (route: Route, atMs: number) => boolean): MuteEnds {
-  const ends = new WeakMap<Route, Known>()
+  const progressByRoute = new WeakMap<Route, Progress>()
   return (route, nowMs, beforeMs) => {
     const horizonMs = nowMs + aheadMsMax
-    const lastMs = Math.min(beforeMs, horizonMs)
-    let known = ends.get(route)
+    const searchEndMs = Math.min(beforeMs, horizonMs)
+    let progress = progressByRoute.get(route)
     // Restart the search if there is no cached result, if its time has passed, or if the clock was set back
-    if (known === undefined || known.untilMs <= nowMs || known.untilMs > horizonMs)
-      known = { untilMs: nowMs, isEnd: false }
-    while (!known.isEnd) {
-      const nextMs: number = (Math.floor(known.untilMs / minuteMs) + 1) * minuteMs
-      if (nextMs >= lastMs) break
-      known = { untilMs: nextMs, isEnd: !isMuted(route, nextMs) }
+    if (progress === undefined || progress.untilMs <= nowMs || progress.untilMs > horizonMs)
+      progress = { untilMs: nowMs, isEnd: false }
+
+    while (!progress.isEnd) {
+      const nextMs: number = (Math.floor(progress.untilMs / minuteMs) + 1) * minuteMs
+      if (nextMs >= searchEndMs) break
+      progress = { untilMs: nextMs, isEnd: !isMuted(route, nextMs) }
     }
-    ends.set(route, known)
-    if (known.isEnd && known.untilMs < lastMs) return known.untilMs
+    progressByRoute.set(route, progress)
+
+    if (progress.isEnd && progress.untilMs < searchEndMs) return progress.untilMs
     return horizonMs < beforeMs ? horizonMs : null
   }
 }

@@ -13,29 +13,36 @@ export function ruleIndex<R>(
   /** Rules by the name and value of a label that they require. */
   const byLabel = new Map<string, Map<string, R[]>>()
   /** The rules that require no exact value. */
-  const others: R[] = []
-  const order = new Map(rules.map((rule, i) => [rule, i]))
-  // if a rule requires several labels, the one with the most different values narrows the search best
-  const values = new Map<string, Set<string>>()
+  const unindexed: R[] = []
+  const positions = new Map(rules.map((rule, i) => [rule, i]))
+
+  /** The values that any rule requires of each label. */
+  const valuesByLabel = new Map<string, Set<string>>()
   const requiredLabels = (rule: R): CompiledMatcher[] =>
     matchersOf(rule).filter(({ kind, value }) => kind === '=' && value !== '')
-  for (const { name, value } of rules.flatMap(requiredLabels)) addTo(values, name, value)
+  for (const { name, value } of rules.flatMap(requiredLabels)) addTo(valuesByLabel, name, value)
+  const valueCount = ({ name }: CompiledMatcher): number => valuesByLabel.get(name)!.size
+
   for (const rule of rules) {
-    const best = requiredLabels(rule).sort((a, b) => values.get(b.name)!.size - values.get(a.name)!.size)[0]
-    if (best === undefined) {
-      others.push(rule)
+    // If a rule requires several labels, the one with the most different values narrows the search best
+    const [indexedMatcher] = requiredLabels(rule).sort((a, b) => valueCount(b) - valueCount(a))
+    if (indexedMatcher === undefined) {
+      unindexed.push(rule)
       continue
     }
-    let byValue = byLabel.get(best.name)
-    if (byValue === undefined) byLabel.set(best.name, (byValue = new Map<string, R[]>()))
-    pushTo(byValue, best.value, rule)
+    const byValue = byLabel.get(indexedMatcher.name) ?? new Map<string, R[]>()
+    byLabel.set(indexedMatcher.name, byValue)
+    pushTo(byValue, indexedMatcher.value, rule)
   }
+
   return (labels) => {
-    const found = others.filter((rule) => matchesAll(matchersOf(rule), labels))
+    const found = unindexed.filter((rule) => matchesAll(matchersOf(rule), labels))
     for (let i = 0; i < labels.length; i += 2) {
-      for (const rule of byLabel.get(labels[i]!)?.get(labels[i + 1]!) ?? [])
-        if (matchesAll(matchersOf(rule), labels)) found.push(rule)
+      const name = labels[i]!
+      const value = labels[i + 1]!
+      const candidates = byLabel.get(name)?.get(value) ?? []
+      for (const rule of candidates) if (matchesAll(matchersOf(rule), labels)) found.push(rule)
     }
-    return found.length < 2 ? found : found.sort((a, b) => order.get(a)! - order.get(b)!)
+    return found.length < 2 ? found : found.sort((a, b) => positions.get(a)! - positions.get(b)!)
   }
 }

@@ -20,31 +20,41 @@ export type TimeInterval = Readonly<{
   location: string
 }>
 
+const minutesPerDay = 1440
+/** 1970-01-01 was a Thursday. */
+const epochWeekday = 4
+
 type LocalTime = Readonly<{ minute: number; weekday: number; day: number; month: number; year: number }>
 
 export function isInside(interval: TimeInterval, atMs: number): boolean {
   const { minute, weekday, day, month, year } = localTime(atMs, interval.location)
-  const holds = (ranges: readonly InclusiveRange[] | null, value: number): boolean =>
-    ranges === null || ranges.some(({ begin, end }) => value >= begin && value <= end)
   return (
-    (interval.times === null ||
-      interval.times.some(({ startMinute, endMinute }) => minute >= startMinute && minute < endMinute)) &&
-    (interval.daysOfMonth === null ||
-      interval.daysOfMonth.some((range) => isDayInside(range, day, daysInMonth(year, month)))) &&
-    holds(interval.months, month) &&
-    (interval.weekdays === null || interval.weekdays.some((range) => isWeekdayInside(range, weekday))) &&
-    holds(interval.years, year)
+    isUnsetOrAny(interval.times, ({ startMinute, endMinute }) => minute >= startMinute && minute < endMinute) &&
+    isUnsetOrAny(interval.daysOfMonth, (range) => isDayInside(range, day, daysInMonth(year, month))) &&
+    isUnsetOrAny(interval.months, (range) => isInRange(range, month)) &&
+    isUnsetOrAny(interval.weekdays, (range) => isWeekdayInside(range, weekday)) &&
+    isUnsetOrAny(interval.years, (range) => isInRange(range, year))
   )
 }
 
-function isWeekdayInside({ begin, end }: InclusiveRange, weekday: number): boolean {
-  return begin <= end ? weekday >= begin && weekday <= end : weekday >= begin || weekday <= end
+function isUnsetOrAny<Range>(ranges: readonly Range[] | null, containsTime: (range: Range) => boolean): boolean {
+  return ranges === null || ranges.some(containsTime)
 }
 
-function isDayInside({ begin, end }: InclusiveRange, day: number, days: number): boolean {
-  const from = begin < 0 ? days + begin + 1 : begin
-  const to = end < 0 ? days + end + 1 : end
-  return from <= days && day >= from && day <= to
+function isInRange({ begin, end }: InclusiveRange, value: number): boolean {
+  return value >= begin && value <= end
+}
+
+function isWeekdayInside({ begin, end }: InclusiveRange, weekday: number): boolean {
+  const wrapsAround = begin > end
+  if (wrapsAround) return weekday >= begin || weekday <= end
+  return weekday >= begin && weekday <= end
+}
+
+function isDayInside({ begin, end }: InclusiveRange, day: number, monthLength: number): boolean {
+  const from = begin < 0 ? monthLength + begin + 1 : begin
+  const to = end < 0 ? monthLength + end + 1 : end
+  return from <= monthLength && day >= from && day <= to
 }
 
 /** Whether the location is known, as Go's time.LoadLocation sees it. */
@@ -56,13 +66,14 @@ function localTime(atMs: number, location: string): LocalTime {
   const zone = (location === 'Local' ? localZone() : timeZone(location)) ?? utc
   // `zone(atMs).seconds` is the zone's offset from UTC at that time
   const minutes = Math.floor((atMs + zone(atMs).seconds * 1000) / 60_000)
-  const days = Math.floor(minutes / 1440)
-  return { ...calendarDay(days), minute: minutes - days * 1440, weekday: weekdayOf(days) }
+  const days = Math.floor(minutes / minutesPerDay)
+  return { ...calendarDay(days), minute: minutes - days * minutesPerDay, weekday: weekdayOf(days) }
 }
 
-/** 1970-01-01 was a Thursday. */
-function weekdayOf(days: number): number {
-  return (((days + 4) % 7) + 7) % 7
+function weekdayOf(daysSinceEpoch: number): number {
+  // The remainder is negative for days before the epoch
+  const remainder = (daysSinceEpoch + epochWeekday) % 7
+  return (remainder + 7) % 7
 }
 
 export class TimeIntervals {
@@ -71,7 +82,7 @@ export class TimeIntervals {
     this.#intervals = intervals
   }
   /** Returns those of the named intervals that contain `atMs`. */
-  holding(names: readonly string[], atMs: number): readonly string[] {
+  containing(names: readonly string[], atMs: number): readonly string[] {
     return names.filter((name) => this.#intervals.get(name)?.some((interval) => isInside(interval, atMs)) ?? false)
   }
 }

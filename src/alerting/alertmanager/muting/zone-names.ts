@@ -48,14 +48,16 @@ export function unknownZone(name: string): UnknownZone | null {
   const lowerName = name.toLowerCase().replaceAll(' ', '_')
   const names = ['UTC', ...zoneFileNames(), ...Intl.supportedValuesOf('timeZone')]
   // The zone's proper name, if the given one differs from it at most in case or by spaces
-  const spelling = names.find((one) => one.toLowerCase() === lowerName)
+  const spelling = names.find((zone) => zone.toLowerCase() === lowerName)
   // Without a file, a name is accepted if the runtime knows it, unless it is the runtime's own or is misspelled
-  if (zoneInUse !== null && !runtimeOnlyName.test(name) && (spelling ?? name) === name) return null
+  const isMisspelled = spelling !== undefined && spelling !== name
+  if (zoneInUse !== null && !runtimeOnlyName.test(name) && !isMisspelled) return null
 
-  const city = names.find((one) => one.toLowerCase().endsWith(`/${lowerName}`))
+  const city = names.find((zone) => zone.toLowerCase().endsWith(`/${lowerName}`))
   const likeliest = spelling ?? city ?? zoneInUse
-  const meant = zonesByAbbreviation.get(name.toUpperCase()) ?? (likeliest === null ? [] : [likeliest])
-  return { zoneInUse, advice: `use ${meant.length > 0 ? meant.join(' or ') : 'a name such as Europe/Berlin'}` }
+  const abbreviated = zonesByAbbreviation.get(name.toUpperCase())
+  const suggestion = abbreviated?.join(' or ') ?? likeliest ?? 'a name such as Europe/Berlin'
+  return { zoneInUse, advice: `use ${suggestion}` }
 }
 
 /** The warning for a name that is already in use, and that only the runtime knows. Null for all other names. */

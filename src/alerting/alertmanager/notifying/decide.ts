@@ -34,6 +34,7 @@ export type DecisionView = Readonly<{
   snapshot: GroupSnapshot
   /** The receiver's last notification, from any peer; null if the log has none. */
   entry: LastNotification | null
+  /** Undefined unless a failed attempt may have reached the receiver. */
   unsure: Unsure | undefined
   /** The firing alerts of this peer's last notification, if other peers may have lacked them because of a partition. */
   unshared?: ReadonlySet<bigint> | undefined
@@ -61,61 +62,65 @@ export function decide(view: DecisionView): Decision {
   const byOther = entry !== null && entry.sentMonotonicMs > first.monotonicMs
   const end = (outcome: Outcome, why: string): Decision => ({ kind: 'end', outcome, why, byOther })
 
-  const reason = reasonOf(view, snapshot)
+  const reason = reasonToSend(view, snapshot)
   if (reason === 'held') return { kind: 'hold' }
-  if (reason === 'none')
-    return end(
-      'settled',
-      entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification',
-    )
+  if (reason === 'none') {
+    const why = entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification'
+    return end('settled', why)
+  }
 
   // If another peer has just notified, this peer's snapshot may be older than what the receiver knows. Sending is then
   // justified only by alerts that the other peer lacks, and only as a first attempt for a group that still fires.
   const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
   // Alerts from a partition may be known only to this peer, and may have ended by the next flush, so send them now
-  const mustAddAlerts = snapshot.hasUnsharedAlerts && (reason === 'first notification' || reason === 'new alerts added')
+  const hasNewAlerts = reason === 'first notification' || reason === 'new alerts added'
+  const mustAddAlerts = snapshot.hasUnsharedAlerts && hasNewAlerts
   // No attempt has to have failed for this outcome: `failed` keeps the resolved alerts for the next flush
   if (byOther && !mayAddAlerts && !mustAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
 
   // What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
-  const firstReason = first === snapshot ? reason : reasonOf(view, first)
+  const firstReason = first === snapshot ? reason : reasonToSend(view, first)
   if (firstReason === 'none')
     return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
 
   const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
   // The snapshot's notifiable alerts exclude acknowledged ones. While one of those fires, not all are resolved.
-  return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
+  if (reason === 'all alerts resolved' && view.staysOpen === true) return { kind, reason: 'some alerts resolved' }
+  return { kind, reason }
 }
 
 /** Why the receiver needs a notification of this snapshot. `held`: only a repeat of held alerts is due. */
-function reasonOf(
+function reasonToSend(
   { entry, unsure, unshared, sendResolved, repeatIntervalMs }: DecisionView,
   snapshot: GroupSnapshot,
 ): NotificationReason | 'held' {
   const { firing, resolved } = hashesOf(snapshot)
   const { notifiable, atMs, monotonicMs } = snapshot
-  const due = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
-  const isHeldBack =
-    due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
-  if (due !== 'none' && !isHeldBack) return due
+  const reasonFromLog = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
+  const repeatsOnlyHeld =
+    reasonFromLog === 'repeat interval elapsed' &&
+    notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
+  if (reasonFromLog !== 'none' && !repeatsOnlyHeld) return reasonFromLog
 
   // An acknowledged alert has resolved and fired again between two flushes. The log still lists it as firing, but the
   // new incident must page.
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
 
-  // A peer that lacked an alert has replaced the log entry that listed it, but the receiver still needs its resolution
+  // After a partition, a peer that lacked an alert may have replaced the log entry that listed it as firing. The
+  // receiver still needs the resolution of that alert.
   const resolution = firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
-  const isUnresolved = (hash: bigint): boolean =>
+  const lacksResolution = (hash: bigint): boolean =>
     unshared?.has(hash) === true && entry?.resolved.includes(hash) !== true
-  if (sendResolved && resolved.some(isUnresolved)) return resolution
+  if (sendResolved && resolved.some(lacksResolution)) return resolution
 
   // The log gives no reason, but a failed notification may have left the receiver with an outdated state.
-  const reason = isHeldBack ? 'held' : 'none'
-  if (unsure === undefined || isReplaced(unsure, entry)) return reason
-  if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
-  return resolved.some((hash) => unsure.firing.has(hash)) ? resolution : reason
+  if (unsure !== undefined && !isReplaced(unsure, entry)) {
+    if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
+    if (resolved.some((hash) => unsure.firing.has(hash))) return resolution
+  }
+  return repeatsOnlyHeld ? 'held' : 'none'
 }
 
 /** Whether a later notification has replaced the one whose response was lost. */
@@ -129,12 +134,15 @@ export function notifiedHashes(entry: LastNotification | null, unsure: Unsure | 
   return unsure === undefined || isReplaced(unsure, entry) ? logged : [...logged, ...unsure.firing]
 }
 
+/** The hashes of a snapshot's notifiable alerts, by their state. */
 export function hashesOf(
   snapshot: GroupSnapshot,
 ): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
   const firing: bigint[] = []
   const resolved: bigint[] = []
-  for (const alert of snapshot.notifiable)
-    (isResolved(alert, snapshot.atMs) ? resolved : firing).push(alert.identity.hash)
+  for (const alert of snapshot.notifiable) {
+    if (isResolved(alert, snapshot.atMs)) resolved.push(alert.identity.hash)
+    else firing.push(alert.identity.hash)
+  }
   return { firing, resolved }
 }

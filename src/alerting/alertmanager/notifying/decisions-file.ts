@@ -14,35 +14,36 @@ import type { Disk } from '../../../core/ports/disk.ts'
 import { AlertIdentity } from '../alerts/alert.ts'
 import type { Decision, Decisions } from './decisions.ts'
 
-type Written = Readonly<{
-  alerts: readonly (readonly string[])[]
-  groups: readonly (readonly [
-    group: string,
-    decisions: readonly (Omit<Decision, 'alerts'> & Readonly<{ alerts: readonly number[] }>)[],
-  ])[]
-}>
+type SavedDecision = Omit<Decision, 'alerts'> & Readonly<{ alerts: readonly number[] }>
+type SavedGroup = readonly [groupKey: string, decisions: readonly SavedDecision[]]
+type SavedFile = Readonly<{ alerts: readonly (readonly string[])[]; groups: readonly SavedGroup[] }>
 
 /** The maximum number of references to alerts in the file. The newest groups that fit are saved. */
-const namedMax = 200_000
+const referencesMax = 200_000
 
 export function encodeDecisions(decisions: Pick<Decisions, 'groups'>): Uint8Array {
-  const numbers = new Map<string, number>()
   const alerts: (readonly string[])[] = []
-  const groups: Written['groups'][number][] = []
-  let named = 0
-  for (const [group, all] of [...decisions.groups()].toReversed()) {
-    const count = all.reduce((sum, one) => sum + one.alerts.length, 0)
-    if (named + count > namedMax) continue
-    named += count
-    const numberOf = ({ key, labels }: AlertIdentity): number => {
-      const known = numbers.get(key)
-      if (known !== undefined) return known
-      numbers.set(key, alerts.length)
-      return alerts.push(labels) - 1
+  const indexByKey = new Map<string, number>()
+  // Lists an alert if it is new, and returns its index
+  const internAlert = ({ key, labels }: AlertIdentity): number => {
+    if (!indexByKey.has(key)) {
+      indexByKey.set(key, alerts.length)
+      alerts.push(labels)
     }
-    groups.push([group, all.map((one) => ({ ...one, alerts: one.alerts.map(numberOf) }))])
+    return indexByKey.get(key)!
   }
-  return utf8Bytes(JSON.stringify({ alerts, groups: groups.reverse() } satisfies Written))
+
+  const groups: SavedGroup[] = []
+  let references = 0
+  const newestFirst = [...decisions.groups()].toReversed()
+  for (const [groupKey, groupDecisions] of newestFirst) {
+    const groupReferences = groupDecisions.reduce((sum, decision) => sum + decision.alerts.length, 0)
+    if (references + groupReferences > referencesMax) continue
+    references += groupReferences
+    const saved = groupDecisions.map((decision) => ({ ...decision, alerts: decision.alerts.map(internAlert) }))
+    groups.push([groupKey, saved])
+  }
+  return utf8Bytes(JSON.stringify({ alerts, groups: groups.reverse() } satisfies SavedFile))
 }
 
 /** Throws if the bytes are not a file of decisions. */
@@ -50,12 +51,13 @@ export function decodeDecisions(
   bytes: Uint8Array,
   identityOf = (labels: readonly string[]) => new AlertIdentity(labels),
 ): readonly (readonly [string, Decision[]])[] {
-  const { alerts, groups } = JSON.parse(new TextDecoder().decode(bytes)) as Written
+  const { alerts, groups } = JSON.parse(new TextDecoder().decode(bytes)) as SavedFile
   const identities = alerts.map(identityOf)
-  return groups.map(([group, all]) => [
-    group,
-    all.map((one) => ({ ...one, alerts: one.alerts.map((number) => identities[number]!) })),
-  ])
+  const restore = (saved: SavedDecision): Decision => ({
+    ...saved,
+    alerts: saved.alerts.map((index) => identities[index]!),
+  })
+  return groups.map(([groupKey, saved]) => [groupKey, saved.map(restore)])
 }
 
 type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger; everyMs: number }>

@@ -41,8 +41,8 @@ export const afterFallback = (reason: string, error: string): string => `${reaso
  */
 export function reasonWithoutError({ kind, why }: Decision): string {
   if (kind === 'failed') return ''
-  const at = kind === 'sent' ? why.indexOf(fallbackMark) : -1
-  return at < 0 ? why : why.slice(0, at + fallbackMark.length)
+  if (kind !== 'sent' || !why.includes(fallbackMark)) return why
+  return why.slice(0, why.indexOf(fallbackMark) + fallbackMark.length)
 }
 
 /** Beyond this number of groups, the one whose last decision is the oldest is forgotten. */
@@ -67,55 +67,58 @@ export class Decisions {
     why = '',
     receiver = '',
   ): void {
-    const decisions = this.#touch(groupKey)
-    // Find the previous decision of this kind. One flush makes a separate decision for each silence and each inhibiting
-    // alert, so for those kinds the reason or the first alert must match too.
-    const isPartial = kind === 'silenced' || kind === 'inhibited'
-    const isPrevious = (one: Decision): boolean =>
-      !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
-    const at = decisions.findLastIndex((one) => one.kind === kind && one.receiver === receiver && isPrevious(one))
-    const last = decisions[at]
-    if (
-      last !== undefined &&
-      last.why === why &&
-      sameAlerts(last.alerts, alerts) &&
-      !this.#hasChangedSince(decisions, at, kind)
-    ) {
-      decisions[at] = { ...last, lastAtMs: atMs, times: last.times + 1 }
-      return this.onNote(groupKey, decisions[at])
+    const decisions = this.#markNewest(groupKey)
+    const decision: Decision = { kind, atMs, lastAtMs: atMs, times: 1, receiver, alerts, why }
+
+    const index = decisions.findLastIndex((earlier) => hasSameSubject(earlier, decision))
+    const previous = decisions[index]
+    const isIdentical = previous !== undefined && previous.why === why && sameAlerts(previous.alerts, alerts)
+    if (isIdentical && !this.#hasChangedSince(decisions, index, kind)) {
+      decisions[index] = { ...previous, lastAtMs: atMs, times: previous.times + 1 }
+      return this.onNote(groupKey, decisions[index])
     }
-    decisions.push({ kind, atMs, lastAtMs: atMs, times: 1, receiver, alerts, why })
+
+    decisions.push(decision)
     if (decisions.length > decisionsMax) decisions.shift()
-    this.onNote(groupKey, decisions.at(-1)!)
+    this.onNote(groupKey, decision)
   }
 
   /** Adds a decision of another peer, unless it is known. */
   merge(groupKey: string, decision: Decision): void {
-    const decisions = this.#groups.get(groupKey) ?? this.#touch(groupKey)
-    const at = decisions.findIndex(
+    const decisions = this.#groups.get(groupKey) ?? this.#markNewest(groupKey)
+    const index = decisions.findIndex(
       ({ kind, atMs, receiver }) => kind === decision.kind && atMs === decision.atMs && receiver === decision.receiver,
     )
-    // A new decision is inserted in the order of time, and a known one is replaced if it was repeated since
-    if (at < 0) decisions.splice(decisions.findLastIndex(({ atMs }) => atMs <= decision.atMs) + 1, 0, decision)
-    else if (decisions[at]!.lastAtMs < decision.lastAtMs) decisions[at] = decision
+    if (index < 0) {
+      // A new decision is inserted in the order of time
+      const insertIndex = decisions.findLastIndex(({ atMs }) => atMs <= decision.atMs) + 1
+      decisions.splice(insertIndex, 0, decision)
+    } else if (decisions[index]!.lastAtMs < decision.lastAtMs) {
+      // The peer has repeated the decision since
+      decisions[index] = decision
+    }
     if (decisions.length > decisionsMax) decisions.shift()
   }
 
   /** Makes a group the newest, and returns its decisions. */
-  #touch(groupKey: string): Decision[] {
+  #markNewest(groupKey: string): Decision[] {
     const decisions = this.#groups.get(groupKey) ?? []
     this.#groups.delete(groupKey)
     this.#groups.set(groupKey, decisions)
-    if (this.#groups.size > groupsMax) this.#groups.delete(this.#groups.keys().next().value!)
+    if (this.#groups.size > groupsMax) {
+      const [oldestKey] = this.#groups.keys()
+      this.#groups.delete(oldestKey!)
+    }
     return decisions
   }
 
   /**
-   * Whether alerts have joined, or a notification was sent, after the decision at index `at`. If not, a repeat of that
+   * Whether alerts have joined, or a notification was sent, after the decision at `index`. If not, a repeat of that
    * decision only increases its count.
    */
-  #hasChangedSince(decisions: readonly Decision[], at: number, kind: DecisionKind): boolean {
-    return decisions.slice(at + 1).some((one) => one.kind !== kind && (one.kind === 'sent' || one.kind === 'joined'))
+  #hasChangedSince(decisions: readonly Decision[], index: number, kind: DecisionKind): boolean {
+    const laterOfOtherKinds = decisions.slice(index + 1).filter((later) => later.kind !== kind)
+    return laterOfOtherKinds.some((later) => later.kind === 'sent' || later.kind === 'joined')
   }
 
   /** Adds the decisions of an earlier run. */
@@ -132,6 +135,14 @@ export class Decisions {
   }
 }
 
+/** Whether `next` is a later decision about the same matter as `earlier`, and so may be a repeat of it. */
+function hasSameSubject(earlier: Decision, next: Decision): boolean {
+  if (earlier.kind !== next.kind || earlier.receiver !== next.receiver) return false
+  if (next.kind !== 'silenced' && next.kind !== 'inhibited') return true
+  // A group gets a separate decision for each silence and each inhibiting alert
+  return earlier.why === next.why || earlier.alerts[0]?.key === next.alerts[0]?.key
+}
+
 function sameAlerts(a: readonly AlertIdentity[], b: readonly AlertIdentity[]): boolean {
-  return a.length === b.length && a.every((one, i) => one === b[i] || one.key === b[i]!.key)
+  return a.length === b.length && a.every((identity, i) => identity === b[i] || identity.key === b[i]!.key)
 }

@@ -1,12 +1,12 @@
-// Saves the delivery log in a JSON file, so that a failing receiver stays known after a restart. An unreadable file is
-// ignored, because the next failed notification recreates the record.
+// Saves the delivery log, the last success and failure of each integration, in a JSON file. So a failing receiver stays
+// known after a restart. An unreadable file is ignored, because the next failed notification recreates the record.
 import { utf8Bytes } from '../../../core/base/bytes.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import { isShortage } from '../../../core/base/file-errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import type { Disk } from '../../../core/ports/disk.ts'
-import type { DeliveryLog, KeptDeliveries } from './delivery-log.ts'
+import type { DeliveryLog, SavedDeliveries } from './delivery-log.ts'
 import { emptyRecord, merged } from './delivery-record.ts'
 
 type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger }>
@@ -62,7 +62,7 @@ export class DeliveriesFile {
   #write(): void {
     const { disk, path, logger } = this.#options
     try {
-      disk.write(`${path}.new`, utf8Bytes(JSON.stringify(this.#log.kept())))
+      disk.write(`${path}.new`, utf8Bytes(JSON.stringify(this.#log.toSave())))
       disk.rename(`${path}.new`, path)
       this.#hasFailed = false
     } catch (thrown) {
@@ -74,8 +74,8 @@ export class DeliveriesFile {
 }
 
 /** Throws if the bytes are not a list of records. */
-function decode(bytes: Uint8Array): [string, KeptDeliveries][] {
-  const written = JSON.parse(new TextDecoder().decode(bytes)) as [string, KeptDeliveries][]
+function decode(bytes: Uint8Array): [string, SavedDeliveries][] {
+  const entries = JSON.parse(new TextDecoder().decode(bytes)) as [string, SavedDeliveries][]
   // Merging with an empty record fills in missing fields
-  return written.map(([key, kept]) => [key, { ...kept, record: merged(emptyRecord, kept.record) }])
+  return entries.map(([key, saved]) => [key, { ...saved, record: merged(emptyRecord, saved.record) }])
 }

@@ -49,7 +49,7 @@ export type DeliveryAttempt = Readonly<{
  * What is saved for an integration. `digest` identifies its settings on this node, and is absent if this node has never
  * had the integration.
  */
-export type KeptDeliveries = Readonly<{
+export type SavedDeliveries = Readonly<{
   record: DeliveryRecord
   digest?: number | null
   ownFailure?: OwnFailure | undefined
@@ -66,6 +66,7 @@ type Configured = IntegrationName & Readonly<{ key: string; digest: number | nul
  */
 const unusedMax = 10_000
 const errorLengthMax = 1_000
+const notUrgent = false
 
 export class DeliveryLog implements GossipedState {
   /** The name of this state in messages between nodes. */
@@ -76,11 +77,12 @@ export class DeliveryLog implements GossipedState {
   onChange: (isUrgent: boolean) => void = () => {}
   readonly #clock: Pick<Clock, 'nowMs'>
   /** By the key of the integration (`keyOf`). */
-  readonly #kept = new Map<string, KeptDeliveries>()
+  readonly #entries = new Map<string, SavedDeliveries>()
+  /** The integrations of each running configuration, by their keys. */
   readonly #byOwner = new Map<ConfigOwner, ReadonlyMap<string, Configured>>()
   /** Also has the integrations of replaced configurations, whose last requests may still be running. */
   readonly #byReceiver = new WeakMap<Receiver, Configured>()
-  readonly #ownFailures = new OwnFailures(() => this.onChange(false))
+  readonly #ownFailures = new OwnFailures(() => this.onChange(notUrgent))
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
@@ -89,52 +91,55 @@ export class DeliveryLog implements GossipedState {
   /** The integrations that routes use, in the order of their configurations. */
   list(): IntegrationDeliveries[] {
     const nowMs = this.#clock.nowMs()
-    return [...this.#byOwner.values()].flatMap((all) =>
-      Array.from(all.values(), ({ key, owner, receiver, integration }) => {
-        const record = this.#recordOf(key)
-        const { success, failure } = record
-        return {
-          owner,
-          receiver,
-          integration,
-          lastSuccess: success && { atMs: success.atMs, isTest: success.isTest },
-          failure: failure && {
-            sinceMs: failure.sinceMs,
-            atMs: failure.atMs,
-            error: failure.error,
-            hasGivenUp: failure.hasGivenUp,
-          },
-          isFailing: isFailing(record, nowMs),
-        }
-      }),
-    )
+    return this.#allConfigured().map(({ key, owner, receiver, integration }) => {
+      const record = this.#recordOf(key)
+      const { success, failure } = record
+      return {
+        owner,
+        receiver,
+        integration,
+        lastSuccess: success && { atMs: success.atMs, isTest: success.isTest },
+        failure: failure && {
+          sinceMs: failure.sinceMs,
+          atMs: failure.atMs,
+          error: failure.error,
+          hasGivenUp: failure.hasGivenUp,
+        },
+        isFailing: isFailing(record, nowMs),
+      }
+    })
+  }
+
+  #allConfigured(): Configured[] {
+    return [...this.#byOwner.values()].flatMap((byKey) => [...byKey.values()])
   }
 
   /** The integrations whose last attempt on this node has failed. `list` hides these once another node delivers. */
   ownFailures(): (FailedAttempts & Readonly<{ name: string; isDeliveredByOthers: boolean }>)[] {
-    const configured = [...this.#byOwner.values()].flatMap((all) => [...all.values()])
-    return configured.flatMap(({ key, owner, receiver, integration }) => {
+    return this.#allConfigured().flatMap(({ key, owner, receiver, integration }) => {
       const failure = this.#ownFailures.get(key)
       if (failure === undefined) return []
-      const name = `${owner ? `${owner}/` : ''}${receiver}/${integration}`
-      const isDeliveredByOthers = (this.#recordOf(key).success?.atMs ?? -Infinity) > failure.sinceMs
+      const ownerPrefix = owner ? `${owner}/` : ''
+      const name = `${ownerPrefix}${receiver}/${integration}`
+      const { success } = this.#recordOf(key)
+      const isDeliveredByOthers = success !== null && success.atMs > failure.sinceMs
       return [{ name, sinceMs: failure.sinceMs, atMs: failure.atMs, isDeliveredByOthers }]
     })
   }
 
   /** Forgets that this node's last attempts for these integrations have failed. The shared records stay. */
   endOwnFailures(integrations: readonly IntegrationName[]): void {
-    for (const one of integrations) this.#ownFailures.end(keyOf(one))
+    for (const name of integrations) this.#ownFailures.end(keyOf(name))
   }
 
   /** Covers only the main configuration. The names of receivers that users have saved may belong to tenants. */
   metrics(): MetricFamily[] {
     const samples = this.list()
       .filter(({ owner }) => owner === null)
-      .map((one) => ({
+      .map((deliveries) => ({
         suffix: '',
-        labels: ['integration', one.integration, 'receiver', one.receiver],
-        value: Number(one.isFailing),
+        labels: ['integration', deliveries.integration, 'receiver', deliveries.receiver],
+        value: Number(deliveries.isFailing),
       }))
     const help =
       'Whether an integration of a receiver has given up a notification or has failed for five minutes, and has delivered nothing since.'
@@ -143,31 +148,32 @@ export class DeliveryLog implements GossipedState {
 
   /** Sets the receivers of a configuration. Ends the failures of integrations that have changed or are gone. */
   configure(owner: ConfigOwner, receivers: ReadonlyMap<string, readonly Receiver[]>): void {
-    const all = new Map<string, Configured>()
-    for (const [receiver, integrations] of receivers) {
-      for (const one of integrations) {
-        const integration = `${one.integration}[${one.index}]`
+    const byKey = new Map<string, Configured>()
+    for (const [receiver, instances] of receivers) {
+      for (const instance of instances) {
+        const integration = `${instance.integration}[${instance.index}]`
         const key = keyOf({ owner, receiver, integration })
-        const configured = { key, owner, receiver, integration, digest: one.settingsDigest ?? null }
-        all.set(key, configured)
-        this.#byReceiver.set(one, configured)
+        const configured = { key, owner, receiver, integration, digest: instance.settingsDigest ?? null }
+        byKey.set(key, configured)
+        this.#byReceiver.set(instance, configured)
         this.#noteSettings(configured)
       }
     }
 
-    for (const key of this.#byOwner.get(owner)?.keys() ?? []) if (!all.has(key)) this.#endFailure(key)
-    this.#byOwner.set(owner, all)
+    const previousKeys = this.#byOwner.get(owner)?.keys() ?? []
+    for (const key of previousKeys) if (!byKey.has(key)) this.#endFailure(key)
+    this.#byOwner.set(owner, byKey)
     this.#forgetUnused()
   }
 
   #noteSettings({ key, digest }: Configured): void {
-    const before = this.#kept.get(key)?.digest
+    const before = this.#entries.get(key)?.digest
     if (before === digest) return
     this.#ownFailures.end(key)
 
     const record = this.#recordOf(key)
-    this.#kept.set(key, { record, digest })
-    this.onChange(false)
+    this.#entries.set(key, { record, digest })
+    this.onChange(notUrgent)
     // Changed settings end a failure, unless it already happened with the new settings, on a node that had them first
     if (before !== undefined && record.failure?.digest !== digest) this.#endFailure(key)
   }
@@ -178,18 +184,18 @@ export class DeliveryLog implements GossipedState {
   }
 
   #forgetUnused(): void {
-    const used = new Set([...this.#byOwner.values()].flatMap((all) => [...all.keys()]))
-    const unused = [...this.#kept.keys()].filter((key) => !used.has(key))
+    const used = new Set(this.#allConfigured().map(({ key }) => key))
+    const unused = [...this.#entries.keys()].filter((key) => !used.has(key))
     // Keeps the last `unusedMax` of them
-    for (const key of unused.slice(0, -unusedMax)) this.#kept.delete(key)
+    for (const key of unused.slice(0, -unusedMax)) this.#entries.delete(key)
   }
 
   /** To be called before an attempt. Its failure is ignored if another attempt succeeds while it runs. */
   begin(receiver: Receiver): DeliveryAttempt {
-    const clearedOrder = this.#current(receiver)?.record.clearedOrder
+    const clearedOrderAtStart = this.#currentState(receiver)?.record.clearedOrder
     return {
       succeeded: ({ isTest } = { isTest: false }) => {
-        const current = this.#current(receiver)
+        const current = this.#currentState(receiver)
         if (current === null) return
         const atMs = this.#clock.nowMs()
         const isRecovery = this.#ownFailures.get(current.key) !== undefined
@@ -198,10 +204,11 @@ export class DeliveryLog implements GossipedState {
         this.#publish(current.key, afterSuccess(current.record, success))
       },
       failed: (message, { hasGivenUp } = { hasGivenUp: false }) => {
-        const current = this.#current(receiver)
-        if (current !== null) this.#ownFailures.noteFailure(current.key, this.#clock.nowMs(), current.record)
-        if (current === null || current.record.clearedOrder !== clearedOrder) return
+        const current = this.#currentState(receiver)
+        if (current === null) return
         const { key, record, digest } = current
+        this.#ownFailures.noteFailure(key, this.#clock.nowMs(), record)
+        if (record.clearedOrder !== clearedOrderAtStart) return
         const error = message.slice(0, errorLengthMax)
         this.#publish(key, afterFailure(record, { atMs: this.#clock.nowMs(), error, hasGivenUp, digest }))
       },
@@ -210,7 +217,7 @@ export class DeliveryLog implements GossipedState {
 
   /** Notes that a notification was given up. That counts only if nothing was delivered since an attempt failed. */
   gaveUp(receiver: Receiver): void {
-    const current = this.#current(receiver)
+    const current = this.#currentState(receiver)
     if (current === null) return
     const { key, record } = current
     if (record.failure === null || record.failure.hasGivenUp) return
@@ -219,23 +226,23 @@ export class DeliveryLog implements GossipedState {
 
   /** Notes a delivery that the notification log shows. It ends a failure that began before it. */
   sentByPeer(receiver: Receiver, atMs: number): void {
-    const current = this.#current(receiver)
+    const current = this.#currentState(receiver)
     if (current === null) return
     const { key, record } = current
     if (record.failure !== null && record.failure.sinceMs < atMs)
       this.#publish(key, afterSuccess(record, { atMs, isTest: false }))
   }
 
-  /** Null if the integration has been changed or removed. */
-  #current(receiver: Receiver): (Configured & Readonly<{ record: DeliveryRecord }>) | null {
-    const opened = this.#byReceiver.get(receiver)
-    if (opened === undefined) return null
-    const current = this.#byOwner.get(opened.owner)?.get(opened.key)
-    return current?.digest === opened.digest ? { ...opened, record: this.#recordOf(opened.key) } : null
+  /** The integration with its record. Null if the integration has been changed or removed. */
+  #currentState(receiver: Receiver): (Configured & Readonly<{ record: DeliveryRecord }>) | null {
+    const configured = this.#byReceiver.get(receiver)
+    if (configured === undefined) return null
+    const current = this.#byOwner.get(configured.owner)?.get(configured.key)
+    return current?.digest === configured.digest ? { ...configured, record: this.#recordOf(configured.key) } : null
   }
 
   #recordOf(key: string): DeliveryRecord {
-    return this.#kept.get(key)?.record ?? emptyRecord
+    return this.#entries.get(key)?.record ?? emptyRecord
   }
 
   /** Stores a record, and sends it to the other nodes. */
@@ -247,18 +254,25 @@ export class DeliveryLog implements GossipedState {
   #store(key: string, record: DeliveryRecord): void {
     const before = this.#recordOf(key)
     if (JSON.stringify(before) === JSON.stringify(record)) return
-    this.#kept.set(key, { ...this.#kept.get(key), record })
-    this.onChange(before.failure?.hasGivenUp !== record.failure?.hasGivenUp)
+    this.#entries.set(key, { ...this.#entries.get(key), record })
+    // `hasGivenUp` is undefined without a failure, so it also differs if a failure has begun or ended
+    const isUrgent = before.failure?.hasGivenUp !== record.failure?.hasGivenUp
+    this.onChange(isUrgent)
   }
 
   encode(): Uint8Array {
-    const known = [...this.#kept].filter(([, { record }]) => record.failure !== null || record.clearedOrder !== null)
-    return encodeRecords(known.map(([key, { record }]) => [key, record]))
+    const records: [string, DeliveryRecord][] = []
+    for (const [key, { record }] of this.#entries) {
+      const hasEvents = record.failure !== null || record.clearedOrder !== null
+      if (hasEvents) records.push([key, record])
+    }
+    return encodeRecords(records)
   }
 
   merge(data: Uint8Array): void {
     splitDelimited(data, ({ message }) => {
-      for (const [key, record] of JSON.parse(new TextDecoder().decode(message)) as [string, DeliveryRecord][]) {
+      const records = JSON.parse(new TextDecoder().decode(message)) as [string, DeliveryRecord][]
+      for (const [key, record] of records) {
         this.#ownFailures.notePeerRecord(key, record)
         this.#store(key, merged(this.#recordOf(key), record))
       }
@@ -266,14 +280,14 @@ export class DeliveryLog implements GossipedState {
   }
 
   /** The state that deliveries-file.ts saves. */
-  kept(): [string, KeptDeliveries][] {
-    return Array.from(this.#kept, ([key, one]) => [key, { ...one, ownFailure: this.#ownFailures.get(key) }])
+  toSave(): [string, SavedDeliveries][] {
+    return Array.from(this.#entries, ([key, entry]) => [key, { ...entry, ownFailure: this.#ownFailures.get(key) }])
   }
 
   /** To be called before the first `configure`. */
-  restore(kept: Iterable<readonly [string, KeptDeliveries]>): void {
-    for (const [key, { ownFailure, ...one }] of kept) {
-      this.#kept.set(key, one)
+  restore(saved: Iterable<readonly [string, SavedDeliveries]>): void {
+    for (const [key, { ownFailure, ...entry }] of saved) {
+      this.#entries.set(key, entry)
       if (ownFailure !== undefined) this.#ownFailures.restore(key, ownFailure)
     }
   }

@@ -46,8 +46,12 @@ export function isFailing({ failure }: DeliveryRecord, nowMs: number): boolean {
   return failure !== null && (failure.hasGivenUp || nowMs - failure.sinceMs >= failingAfterMs)
 }
 
+/** Makes orders comparable: an event that has not happened is before all others. */
+const orEarliest = (order: number | null | undefined): number => order ?? -Infinity
+
 function nextOrder({ failure, clearedOrder }: DeliveryRecord, nowMs: number): number {
-  return Math.max(nowMs, (failure?.order ?? -Infinity) + 1, (clearedOrder ?? -Infinity) + 1)
+  const latestOrder = Math.max(orEarliest(failure?.order), orEarliest(clearedOrder))
+  return Math.max(nowMs, latestOrder + 1)
 }
 
 export function afterSuccess(record: DeliveryRecord, success: SharedSuccess): DeliveryRecord {
@@ -76,13 +80,14 @@ export function afterFailure(
   return { ...record, failure }
 }
 
+/** Takes the later success, and joins the failures that neither record has ended. */
 export function merged(a: DeliveryRecord, b: DeliveryRecord): DeliveryRecord {
-  const success = (b.success?.order ?? -Infinity) > (a.success?.order ?? -Infinity) ? b.success : a.success
-  const clearedOrder = (b.clearedOrder ?? -Infinity) > (a.clearedOrder ?? -Infinity) ? b.clearedOrder : a.clearedOrder
+  const success = orEarliest(b.success?.order) > orEarliest(a.success?.order) ? b.success : a.success
+  const clearedOrder = orEarliest(b.clearedOrder) > orEarliest(a.clearedOrder) ? b.clearedOrder : a.clearedOrder
 
   const failures = [a.failure, b.failure]
     .filter((failure) => failure !== null)
-    .filter(({ firstOrder }) => firstOrder > (clearedOrder ?? -Infinity))
+    .filter(({ firstOrder }) => firstOrder > orEarliest(clearedOrder))
   const [earlier, later] = failures.toSorted((x, y) => x.order - y.order)
   if (earlier === undefined || later === undefined) return { success, failure: earlier ?? null, clearedOrder }
 

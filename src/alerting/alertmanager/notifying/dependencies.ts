@@ -26,7 +26,7 @@ export type NotificationResult = Readonly<{
   error: string
 }>
 
-/** Records incidents. Its methods return at once, and never throw. */
+/** Adds notifications to the history of incidents (periods in which an alert fires). It never waits or throws. */
 export interface NotificationRecorder {
   /** @param alerts the alerts in the notification, with their state at `snapshotMs`. */
   notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void
@@ -42,7 +42,9 @@ export type PipelineDependencies = Readonly<{
   random: Pick<Rng, 'next'>
   logger: Logger
   metrics: NotificationMetrics
+  /** The notification log: what each receiver was last told. */
   log: NotificationLog
+  /** This Alertmanager as a member of its cluster. */
   peer: Pick<
     Peer,
     | 'position'
@@ -62,8 +64,9 @@ export type PipelineDependencies = Readonly<{
   sends?: RunningSends | undefined
   /** Records why alerts were or were not notified, so that users can look it up. */
   decisions: Decisions
+  /** Records whether each integration delivers or is failing. */
   deliveries: DeliveryLog
-  /** Only in an embedded Alertmanager. */
+  /** Only in the Alertmanager that is embedded in the server. */
   incidents?: NotificationRecorder | undefined
   /** Whether entries of the notification log also list muted alerts. */
   mutedInLog?: boolean

@@ -37,14 +37,17 @@ export class DueAlerts {
   at(nowMs: number): ReadonlyMap<string, Alert> {
     const alerts = new Map<string, Alert>()
     const peer = this.#peer
-    if (!this.#wasPartitioned && peer.isCutOff !== true && peer.rejoinedMs === this.#rejoinedMs) return alerts
+    const hasRejoined = peer.rejoinedMs !== this.#rejoinedMs
+    const overlapsPartition = this.#wasPartitioned || peer.isCutOff === true || hasRejoined
+    if (!overlapsPartition) return alerts
 
     // An alert that has resolved meanwhile gets an end in the future, so that it counts as firing
     const endsAt = momentOf(nowMs + this.#group.route.groupIntervalMs)
     for (const alert of this.#group.alerts()) {
       const { key } = alert.identity
       const due = this.#firing.get(key)
-      if (due !== undefined) alerts.set(key, isResolved(alert, nowMs) ? { ...due, endsAt } : alert)
+      if (due === undefined) continue
+      alerts.set(key, isResolved(alert, nowMs) ? { ...due, endsAt } : alert)
     }
     return alerts
   }

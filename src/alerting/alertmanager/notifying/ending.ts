@@ -1,47 +1,47 @@
-// Stops the notification pipeline in two steps: `leave` ends waits and retries, and `cut` aborts running requests.
+// Stops the notification pipeline in two steps: `stop` ends waits and retries, and `abort` aborts running requests.
 import { Cancel, type Cancellation } from '../../../core/base/cancel.ts'
 import type { Clock } from '../../../core/ports/clock.ts'
 
 export class Ending {
   readonly #clock: Pick<Clock, 'sleep'>
-  readonly #leaving = new Cancel()
-  readonly #cut = new Cancel()
+  readonly #stopped = new Cancel()
+  readonly #aborted = new Cancel()
 
   constructor(clock: Pick<Clock, 'sleep'>) {
     this.#clock = clock
   }
 
   /** Ends all waits and allows no further attempts; running requests complete. */
-  leave(): void {
-    this.#leaving.cancel()
+  stop(): void {
+    this.#stopped.cancel()
   }
   /** Aborts running requests as well. */
-  cut(): void {
-    this.#leaving.cancel()
-    this.#cut.cancel()
+  abort(): void {
+    this.#stopped.cancel()
+    this.#aborted.cancel()
   }
-  get isLeaving(): boolean {
-    return this.#leaving.aborted
+  get isStopping(): boolean {
+    return this.#stopped.aborted
   }
-  get whenLeft(): Cancellation {
-    return this.#leaving
+  get stopSignal(): Cancellation {
+    return this.#stopped
   }
-  get whenCut(): Cancellation {
-    return this.#cut
+  get abortSignal(): Cancellation {
+    return this.#aborted
   }
 
   sleep(delayMs: number): Promise<void> {
-    return this.orLeaving(this.#clock.sleep(delayMs))
+    return this.waitUnlessStopped(this.#clock.sleep(delayMs))
   }
-  /** Waits for the promise, or until `leave` is called. */
-  async orLeaving(wait: Promise<void>): Promise<void> {
-    if (this.#leaving.aborted) return
+  /** Waits for the promise, or until `stop` is called. */
+  async waitUnlessStopped(wait: Promise<void>): Promise<void> {
+    if (this.#stopped.aborted) return
     await new Promise<void>((resolve) => {
       const done = (): void => {
-        this.#leaving.removeEventListener('abort', done)
+        this.#stopped.removeEventListener('abort', done)
         resolve()
       }
-      this.#leaving.addEventListener('abort', done)
+      this.#stopped.addEventListener('abort', done)
       void wait.then(done)
     })
   }

@@ -1,56 +1,57 @@
 // Limits the notifications that one integration sends at a time: more if the receiver is slow, none while the receiver
 // asks for a pause.
 //
-//   open ──429 or Retry-After──▶ closed for as long as asked ──▶ open for twice as many as were accepted before
+// A notification enters the gate before it is sent, and leaves it afterwards. A 429 or a Retry-After header closes the
+// gate. When it reopens, the limit is twice the number of notifications that the receiver accepted before the pause.
 import type { Cancellation } from '../../../core/base/cancel.ts'
 import type { Clock, Timer } from '../../../core/ports/clock.ts'
 import { assert } from '../../../core/base/assert.ts'
 import { doubledWaitMs } from '../../../core/base/back-off.ts'
 
 /** The usual limit of concurrent notifications, so that a thousand due groups do not open a thousand connections. */
-const inFlightMax = 64
+const usualLimit = 64
 /**
- * A notification that has waited this long for a slow receiver may exceed the usual limit, up to `inFlightMaxSlow`.
+ * A notification that has waited this long for a slow receiver may exceed the usual limit, up to `slowLimit`.
  * Otherwise the next peers would assume that this peer has failed, and notify too.
  */
 const slowAfterMs = 250
-const inFlightMaxSlow = 1_024
+const slowLimit = 1_024
 /** The longest pause that a receiver can ask for. It is limited because people wait for the notifications. */
-const closedMsMax = 300_000
-/** The first pause if the receiver gives no length. It doubles, up to `closedMsOwnMax`, until a send succeeds. */
-const closedMsFirst = 500
-const closedMsOwnMax = 30_000
+const pauseMsMax = 300_000
+/** The first pause if the receiver gives no length. It doubles, up to `defaultPauseMsMax`, until a send succeeds. */
+const defaultPauseMsFirst = 500
+const defaultPauseMsMax = 30_000
 
-/** A notification that waits to enter since `sinceMs`. `decide` ends its wait, and is null afterwards. */
-type Waiting = { readonly sinceMs: number; decide: ((mayEnter: boolean) => void) | null }
+/** A notification that waits to enter since `sinceMs`. `endWait` is null once it has been called. */
+type Waiting = { readonly sinceMs: number; endWait: ((mayEnter: boolean) => void) | null }
 
 export class Gate {
   readonly #clock: Clock
   #inFlight = 0
   /** The current limit. A pause lowers it, and each accepted notification raises it by one, up to the usual limit. */
-  #inFlightMax = inFlightMax
+  #limit = usualLimit
   #closedUntilMs = -Infinity
   #isClosed = false
   /** Notifications that the receiver accepted since the gate last opened. */
-  #passed = 0
+  #acceptedSinceOpening = 0
   /** How often in a row the gate closed before a notification was accepted. */
   #consecutivePauses = 0
   /** Whether the pipeline has stopped, so that nothing may enter any more. */
-  #isOver: boolean
+  #isStopped: boolean
   /**
-   * Waiting notifications, in order. Entries that timed out have no `decide`, and are dropped when it is their turn.
+   * Waiting notifications, in order. Entries that timed out have no `endWait`, and are dropped when it is their turn.
    */
   readonly #waiting: Waiting[] = []
   #timer: Timer | null = null
 
-  /** @param over aborts when no more notifications may be sent */
-  constructor(clock: Clock, over: Cancellation) {
+  /** @param stopSignal aborts when no more notifications may be sent */
+  constructor(clock: Clock, stopSignal: Cancellation) {
     this.#clock = clock
-    this.#isOver = over.aborted
-    over.addEventListener('abort', () => {
-      this.#isOver = true
+    this.#isStopped = stopSignal.aborted
+    stopSignal.addEventListener('abort', () => {
+      this.#isStopped = true
       this.#timer?.cancel()
-      for (const { decide } of this.#waiting.splice(0)) decide?.(false)
+      for (const { endWait } of this.#waiting.splice(0)) endWait?.(false)
     })
   }
 
@@ -59,33 +60,34 @@ export class Gate {
    * again.
    */
   get isLimited(): boolean {
-    return this.#isClosed || this.#inFlightMax < inFlightMax
+    return this.#isClosed || this.#limit < usualLimit
   }
 
   /**
    * Resolves to whether the notification may be sent. If so, `leave` must be called afterwards.
-   * @param untilMs on the monotonic clock
-   * @param again the receiver has refused this notification before, so it goes ahead of those that wait for the first
-   * time
+   * @param untilMs the deadline of the wait, on the monotonic clock
+   * @param isRetry whether the notification has failed before. It then goes ahead of those that are waiting.
    */
-  async enter(untilMs: number, again: boolean): Promise<boolean> {
+  async enter(untilMs: number, isRetry: boolean): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
-    if (this.#isOver || nowMs >= untilMs || this.#closedUntilMs >= untilMs) return false
-    if (this.#waiting.length === 0 && this.#hasCapacity(nowMs, nowMs)) {
+    if (this.#isStopped || nowMs >= untilMs || this.#closedUntilMs >= untilMs) return false
+
+    if (this.#waiting.length === 0 && this.#hasCapacity(nowMs, { sinceMs: nowMs })) {
       this.#inFlight++
       return true
     }
+
     return new Promise((resolve) => {
-      const timer = this.#clock.after(untilMs - nowMs, () => waiting.decide?.(false))
+      const timer = this.#clock.after(untilMs - nowMs, () => waiting.endWait?.(false))
       const waiting: Waiting = {
         sinceMs: nowMs,
-        decide: (mayEnter) => {
-          waiting.decide = null
+        endWait: (mayEnter) => {
+          waiting.endWait = null
           timer.cancel()
           resolve(mayEnter)
         },
       }
-      if (again) this.#waiting.unshift(waiting)
+      if (isRetry) this.#waiting.unshift(waiting)
       else this.#waiting.push(waiting)
       this.#admit()
     })
@@ -96,32 +98,39 @@ export class Gate {
     assert(this.#inFlight > 0, 'a notification left a gate that it had not entered')
     this.#inFlight--
     if (passed) {
-      this.#passed++
+      this.#acceptedSinceOpening++
       this.#consecutivePauses = 0
-      if (!this.#isClosed && this.#inFlightMax < inFlightMax) this.#inFlightMax++
+      if (!this.#isClosed && this.#limit < usualLimit) this.#limit++
     }
     this.#admit()
   }
 
-  /** The receiver asks for a pause. @param forMs length of the pause; null if the receiver does not say. */
-  close(forMs: number | null): void {
-    const ownMs = doubledWaitMs({ firstMs: closedMsFirst, maxMs: closedMsOwnMax }, this.#consecutivePauses)
-    const untilMs = this.#clock.monotonicMs() + Math.min(closedMsMax, forMs ?? ownMs)
+  /** The receiver asks for a pause. @param pauseMs length of the pause; null if the receiver does not say. */
+  close(pauseMs: number | null): void {
+    const defaultPauseMs = doubledWaitMs(
+      { firstMs: defaultPauseMsFirst, maxMs: defaultPauseMsMax },
+      this.#consecutivePauses,
+    )
+    const untilMs = this.#clock.monotonicMs() + Math.min(pauseMsMax, pauseMs ?? defaultPauseMs)
     this.#closedUntilMs = Math.max(this.#closedUntilMs, untilMs)
-    if (!this.#isClosed && this.#passed === 0) this.#consecutivePauses++
+    if (!this.#isClosed && this.#acceptedSinceOpening === 0) this.#consecutivePauses++
     this.#isClosed = true
   }
 
   /** Whether a notification that has waited since `sinceMs` may enter. Also reopens the gate if its pause is over. */
-  #hasCapacity(nowMs: number, sinceMs: number): boolean {
+  #hasCapacity(nowMs: number, { sinceMs }: Pick<Waiting, 'sinceMs'>): boolean {
     if (this.#isClosed) {
       if (nowMs < this.#closedUntilMs) return false
-      this.#isClosed = false
-      this.#inFlightMax = Math.min(inFlightMax, Math.max(1, 2 * this.#passed))
-      this.#passed = 0
+      this.#reopen()
     }
-    const isSlow = nowMs - sinceMs >= slowAfterMs && this.#inFlightMax === inFlightMax
-    return this.#inFlight < (isSlow ? inFlightMaxSlow : this.#inFlightMax)
+    const isSlow = nowMs - sinceMs >= slowAfterMs && this.#limit === usualLimit
+    return this.#inFlight < (isSlow ? slowLimit : this.#limit)
+  }
+
+  #reopen(): void {
+    this.#isClosed = false
+    this.#limit = Math.min(usualLimit, Math.max(1, 2 * this.#acceptedSinceOpening))
+    this.#acceptedSinceOpening = 0
   }
 
   /** Admits the notifications that may be sent now, and sets a timer for the next one. */
@@ -132,13 +141,14 @@ export class Gate {
     for (;;) {
       const first = this.#waiting[0]
       if (first === undefined) return
-      if (first.decide !== null) {
-        if (!this.#hasCapacity(nowMs, first.sinceMs)) break
+      if (first.endWait !== null) {
+        if (!this.#hasCapacity(nowMs, first)) break
         this.#inFlight++
-        first.decide(true)
+        first.endWait(true)
       }
       this.#waiting.shift()
     }
+
     const nextMs = this.#isClosed ? this.#closedUntilMs : this.#waiting[0]!.sinceMs + slowAfterMs
     // If that time has passed, no timer is needed: the next `leave` admits a notification
     if (nextMs > nowMs) this.#timer = this.#clock.after(nextMs - nowMs, () => this.#admit())

@@ -6,6 +6,8 @@
 // (../muting/acknowledgements.ts). Receivers that were paged must still learn of its end. So the snapshot lists such an
 // alert as `followed`, and `forReceiver` makes its resolution notifiable for these receivers.
 //
+// A flush is one pass of a group through the notification pipeline. An incident is one period in which an alert fires.
+//
 // Source of the order: alertmanager notify/notify.go, PipelineBuilder.
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { silencesOf } from '../muting/acknowledgements.ts'
@@ -74,9 +76,8 @@ export type GroupSnapshot = Readonly<{
 
 /** Hashes of the alerts that nobody is notified of, for the notification log. Sorted, so that lists can be compared. */
 export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigUint64Array {
-  return BigUint64Array.from(
-    [...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash)),
-  ).sort()
+  const alerts = [...inhibited.map(({ alert }) => alert), ...silenced.map(({ alert }) => alert), ...muted]
+  return BigUint64Array.from(alerts, ({ hash }) => hash).sort()
 }
 
 /**
@@ -91,6 +92,7 @@ export function snapshotOf(
   due?: ReadonlyMap<string, Alert>,
 ): GroupSnapshot {
   const alerts = Array.from(group.alerts(), (alert) => due?.get(alert.identity.key) ?? alert).sort(compareAlerts)
+
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
   const muted: AlertIdentity[] = []
@@ -155,8 +157,8 @@ export function snapshotOf(
 export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
   if (snapshot.followed.length === 0) return snapshot
   const hashes = new Set(notified)
-  const known = snapshot.followed.filter(({ identity }) => hashes.has(identity.hash))
-  const { resolved = [], firing = [] } = Object.groupBy(known, (alert) =>
+  const notifiedFollowed = snapshot.followed.filter(({ identity }) => hashes.has(identity.hash))
+  const { resolved = [], firing = [] } = Object.groupBy(notifiedFollowed, (alert) =>
     isResolved(alert, snapshot.atMs) ? 'resolved' : 'firing',
   )
   const acknowledged = snapshot.acknowledged.filter(({ identity }) => hashes.has(identity.hash))
@@ -177,18 +179,17 @@ export function timeMute(
   intervals: TimeIntervals,
   nowMs: number,
 ): Readonly<{ by: readonly string[]; reason: 'active_time_interval' | 'mute_time_interval' }> {
-  if (activeTimeIntervals.length > 0 && intervals.holding(activeTimeIntervals, nowMs).length === 0) {
-    return { by: activeTimeIntervals, reason: 'active_time_interval' }
-  }
-  return { by: intervals.holding(muteTimeIntervals, nowMs), reason: 'mute_time_interval' }
+  const isInactive = activeTimeIntervals.length > 0 && intervals.containing(activeTimeIntervals, nowMs).length === 0
+  if (isInactive) return { by: activeTimeIntervals, reason: 'active_time_interval' }
+  return { by: intervals.containing(muteTimeIntervals, nowMs), reason: 'mute_time_interval' }
 }
 
 /** All intervals that mute a route at a time, of both kinds. */
 export function mutingIntervals(
-  route: Parameters<typeof timeMute>[0],
+  route: Pick<Route, 'activeTimeIntervals' | 'muteTimeIntervals'>,
   intervals: TimeIntervals,
   nowMs: number,
 ): readonly string[] {
   const { by, reason } = timeMute(route, intervals, nowMs)
-  return reason === 'mute_time_interval' ? by : [...by, ...intervals.holding(route.muteTimeIntervals, nowMs)]
+  return reason === 'mute_time_interval' ? by : [...by, ...intervals.containing(route.muteTimeIntervals, nowMs)]
 }

@@ -16,7 +16,7 @@
 // - gate: limits the concurrent requests to a receiver, and closes while the receiver asks for a pause (gate.ts).
 // - followed alert: an acknowledged or silenced alert whose resolution must still be sent (group-snapshot.ts).
 // - held alert: not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
-// - leaving: the pipeline is stopping, so all waits end and no attempt begins (ending.ts).
+// - stopping: after a reload or at shutdown, all waits end and no attempt begins (ending.ts).
 import { assert } from '../../../core/base/assert.ts'
 import { Cancel } from '../../../core/base/cancel.ts'
 import type { Labels } from '../../../core/model/labels.ts'
@@ -39,7 +39,7 @@ import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
-import { rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
+import { rejoiningReason, turnMs, type NotificationResult, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { sendMsMax } from './running-sends.ts'
 
@@ -58,8 +58,8 @@ const shortTurnsPerTurn = 5
 type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
-const unconfirmed = 'not repeated, because no sender or rule confirms that the alerts still fire'
-const failed = 'Notify for alerts failed'
+const unconfirmedReason = 'not repeated, because no sender or rule confirms that the alerts still fire'
+const failedMessage = 'Notify for alerts failed'
 
 /**
  * First wait between attempts. Waits grow, and vary randomly by half.
@@ -68,6 +68,8 @@ const failed = 'Notify for alerts failed'
 const firstRetryMs = 500
 const retryMsMax = 60_000
 const retryGrowth = 1.5
+
+type FailedResult = Extract<SendResult, { kind: 'failed' }>
 
 /** Executes the templates of a route's labels. */
 export type RouteLabels = (group: AlertGroup, alerts: readonly NotifiedAlert[]) => Labels
@@ -106,7 +108,7 @@ export class IntegrationNotifier {
    * Alerts that a failed attempt may have delivered, by `sendKey`. Shared with the notifiers of earlier configurations,
    * whose last requests may still be running.
    */
-  readonly #unsure: Map<string, Unsure>
+  readonly #possiblyDelivered: Map<string, Unsure>
   /**
    * By `sendKey`: the firing alerts of the last notification, if other peers may have lacked them because of a
    * partition. Also shared with the notifiers of earlier configurations.
@@ -117,14 +119,14 @@ export class IntegrationNotifier {
     this.#deps = deps
     this.#routeLabels = routeLabels
     this.#ending = ending
-    this.#unsure = previous === undefined ? new Map<string, Unsure>() : previous.#unsure
+    this.#possiblyDelivered = previous === undefined ? new Map<string, Unsure>() : previous.#possiblyDelivered
     this.#unshared = previous === undefined ? new Map<string, ReadonlySet<bigint>>() : previous.#unshared
   }
 
   /** Releases the state of a group that has become empty. */
   forget(group: AlertGroup, receiver: Receiver): void {
     const key = sendKey(group, nameOf(group, receiver))
-    this.#unsure.delete(key)
+    this.#possiblyDelivered.delete(key)
     this.#unshared.delete(key)
   }
 
@@ -145,7 +147,13 @@ export class IntegrationNotifier {
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
-    const progress = {
+    const round: Round = {
+      group,
+      receiver,
+      name,
+      gate,
+      endMs,
+      snapshot: second,
       startedMs: null,
       waitsUntilMs: new Map<string, number>(),
       attempts: 0,
@@ -153,7 +161,6 @@ export class IntegrationNotifier {
       retryMs: firstRetryMs,
       problem: tooLate,
     }
-    const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
 
     let latest = second
     let hasWaitedForTurn = first !== second
@@ -166,15 +173,16 @@ export class IntegrationNotifier {
           if (admission === 'inside') gate.leave({ passed: false })
           admission = 'outside'
           await this.#waitForHive(round)
-          if (this.#ending.isLeaving) return 'failed'
+          if (this.#ending.isStopping) return 'failed'
           // The round begins anew, because the other peers have notified without this one's alerts
-          first = latest = snapshotAgain()
+          latest = snapshotAgain()
+          first = latest
           hasWaitedForTurn = false
         }
 
-        if (admission === 'outside' && this.#untilPeersEndMs(round, 0) > 0) {
+        if (admission === 'outside' && this.#untilPeersEndMs(round) > 0) {
           await this.#waitForPeers(round)
-          if (this.#ending.isLeaving) return 'failed'
+          if (this.#ending.isStopping) return 'failed'
           latest = snapshotAgain()
         }
 
@@ -182,7 +190,7 @@ export class IntegrationNotifier {
         // `hold`: only a repeat of held alerts is due. `end`: nothing is due, or it is left to the next flush.
         if (decision.kind === 'hold' || decision.kind === 'end') {
           const outcome = this.#endWithoutSending(round, decision)
-          if (outcome === 'settled') await this.#keepInLog(group, entry, round.snapshot.followed.length > 0)
+          if (outcome === 'settled') await this.#extendLogEntry(round, entry)
           return outcome
         }
 
@@ -195,29 +203,32 @@ export class IntegrationNotifier {
         // All alerts are resolved, and the receiver wants no resolutions: only the log is updated
         if (decision.kind === 'record') {
           await this.#recordInLog(group, name, snapshot, data)
-          this.#noteDecision(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
+          this.#noteDecision(round, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
 
         // A refusal by the gate is a failure only now that a new decision has found the notification still due
         if (admission === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
-          this.#noteDecision(group, name, snapshot, 'failed', round.problem.message)
-          this.#recordIncidents(round, 'failed', '', round.problem.message)
-          return this.#giveUp(round, failed)
+          this.#noteFailure(round, round.problem.message)
+          return this.#giveUp(round, failedMessage)
         }
         if (admission === 'outside') {
           const sinceMs = clock.monotonicMs()
-          admission = (await gate.enter(round.endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
+          const isRetry = attempts > 0
+          const isAdmitted = await gate.enter(round.endMs - attemptMsMin, isRetry)
+          admission = isAdmitted ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
           if (waitedMs >= staleMs) latest = snapshotAgain()
           // The notification log may have changed during the wait, so decide again
           if (waitedMs > 0 || admission === 'refused') continue
         }
 
-        const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
+        const result = await this.#attempt(round, this.#buildNotification(round, reason, data, entry))
         admission = 'outside' // `#attempt` has left the gate
-        if (result.kind === 'failed' && result.unsure !== true && this.#hasRejoined(round)) continue
+        // If the attempt has certainly failed during a partition, the round begins anew with the hive's state
+        const hasCertainlyFailed = result.kind === 'failed' && result.unsure !== true
+        if (hasCertainlyFailed && this.#hasRejoined(round)) continue
 
         const outcome =
           result.kind === 'sent'
@@ -244,12 +255,12 @@ export class IntegrationNotifier {
     const { group, receiver, name, attempts } = round
     const entry = log.lookUp(group.key, name)
     if (entry !== null) this.#noteLoggedDelivery(receiver, entry)
-    const unsure = this.#unsure.get(sendKey(group, name))
-    const known = notifiedHashes(entry, unsure)
-    round.snapshot = forReceiver(latest, known)
+    const unsure = this.#possiblyDelivered.get(sendKey(group, name))
+    const believedFiring = notifiedHashes(entry, unsure)
+    round.snapshot = forReceiver(latest, believedFiring)
 
     const decision = decide({
-      first: forReceiver(first, known),
+      first: forReceiver(first, believedFiring),
       snapshot: round.snapshot,
       entry,
       unsure,
@@ -268,27 +279,29 @@ export class IntegrationNotifier {
   #noteLoggedDelivery(receiver: Receiver, { firing, resolved, sentMonotonicMs }: LoggedNotification): void {
     const { clock, deliveries } = this.#deps
     // Without `send_resolved`, a resolution is logged although nothing was sent
-    if (firing.length === 0 && (resolved.length === 0 || !receiver.sendResolved)) return
-    deliveries.sentByPeer(receiver, clock.nowMs() - (clock.monotonicMs() - sentMonotonicMs))
+    const hasSentResolution = resolved.length > 0 && receiver.sendResolved
+    if (firing.length === 0 && !hasSentResolution) return
+    const nowMs = clock.nowMs()
+    const ageMs = clock.monotonicMs() - sentMonotonicMs
+    deliveries.sentByPeer(receiver, nowMs - ageMs)
   }
 
   /** Handles a decision to send nothing, and returns the outcome of the round. */
-  #endWithoutSending(
-    { group, name, gate, snapshot }: Round,
-    decision: Extract<Decision, { kind: 'hold' | 'end' }>,
-  ): Outcome {
+  #endWithoutSending(round: Round, decision: Extract<Decision, { kind: 'hold' | 'end' }>): Outcome {
+    const { group, name, gate, snapshot } = round
     if (decision.kind === 'hold') {
-      this.#noteDecision(group, name, snapshot, 'held', unconfirmed)
+      this.#noteDecision(round, 'held', unconfirmedReason)
       return 'settled'
     }
 
-    // A followed alert that a failed attempt may have delivered still needs its resolution, so `#unsure` is then kept
-    if (decision.outcome === 'settled' && snapshot.followed.length === 0) this.#unsure.delete(sendKey(group, name))
+    // A followed alert that a failed attempt may have delivered still needs its resolution, so its record is then kept
+    if (decision.outcome === 'settled' && snapshot.followed.length === 0)
+      this.#possiblyDelivered.delete(sendKey(group, name))
 
     // Another peer has just notified (`byOther`) this rate-limited receiver, and is sending as fast as allowed. This
     // peer pauses for a turn, because the receiver would sometimes get duplicates if both sent.
     if (decision.byOther && gate.isLimited && this.#deps.peer.position() > 0) gate.close(turnMs(this.#deps))
-    if (snapshot.notifiable.length > 0) this.#noteDecision(group, name, snapshot, 'deduplicated', decision.why)
+    if (snapshot.notifiable.length > 0) this.#noteDecision(round, 'deduplicated', decision.why)
     return decision.outcome
   }
 
@@ -296,14 +309,15 @@ export class IntegrationNotifier {
    * The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has
    * passed.
    */
-  #untilPeersEndMs({ group, name, waitsUntilMs }: Round, extraMs: number): number {
+  #untilPeersEndMs({ group, name, waitsUntilMs }: Round, extraMs = 0): number {
     const { clock, sends } = this.#deps
     const nowMs = clock.monotonicMs()
     let endMs = -Infinity
     for (const [peer, leaseEndMs] of sends?.leasesOf(sendKey(group, name)) ?? []) {
       // A peer is awaited until its lease ends, but at most for `sendMsMax`, because its request may hang
       if (leaseEndMs > nowMs && !waitsUntilMs.has(peer)) waitsUntilMs.set(peer, nowMs + sendMsMax)
-      endMs = Math.max(endMs, Math.min(leaseEndMs, waitsUntilMs.get(peer) ?? -Infinity))
+      const waitEndMs = waitsUntilMs.get(peer)
+      if (waitEndMs !== undefined) endMs = Math.max(endMs, Math.min(leaseEndMs, waitEndMs))
     }
     return endMs + extraMs - nowMs
   }
@@ -316,10 +330,13 @@ export class IntegrationNotifier {
     const { clock, peer } = this.#deps
     const sinceMs = clock.monotonicMs()
     const extraMs = turnMs(this.#deps) / shortTurnsPerTurn
-    this.#noteDecision(round.group, round.name, round.snapshot, 'waiting', 'another peer is still sending')
-    for (let waitMs; (waitMs = this.#untilPeersEndMs(round, extraMs)) > 0 && !this.#ending.isLeaving;)
+    this.#noteDecision(round, 'waiting', 'another peer is still sending')
+    let waitMs = this.#untilPeersEndMs(round, extraMs)
+    while (waitMs > 0 && !this.#ending.isStopping) {
       await this.#ending.sleep(Math.ceil(waitMs))
-    await this.#ending.orLeaving(peer.settled)
+      waitMs = this.#untilPeersEndMs(round, extraMs)
+    }
+    await this.#ending.waitUnlessStopped(peer.settled)
     round.endMs += clock.monotonicMs() - sinceMs
   }
 
@@ -333,8 +350,8 @@ export class IntegrationNotifier {
   async #waitForHive(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
     round.rejoinedMs = peer.rejoinedMs
-    if (peer.isRejoining === true) this.#noteDecision(round.group, round.name, round.snapshot, 'held', rejoiningReason)
-    await this.#ending.orLeaving(peer.settled)
+    if (peer.isRejoining === true) this.#noteDecision(round, 'held', rejoiningReason)
+    await this.#ending.waitUnlessStopped(peer.settled)
     round.endMs = Math.max(round.endMs, clock.monotonicMs() + flushMsMin)
   }
 
@@ -345,6 +362,7 @@ export class IntegrationNotifier {
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
+
     // The delivery log tells users whether an integration is failing
     const delivery = this.#deps.deliveries.begin(receiver)
     const request = this.#send(receiver, notification, endMs)
@@ -353,66 +371,73 @@ export class IntegrationNotifier {
     // `announce` holds a lease for as long as the request runs. `sends` is absent without peers.
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
+
     if (result.kind === 'sent') delivery.succeeded()
     else if (!this.#wasInterrupted(round, result)) delivery.failed(result.message)
-    metrics.requested(receiver, name.groupName, (clock.monotonicMs() - startedMs) / 1000, result.kind === 'failed')
+    const seconds = (clock.monotonicMs() - startedMs) / 1000
+    metrics.requested(receiver, name.groupName, seconds, result.kind === 'failed')
+
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
     gate.leave({ passed: result.kind === 'sent' })
     return result
   }
 
   /** Whether a reload, a stop or a partition has made an attempt fail, which says nothing about the receiver. */
-  #wasInterrupted(round: Round, result: Extract<SendResult, { kind: 'failed' }>): boolean {
-    return (this.#ending.isLeaving && result.retry) || this.#hasRejoined(round)
+  #wasInterrupted(round: Round, result: FailedResult): boolean {
+    return (this.#ending.isStopping && result.retry) || this.#hasRejoined(round)
   }
 
   /** Waits before the next attempt if there is time for one. */
-  async #afterFailure(round: Round, result: Extract<SendResult, { kind: 'failed' }>): Promise<Outcome | 'again'> {
+  async #afterFailure(round: Round, result: FailedResult): Promise<Outcome | 'again'> {
     const { clock, random, logger } = this.#deps
     const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
-    this.#noteDecision(group, name, snapshot, 'failed', result.message)
-    this.#recordIncidents(round, 'failed', '', result.message)
+    this.#noteFailure(round, result.message)
     if (result.unsure === true && receiver.sendResolved) this.#markUnsure(group, name, snapshot)
 
     const isSameError = result.message === round.problem.message
     round.problem = result
-    if (!result.retry) return this.#giveUp(round, `${failed}: another attempt would not help`)
+    if (!result.retry) return this.#giveUp(round, `${failedMessage}: another attempt would not help`)
 
     // if the receiver has asked for a pause, the gate delays all groups instead
     const isLimited = asksForPause(result)
     const waitMs = isLimited ? 0 : retryMs * (0.5 + random.next())
-    if (this.#ending.isLeaving || clock.monotonicMs() + waitMs + attemptMsMin >= endMs)
-      return this.#giveUp(round, failed)
+    if (this.#ending.isStopping) return this.#giveUp(round, failedMessage)
+    const nextAttemptMs = clock.monotonicMs() + waitMs
+    if (nextAttemptMs + attemptMsMin >= endMs) return this.#giveUp(round, failedMessage)
+
     if (!isSameError) {
-      const logFields = { receiver: labelOf(name), aggrGroup: group.key, attempts, err: result.message }
+      const logFields = { receiver: printReceiver(name), aggrGroup: group.key, attempts, err: result.message }
       logger.warn(logFields, 'Notify attempt failed, will retry later')
     }
     if (isLimited) return 'again'
 
     round.retryMs = Math.min(retryMs * retryGrowth, retryMsMax)
     await this.#ending.sleep(waitMs)
-    return this.#ending.isLeaving ? this.#giveUp(round, failed) : 'again'
+    return this.#ending.isStopping ? this.#giveUp(round, failedMessage) : 'again'
   }
 
   #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
     const { deliveries, metrics, logger } = this.#deps
-    if (!this.#ending.isLeaving) deliveries.gaveUp(receiver)
-    metrics.failed(receiver, name.groupName, this.#ending.isLeaving ? 'contextCanceled' : problem.reason)
-    logger.error({ receiver: labelOf(name), aggrGroup: group.key, attempts, err: problem.message }, why)
+    if (!this.#ending.isStopping) deliveries.gaveUp(receiver)
+    metrics.failed(receiver, name.groupName, this.#ending.isStopping ? 'contextCanceled' : problem.reason)
+    logger.error({ receiver: printReceiver(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'
+  }
+
+  #noteFailure(round: Round, error: string): void {
+    this.#noteDecision(round, 'failed', error)
+    this.#recordIncidents(round, { outcome: 'failed', reason: '', error })
   }
 
   /** Adds the result of an attempt to the timelines of the alerts' incidents. */
   #recordIncidents(
-    round: Pick<Round, 'group' | 'receiver' | 'name' | 'snapshot'>,
-    outcome: 'sent' | 'failed',
-    reason: string,
-    error: string,
+    round: Round,
+    { outcome, reason, error }: Pick<NotificationResult, 'outcome' | 'reason' | 'error'>,
   ): void {
     const { clock, incidents } = this.#deps
     const { group, receiver, name, snapshot } = round
     if (incidents === undefined) return
-    const alerts = alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs))
+    const alerts = alertsWantedBy(receiver, snapshot)
     const integration = `${name.integration}[${name.index}]`
     const result = {
       atMs: clock.nowMs(),
@@ -427,34 +452,25 @@ export class IntegrationNotifier {
   }
 
   /** Records why alerts were or were not sent, so that users can look it up. */
-  #noteDecision(
-    group: AlertGroup,
-    name: NotifiedReceiver,
-    snapshot: GroupSnapshot,
-    kind: DecisionKind,
-    why: string,
-  ): void {
+  #noteDecision({ group, name, snapshot }: Round, kind: DecisionKind, why: string): void {
     const { clock, decisions } = this.#deps
     const alerts = snapshot.notifiable.map(({ identity }) => identity)
-    decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
+    decisions.note(group.key, kind, clock.nowMs(), alerts, why, printReceiver(name))
   }
 
   /**
    * Extends the life of a log entry that has firing alerts and would expire before the next flush. Usually a repeat
    * renews the entry, but not if its alerts are held or the clock has stepped ahead. Without the entry, the alerts
    * would be notified as new, or their resolution would be lost.
-   * @param hasFollowedAlerts these are never repeated, so their entry gets the log's retention as a margin, to outlast
-   * a muted weekend or a downtime.
    */
-  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null, hasFollowedAlerts: boolean): Promise<void> {
+  async #extendLogEntry({ group: { route }, snapshot }: Round, entry: LoggedNotification | null): Promise<void> {
     const { clock, log } = this.#deps
-    const marginMs = hasFollowedAlerts ? log.retentionMs : 0
-    if (
-      entry === null ||
-      entry.firing.length === 0 ||
-      entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route) + marginMs
-    )
-      return
+    if (entry === null || entry.firing.length === 0) return
+
+    // Followed alerts are never repeated, so their entry gets a margin, to outlast a muted weekend or a downtime
+    const marginMs = snapshot.followed.length > 0 ? log.retentionMs : 0
+    const remainingMs = entry.expiresAtMs - clock.nowMs()
+    if (remainingMs >= nextFlushMsMax(route) + marginMs) return
     await log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
@@ -483,35 +499,32 @@ export class IntegrationNotifier {
 
   /** @param fallback why the receiver got plain text instead of the configured message, if it did. */
   async #afterSuccess(
-    { group, receiver, name, snapshot, attempts }: Round,
+    round: Round,
     reason: NotificationReason,
     data: ReceiverData,
     fallback?: Fallback,
   ): Promise<Outcome> {
     const { events, logger, metrics, peer } = this.#deps
-    const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
+    const { group, receiver, name, snapshot, attempts } = round
     const key = sendKey(group, name)
-    this.#unsure.delete(key)
+    this.#possiblyDelivered.delete(key)
     // On either side of a partition, the other side's log entry may later replace this one
     if (snapshot.hasUnsharedAlerts || peer.hasAllNodes === false)
       this.#unshared.set(key, new Set(hashesOf(snapshot).firing))
     else this.#unshared.delete(key)
-    this.#recordIncidents({ group, receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
+
+    this.#recordIncidents(round, { outcome: 'sent', reason, error: fallback?.message ?? '' })
     await this.#recordInLog(group, name, snapshot, data)
-    this.#noteDecision(
-      group,
-      name,
-      snapshot,
-      'sent',
-      fallback === undefined ? reason : afterFallback(reason, fallback.message),
-    )
+    this.#noteDecision(round, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
+
+    const mutedAlerts = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     events?.record(
       notified({
         group,
         groupId: events.idOf(group),
-        alerts: alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs)),
-        quiet: [...group.alerts()].filter(({ identity }) => quiet.has(identity)),
+        alerts: alertsWantedBy(receiver, snapshot),
+        muted: [...group.alerts()].filter(({ identity }) => mutedAlerts.has(identity)),
         reason,
         integration: name.integration,
         index: name.index,
@@ -519,7 +532,7 @@ export class IntegrationNotifier {
       }),
     )
     logger.debug(
-      { receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
+      { receiver: printReceiver(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
       'Notify success',
     )
     return 'settled'
@@ -529,15 +542,15 @@ export class IntegrationNotifier {
   #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
     const { firing, resolved } = hashesOf(snapshot)
     const key = sendKey(group, name)
-    const before = this.#unsure.get(key)
-    this.#unsure.set(key, {
+    const before = this.#possiblyDelivered.get(key)
+    this.#possiblyDelivered.set(key, {
       firing: new Set([...(before?.firing ?? []), ...firing]),
       resolved: new Set([...(before?.resolved ?? []), ...resolved]),
       monotonicMs: Math.floor(this.#deps.clock.monotonicMs()),
     })
   }
 
-  #notification(
+  #buildNotification(
     { group, receiver, snapshot }: Round,
     reason: NotificationReason,
     data: ReceiverData,
@@ -565,23 +578,26 @@ export class IntegrationNotifier {
   /** Makes one attempt, which is aborted at `endMs` or at shutdown. */
   async #send(receiver: Receiver, notification: Notification, endMs: number): Promise<SendResult> {
     const { clock } = this.#deps
-    if (this.#ending.isLeaving)
+    if (this.#ending.isStopping)
       return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
     const cancellation = new Cancel()
     const end = (): void => cancellation.cancel()
     const timer = clock.after(endMs - clock.monotonicMs(), end)
-    this.#ending.whenCut.addEventListener('abort', end)
+    this.#ending.abortSignal.addEventListener('abort', end)
     try {
       return await receiver.send(notification, cancellation)
     } finally {
       timer.cancel()
-      this.#ending.whenCut.removeEventListener('abort', end)
+      this.#ending.abortSignal.removeEventListener('abort', end)
     }
   }
 
   #gateOf(receiver: Receiver): Gate {
     let gate = this.#gates.get(receiver)
-    if (gate === undefined) this.#gates.set(receiver, (gate = new Gate(this.#deps.clock, this.#ending.whenLeft)))
+    if (gate === undefined) {
+      gate = new Gate(this.#deps.clock, this.#ending.stopSignal)
+      this.#gates.set(receiver, gate)
+    }
     return gate
   }
 }
@@ -595,7 +611,11 @@ function alertsToSend({ notifiable, acknowledged, atMs }: GroupSnapshot): readon
   return [...notifiable, ...acknowledged].sort(compareAlerts)
 }
 
-function asksForPause({ retry, waitMs, reason }: Extract<SendResult, { kind: 'failed' }>): boolean {
+function alertsWantedBy({ sendResolved }: Receiver, snapshot: GroupSnapshot): Alert[] {
+  return alertsToSend(snapshot).filter((alert) => sendResolved || !isResolved(alert, snapshot.atMs))
+}
+
+function asksForPause({ retry, waitMs, reason }: FailedResult): boolean {
   return retry && (waitMs !== undefined || reason === 'rateLimited')
 }
 
@@ -607,13 +627,13 @@ export function nameOf({ route }: AlertGroup, { integration, index }: Receiver):
 }
 
 /** `team-a/webhook[0]` */
-function labelOf({ groupName, integration, index }: NotifiedReceiver): string {
+function printReceiver({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
 
 /** Identifies the notifications of one group to one integration. */
 function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
-  return `${labelOf(name)} ${key}`
+  return `${printReceiver(name)} ${key}`
 }
 
 export function notifiedAlert(alert: Alert, atMs: number): NotifiedAlert {

@@ -34,14 +34,16 @@ export class OwnFailures {
    * @param before the shared record before this attempt. If it has a failure before this node's first, a peer failed.
    */
   noteFailure(key: string, atMs: number, before: DeliveryRecord): void {
-    // A known failure keeps its `sinceMs` and `hasPeerFailed`, and only `atMs` advances
-    this.#failures.set(key, { sinceMs: atMs, hasPeerFailed: before.failure !== null, ...this.#failures.get(key), atMs })
+    const firstFailure = { sinceMs: atMs, hasPeerFailed: before.failure !== null }
+    // A failure that continues keeps its `sinceMs` and `hasPeerFailed`, and only `atMs` advances
+    this.#failures.set(key, { ...firstFailure, ...this.#failures.get(key), atMs })
     this.#onChange()
   }
 
   /**
-   * If another node has failed too and then succeeds, the receiver itself was down, and the failure ends. The success
-   * of a node that has not failed is no such evidence: the receiver may accept only that node.
+   * Takes note of a record from another node. If that node has failed too and then succeeds, the receiver itself was
+   * down, and this node's failure ends. The success of a node that has not failed is no such evidence: the receiver may
+   * accept only that node.
    * A record's `recoveredMs` is when a node last succeeded after its own attempt had failed.
    */
   notePeerRecord(key: string, { failure, success }: DeliveryRecord): void {
@@ -52,7 +54,11 @@ export class OwnFailures {
     if (failure !== null && failure.atMs > own.atMs) {
       this.#failures.set(key, { ...own, hasPeerFailed: true })
       this.#onChange()
-    } else if (own.hasPeerFailed && (success?.recoveredMs ?? -Infinity) > own.sinceMs) this.end(key)
+      return
+    }
+
+    const recoveredMs = success?.recoveredMs ?? -Infinity
+    if (own.hasPeerFailed && recoveredMs > own.sinceMs) this.end(key)
   }
 
   end(key: string): void {

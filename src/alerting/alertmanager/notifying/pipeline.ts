@@ -40,10 +40,13 @@ const confirmationPollMs = 1_000
 /** `followed` alerts count too: they are acknowledged or silenced, but their resolution is sent. */
 const mayNotify = ({ notifiable, followed }: GroupSnapshot): boolean => notifiable.length > 0 || followed.length > 0
 
+const alertsOf = (entries: readonly Readonly<{ alert: AlertIdentity }>[]): AlertIdentity[] =>
+  entries.map(({ alert }) => alert)
+
 export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
-  /** Interrupts waits when the pipeline stops; `isLeaving` is true from then on. */
+  /** Interrupts waits when the pipeline stops; `isStopping` is true from then on. */
   readonly #ending: Ending
   readonly #notifier: IntegrationNotifier
   /** Finds when time intervals stop muting a route. */
@@ -54,23 +57,24 @@ export class Pipeline {
     this.#deps = deps
     this.#options = options
     this.#ending = new Ending(deps.clock)
-    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending, previous && previous.#notifier)
+    const previousNotifier = previous && previous.#notifier
+    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending, previousNotifier)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
   /** Ends waits and retries. Flushes under way end soon, at the latest with the receivers' responses. */
   leave(): void {
-    this.#ending.leave()
+    this.#ending.stop()
   }
   /** Also aborts running requests. */
   cut(): void {
-    this.#ending.cut()
+    this.#ending.abort()
   }
 
   /**
-   * A group uses its legacy key while the notification log has firing alerts under it. Receivers identify an incident
-   * by the group's key, so it must be resolved under the key that opened it.
-   * The legacy key is the key in the format of release 0.3 and earlier; null if that is the same as today's.
+   * Chooses between the group's key and its legacy key, which has the format of release 0.3 and earlier, and is null if
+   * both are the same. The legacy key stays in use while the notification log has firing alerts under it: receivers
+   * identify an incident by the key, so it must be resolved under the key that opened it.
    */
   chooseKey(group: AlertGroup): void {
     const { legacyKey } = group
@@ -82,12 +86,12 @@ export class Pipeline {
    * log has no entry, or the group was resolved since.
    */
   lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
-    let last: number | null = null
+    let latestMs: number | null = null
     for (const receiver of this.#receiversOf(group)) {
       const entry = this.#deps.log.lookUp(key, nameOf(group, receiver))
-      if (entry !== null && entry.firing.length > 0) last = Math.max(last ?? -Infinity, entry.sentMonotonicMs)
+      if (entry !== null && entry.firing.length > 0) latestMs = Math.max(latestMs ?? -Infinity, entry.sentMonotonicMs)
     }
-    return last
+    return latestMs
   }
 
   /**
@@ -118,6 +122,7 @@ export class Pipeline {
   async #flush(group: AlertGroup): Promise<void> {
     const { clock, peer, decisions, events } = this.#deps
     group.flushes++
+
     // During a partition, `due` holds the alerts that were about to be sent. They count as firing for the whole flush,
     // because the other peers may never see them.
     let due: DueAlerts | undefined
@@ -127,18 +132,18 @@ export class Pipeline {
       const identities = Array.from(group.alerts(), ({ identity }) => identity)
       decisions.note(group.key, 'held', clock.nowMs(), identities, rejoiningReason)
     }
-    await this.#ending.orLeaving(peer.settled)
-    if (this.#ending.isLeaving) return
+    await this.#ending.waitUnlessStopped(peer.settled)
+    if (this.#ending.isStopping) return
     this.chooseKey(group)
 
     while (this.#awaitsRules(group)) {
       await this.#ending.sleep(confirmationPollMs)
-      await this.#ending.orLeaving(peer.settled)
-      if (this.#ending.isLeaving) return
+      await this.#ending.waitUnlessStopped(peer.settled)
+      if (this.#ending.isStopping) return
     }
 
     if (peer.isCutOff === true) due ??= this.#dueAlerts(group)
-    const first = this.#snapshot(group, due)
+    const first = this.#takeSnapshot(group, due)
     // A partition may also begin during the flush
     due ??= new DueAlerts(group, peer, first)
     this.#reportSuppressed(first)
@@ -147,49 +152,42 @@ export class Pipeline {
     let second = first
     if (mayNotify(first) && peer.position() > 0) {
       const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)
-      decisions.note(
-        group.key,
-        'waiting',
-        first.atMs,
-        identities,
-        `peer ${peer.position() + 1} of ${peer.members().length}`,
-      )
+      const why = `peer ${peer.position() + 1} of ${peer.members().length}`
+      decisions.note(group.key, 'waiting', first.atMs, identities, why)
       await this.#waitForTurn()
-      await this.#ending.orLeaving(peer.settled)
-      if (this.#ending.isLeaving) return
-      const { key } = group
+      await this.#ending.waitUnlessStopped(peer.settled)
+      if (this.#ending.isStopping) return
+
+      const keyBefore = group.key
       this.chooseKey(group)
       // A changed key means that another peer has notified meanwhile. The log does not show that under the new key,
       // so continuing could send a duplicate.
-      if (group.key !== key) return
-      second = this.#snapshot(group, due)
+      if (group.key !== keyBefore) return
+      second = this.#takeSnapshot(group, due)
     }
 
     const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
-    const snapshotAgain = (): GroupSnapshot => this.#snapshot(group, due)
-    const outcomes = hasNothingToSend
-      ? []
-      : await Promise.all(
-          this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)),
-        )
+    const snapshotAgain = (): GroupSnapshot => this.#takeSnapshot(group, due)
+    const notify = (receiver: Receiver) => this.#notifier.notify(group, receiver, first, second, snapshotAgain)
+    const outcomes = hasNothingToSend ? [] : await Promise.all(this.#receiversOf(group).map(notify))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
-      await this.#noteMuted(group, mutedHashes(second))
+      await this.#logMutedAlerts(group, mutedHashes(second))
 
     // Only what all receivers have handled may be cleaned up. That is the first snapshot if notifying was skipped, or
     // if a receiver has left the later changes to the next flush (the outcome `earlier`).
-    const { resolved: handledResolved, endedAcknowledgements } =
-      hasNothingToSend || outcomes.includes('earlier') ? first : second
+    const handled = hasNothingToSend || outcomes.includes('earlier') ? first : second
+    const { endedAcknowledgements } = handled
     if (endedAcknowledgements.length > 0)
       await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     // After a failure, resolved alerts stay in the group, so that the next flush sends them
     if (outcomes.includes('failed')) return
 
     // `has` is false for an alert that was updated since the snapshot. It may fire again, so it stays in the group.
-    const gone = handledResolved.filter((alert) => group.has(alert))
-    if (gone.length > 0) await this.#removeFromLog(group, gone)
-    group.forget(gone)
+    const removed = handled.resolved.filter((alert) => group.has(alert))
+    if (removed.length > 0) await this.#removeFromLog(group, removed)
+    group.forget(removed)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
-    for (const alert of gone) events?.record(alertResolved(group, alert, second.atMs))
+    for (const alert of removed) events?.record(alertResolved(group, alert, second.atMs))
   }
 
   /**
@@ -207,18 +205,13 @@ export class Pipeline {
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
-    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options).map(
-      ({ identity }) => identity,
-    )
-    if (awaited.length > 0)
-      decisions.note(
-        group.key,
-        'held',
-        snapshot.atMs,
-        awaited,
-        'muted before the downtime, and not yet confirmed by its rule',
-      )
-    return awaited.length > 0
+    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options)
+    if (awaited.length === 0) return false
+
+    const identities = awaited.map(({ identity }) => identity)
+    const why = 'muted before the downtime, and not yet confirmed by its rule'
+    decisions.note(group.key, 'held', snapshot.atMs, identities, why)
+    return true
   }
 
   /**
@@ -239,11 +232,11 @@ export class Pipeline {
    */
   async #removeFromLog(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
     const { log } = this.#deps
-    const gone = new Set(resolved.map(({ identity }) => identity.hash))
+    const removed = new Set(resolved.map(({ identity }) => identity.hash))
     for (const receiver of this.#receiversOf(group)) {
       const entry = log.lookUp(group.key, nameOf(group, receiver))
-      if (entry === null || !entry.firing.some((hash) => gone.has(hash))) continue
-      const firing = entry.firing.filter((hash) => !gone.has(hash))
+      if (entry === null || !entry.firing.some((hash) => removed.has(hash))) continue
+      const firing = entry.firing.filter((hash) => !removed.has(hash))
       await log.amend({ ...entry, firing }, logKeepMs(group.route, log.retentionMs))
     }
   }
@@ -252,12 +245,14 @@ export class Pipeline {
    * With the option `mutedInLog`, log entries also list muted alerts. This updates that list for a group that sends
    * nothing. The firing and resolved alerts of an entry are kept, because they are what the receiver knows.
    */
-  async #noteMuted(group: AlertGroup, muted: BigUint64Array): Promise<void> {
+  async #logMutedAlerts(group: AlertGroup, muted: BigUint64Array): Promise<void> {
     const { log } = this.#deps
     for (const receiver of this.#receiversOf(group)) {
       const name = nameOf(group, receiver)
       const entry = log.lookUp(group.key, name)
-      if (String(entry?.muted ?? '') === String(muted)) continue
+      // Both lists are sorted, so they are equal if their texts are
+      const isUnchanged = String(entry?.muted ?? '') === String(muted)
+      if (isUnchanged) continue
       const emptyEntry = {
         groupKey: group.key,
         receiver: name,
@@ -279,45 +274,30 @@ export class Pipeline {
   }
 
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
-  #snapshot(group: AlertGroup, due: DueAlerts | undefined): GroupSnapshot {
+  #takeSnapshot(group: AlertGroup, due: DueAlerts | undefined): GroupSnapshot {
     const { clock, decisions } = this.#deps
     const nowMs = clock.nowMs()
     const snapshot = snapshotOf(group, this.#options, nowMs, clock.monotonicMs(), due?.at(nowMs))
-    const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
-      for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
-        decisions.note(
-          group.key,
-          kind,
-          snapshot.atMs,
-          same.map(([alert]) => alert),
-          why,
-        )
-      }
-    }
-    noteEach(
-      'inhibited',
-      snapshot.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint]),
-    )
-    noteEach(
-      'silenced',
-      snapshot.silenced.map(({ alert, by }) => [alert, by.join(', ')]),
-    )
+
+    // There is one decision for each inhibiting alert, and one for each combination of silences
+    const byInhibitingAlert = Map.groupBy(snapshot.inhibited, ({ by }) => by.source.fingerprint)
+    for (const [fingerprint, inhibited] of byInhibitingAlert)
+      decisions.note(group.key, 'inhibited', snapshot.atMs, alertsOf(inhibited), fingerprint)
+    const bySilences = Map.groupBy(snapshot.silenced, ({ by }) => by.join(', '))
+    for (const [silenceIds, silenced] of bySilences)
+      decisions.note(group.key, 'silenced', snapshot.atMs, alertsOf(silenced), silenceIds)
     if (snapshot.muted.length > 0)
       decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
 
-    const quiet = [
-      ...snapshot.inhibited.map(({ alert }) => alert),
-      ...snapshot.silenced.map(({ alert }) => alert),
-      ...snapshot.muted,
-    ]
+    const suppressed = [...alertsOf(snapshot.inhibited), ...alertsOf(snapshot.silenced), ...snapshot.muted]
     // The group keeps this for the metrics, and for `untilUnmutedMs`
-    group.processed(new Set(quiet), snapshot.mutedBy)
+    group.processed(new Set(suppressed), snapshot.mutedBy)
     return snapshot
   }
 
   /**
-   * Records events and metrics for the suppressed alerts. It is no part of `#snapshot`, so that a flush counts them
-   * only once.
+   * Records events and metrics for the suppressed alerts. It is no part of `#takeSnapshot`, so that a flush counts
+   * them only once.
    */
   #reportSuppressed(snapshot: GroupSnapshot): void {
     const { events, metrics } = this.#deps

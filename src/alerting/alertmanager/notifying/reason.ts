@@ -23,10 +23,9 @@ const lateMsMax = 600_000
  * retention; but at least until the first flush after the repeat interval, or the end of the alerts would not be sent.
  */
 export function logKeepMs(route: Intervals, retentionMs: number): number {
-  return Math.max(
-    repeatMs(route, retentionMs) + nextFlushMsMax(route),
-    Math.min(2 * route.repeatIntervalMs, retentionMs),
-  )
+  const untilRepeatFlushMs = repeatMs(route, retentionMs) + nextFlushMsMax(route)
+  const alertmanagerKeepMs = Math.min(2 * route.repeatIntervalMs, retentionMs)
+  return Math.max(untilRepeatFlushMs, alertmanagerKeepMs)
 }
 
 /** The time within which a group is certainly flushed again. */
@@ -51,42 +50,44 @@ export function reasonToNotify(
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
 
-  const open = openHashes(last)
-  if (!isSubset(firing, open)) return open.length === 0 ? 'first notification' : 'new alerts added'
+  const alreadyPaged = openHashes(last)
+  if (!isSubset(firing, alreadyPaged)) return alreadyPaged.length === 0 ? 'first notification' : 'new alerts added'
 
   // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another
   // notification, whose entry no longer shows that end.
   const hasNewlyResolved = intersects(resolved, last.firing)
-  // also for receivers without `send_resolved`: the log must no longer list the alerts as firing,
+  // This also applies to receivers without `send_resolved`: the log must no longer list the alerts as firing,
   // or there would be no notification when they fire again
   if (firing.length === 0) return hasNewlyResolved ? 'all alerts resolved' : 'none'
   if (options.sendResolved && hasNewlyResolved) return 'some alerts resolved'
-  return last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
+
+  const isRepeatDue = last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs
+  return isRepeatDue ? 'repeat interval elapsed' : 'none'
 }
 
 /**
- * The alerts that need no further page. With --silences.send-resolved, an entry lists a silenced alert that its
- * notification has left out as both firing and resolved: the receiver still gets its resolution, but it pages again
- * when its silence ends, as in Alertmanager.
+ * The alerts of an entry that need no further page: those that it lists as firing, but not as resolved.
+ * With --silences.send-resolved, a silenced alert that the notification has left out is in both lists. So the receiver
+ * still gets its resolution, but the alert pages again when its silence ends, as in Alertmanager.
  */
 export function openHashes({ firing, resolved }: Pick<LastNotification, 'firing' | 'resolved'>): BigUint64Array {
   if (resolved.length === 0) return firing
-  const closed = new Set(resolved)
-  return firing.filter((hash) => !closed.has(hash))
+  const resolvedSet = new Set(resolved)
+  return firing.filter((hash) => !resolvedSet.has(hash))
 }
 
 /** For fewer hashes, a linear search is cheaper than building a set. */
 const hashesForSetMin = 8
 
-function isSubset(hashes: readonly bigint[], of: BigUint64Array): boolean {
-  if (hashes.length > of.length) return false
-  if (hashes.length < hashesForSetMin) return hashes.every((hash) => of.includes(hash))
-  const known = new Set(of)
-  return hashes.every((hash) => known.has(hash))
+function isSubset(hashes: readonly bigint[], superset: BigUint64Array): boolean {
+  if (hashes.length > superset.length) return false
+  if (hashes.length < hashesForSetMin) return hashes.every((hash) => superset.includes(hash))
+  const lookup = new Set(superset)
+  return hashes.every((hash) => lookup.has(hash))
 }
 
 function intersects(hashes: readonly bigint[], others: BigUint64Array): boolean {
   if (hashes.length < hashesForSetMin) return hashes.some((hash) => others.includes(hash))
-  const known = new Set(others)
-  return hashes.some((hash) => known.has(hash))
+  const lookup = new Set(others)
+  return hashes.some((hash) => lookup.has(hash))
 }

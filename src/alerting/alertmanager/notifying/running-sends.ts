@@ -39,7 +39,7 @@ export class RunningSends implements GossipedState {
   readonly #clock: Clock
   readonly #peerName: () => string
   /** The running requests of this peer. */
-  readonly #own = new Set<Send>()
+  readonly #localSends = new Set<Send>()
   /** When each lease ends on the monotonic clock, by hash and peer. Hashes are ordered by their latest announcement. */
   readonly #leases = new Map<string, Map<string, number>>()
   #isScheduled = false
@@ -52,12 +52,12 @@ export class RunningSends implements GossipedState {
   /** Announces a request for as long as it runs. @param key identifies the receiver and the group. */
   async announce<T>(key: string, request: Promise<T>): Promise<T> {
     const send = { key, sinceMs: this.#clock.monotonicMs() }
-    this.#own.add(send)
+    this.#localSends.add(send)
     this.#announceLater()
     try {
       return await request
     } finally {
-      this.#own.delete(send)
+      this.#localSends.delete(send)
     }
   }
 
@@ -67,16 +67,21 @@ export class RunningSends implements GossipedState {
     this.#clock.after(announceEveryMs, () => {
       this.#isScheduled = false
       const nowMs = this.#clock.monotonicMs()
-      const slow = [...this.#own].filter(({ sinceMs }) => nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax)
-      const hashes = slow.map(({ key }) => hashOf(key))
-      if (hashes.length > 0) this.broadcast(encodeDelimited(utf8Bytes(JSON.stringify([this.#peerName(), hashes]))))
-      if (this.#own.size > 0) this.#announceLater()
+      const needsLease = ({ sinceMs }: Send): boolean => nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax
+      const hashes = [...this.#localSends].filter(needsLease).map(({ key }) => hashOf(key))
+      if (hashes.length > 0) {
+        const json = JSON.stringify([this.#peerName(), hashes])
+        this.broadcast(encodeDelimited(utf8Bytes(json)))
+      }
+      if (this.#localSends.size > 0) this.#announceLater()
     })
   }
 
   /** The other peers that have announced this notification, with the ends of their leases on the monotonic clock. */
   leasesOf(key: string): ReadonlyMap<string, number> {
-    return (this.#leases.size === 0 ? undefined : this.#leases.get(hashOf(key))) ?? noLeases
+    // Usually there are no leases, and the hash is not needed
+    if (this.#leases.size === 0) return noLeases
+    return this.#leases.get(hashOf(key)) ?? noLeases
   }
 
   encode(): Uint8Array {
@@ -86,16 +91,22 @@ export class RunningSends implements GossipedState {
   /** Takes the announcements of another peer, and removes old leases. */
   merge(data: Uint8Array): void {
     const nowMs = this.#clock.monotonicMs()
+    const isRecent = (untilMs: number): boolean => untilMs > nowMs - leaseKeptMs
     splitDelimited(data, ({ message }) => {
       const [peer, hashes] = JSON.parse(new TextDecoder().decode(message)) as [string, string[]]
       for (const hash of hashes) {
-        const others = [...(this.#leases.get(hash) ?? [])].filter(([, untilMs]) => untilMs > nowMs - leaseKeptMs)
+        const earlierLeases = this.#leases.get(hash) ?? noLeases
+        const leases = new Map([...earlierLeases].filter(([, untilMs]) => isRecent(untilMs)))
+        leases.set(peer, nowMs + leaseMs)
+        // Deleting the hash first moves it to the end of the map
         this.#leases.delete(hash)
-        this.#leases.set(hash, new Map([...others, [peer, nowMs + leaseMs]]))
+        this.#leases.set(hash, leases)
       }
     })
+
+    // The hashes that were announced longest ago come first
     for (const [hash, leases] of this.#leases) {
-      if (leases.values().some((untilMs) => untilMs > nowMs - leaseKeptMs)) break
+      if (leases.values().some(isRecent)) break
       this.#leases.delete(hash)
     }
   }

@@ -8,10 +8,11 @@ import { decodeDecisions, encodeDecisions } from './decisions-file.ts'
 import type { Decision, Decisions } from './decisions.ts'
 
 /** The number of results per group in a full exchange of state, for nodes that have missed the broadcasts. */
-const repeatedMax = 4
+const resultsPerGroupMax = 4
 
 const isResult = ({ kind }: Decision): boolean => kind === 'sent' || kind === 'failed'
-const encode = (groups: ReturnType<Decisions['groups']>): Uint8Array =>
+const latestResults = (history: readonly Decision[]): Decision[] => history.filter(isResult).slice(-resultsPerGroupMax)
+const encodeGroups = (groups: ReturnType<Decisions['groups']>): Uint8Array =>
   encodeDelimited(encodeDecisions({ groups: () => groups }))
 
 /**
@@ -23,19 +24,18 @@ export function sharedDecisions(decisions: Decisions, store: Pick<AlertStore, 'i
   const state: GossipedState = {
     key: 'dec',
     broadcast: () => {},
-    encode: () =>
-      encode(Array.from(decisions.groups(), ([group, all]) => [group, all.filter(isResult).slice(-repeatedMax)])),
+    encode: () => encodeGroups(Array.from(decisions.groups(), ([group, history]) => [group, latestResults(history)])),
     merge(data) {
       splitDelimited(data, ({ message }) => {
-        for (const [group, results] of decodeDecisions(message, (labels) => store.identityOf(labels)))
-          for (const result of results) decisions.merge(group, result)
+        const groups = decodeDecisions(message, (labels) => store.identityOf(labels))
+        for (const [group, results] of groups) for (const result of results) decisions.merge(group, result)
       })
     },
   }
   decisions.onNote = (group, decision) => {
     // Only the first of repeated failures is broadcast. Their count follows with the next full exchange of state.
-    if (decision.kind === 'sent' || (isResult(decision) && decision.times === 1))
-      state.broadcast(encode([[group, [decision]]]))
+    const isFirstFailure = decision.kind === 'failed' && decision.times === 1
+    if (decision.kind === 'sent' || isFirstFailure) state.broadcast(encodeGroups(new Map([[group, [decision]]])))
   }
   return state
 }

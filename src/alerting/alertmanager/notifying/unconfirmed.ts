@@ -29,15 +29,20 @@ export function awaitedAlerts(
   }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
   { silences, intervals }: Muting,
 ): readonly Alert[] {
-  // Only alerts of the server's own rules have an origin. One is awaited if its rule last saw it before the downtime,
-  // and a time interval muted it then, or one of its silences has ended since.
-  const isAwaited = ({ origin, identity }: Alert): boolean =>
-    origin !== undefined &&
-    origin.seenAtMs < resumedMs &&
-    (timeMute(route, intervals, origin.seenAtMs).by.length > 0 ||
-      silences
-        .matching(identity.labels, { withExpired: true })
-        .some(({ endsAtMs }) => origin.seenAtMs < endsAtMs && endsAtMs <= atMs))
+  const isAwaited = ({ origin, identity }: Alert): boolean => {
+    // Only alerts of the server's own rules have an origin. `seenAtMs` is when the rule last returned the alert.
+    if (origin === undefined) return false
+    const { seenAtMs } = origin
+    const wasSeenBeforeDowntime = seenAtMs < resumedMs
+    if (!wasSeenBeforeDowntime) return false
+
+    const wasMutedByInterval = timeMute(route, intervals, seenAtMs).by.length > 0
+    if (wasMutedByInterval) return true
+
+    // Otherwise it was muted if one of its silences has ended since it was seen
+    const matching = silences.matching(identity.labels, { withExpired: true })
+    return matching.some(({ endsAtMs }) => seenAtMs < endsAtMs && endsAtMs <= atMs)
+  }
 
   const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
   return unnotified.every(isAwaited) ? unnotified : []

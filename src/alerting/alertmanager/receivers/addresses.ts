@@ -1,4 +1,5 @@
-// Finds the servers to which the receivers of a configuration connect, and the proxies that lead there.
+// Finds the servers to which the receivers of a configuration connect, and the proxies that lead there. A `ServerRoute`
+// is such a network path. It is unrelated to the routes of the routing tree, which are `RouteOptions`.
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import { Secret } from '../../../core/base/secret.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
@@ -19,6 +20,10 @@ type Entry = AnyEntry & Readonly<Partial<Record<UrlKey, string | Secret> & Recor
 /** Returns '' if the file cannot be read. */
 type ReadText = (path: string) => string
 
+/** The owner of the configuration file. */
+const fileOwner: ConfigOwner = null
+const noProxySettings = {}
+
 /** The entries of all `‹name›_configs` of a receiver. */
 export function entriesOf(receiver: ReceiverOptions): Entry[] {
   return namedIntegrations.flatMap(([name]) => entriesNamed(receiver, name))
@@ -38,57 +43,70 @@ export type ReceiverRoute = Readonly<{ owner: ConfigOwner; receiver: string; int
 
 /**
  * The servers of the receivers in an Alertmanager's configuration file, and in the configurations that users have
- * saved. A `ServerRoute` is a network path, and unrelated to the routing tree. Leaves out receivers that no route of
- * the tree uses, and servers that a template or the integration chooses.
+ * saved. Leaves out receivers that the routing tree does not use, and servers that a template or the integration
+ * chooses.
  */
 export function receiverRoutes(
   { config, saved }: Readonly<{ config: Routing; saved: ReadonlyMap<string, Routing> }>,
   destinations: Destinations,
   disk: Pick<Disk, 'read'>,
 ): ReceiverRoute[] {
-  const ofFile = serverRoutesOf(null, config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
+  const readFromDisk: ReadText = (path) => ifUsable(() => decodeText(disk.read(path))) ?? ''
+  const fileRoutes = serverRoutesOf(fileOwner, config, readFromDisk)
+
   // Saved receivers may read no files, and may connect only to the allowed destinations
-  const ofSaved = [...saved].flatMap(([owner, one]) => serverRoutesOf(owner, one, () => ''))
+  const readNothing: ReadText = () => ''
+  const savedRoutes = [...saved].flatMap(([owner, routing]) => serverRoutesOf(owner, routing, readNothing))
   const isAllowed = ({ server, proxy: { proxyUrl } }: ServerRoute): boolean => {
-    // An empty list if there is no proxy, so that only the server is checked
-    const proxy = routeOfUrl(proxyUrl ?? '', {})?.server ?? []
-    return [server, proxy].flat().every((address) => destinations.allowsServer(printAddress(address)))
+    const toProxy = routeToProxy(proxyUrl)
+    const addresses = toProxy === null ? [server] : [server, toProxy.server]
+    return addresses.every((address) => destinations.allowsServer(printAddress(address)))
   }
-  return [...ofFile, ...ofSaved.filter(({ route }) => isAllowed(route))]
+  return [...fileRoutes, ...savedRoutes.filter(({ route }) => isAllowed(route))]
 }
 
 function serverRoutesOf(owner: ConfigOwner, { route: tree, receivers }: Routing, readText: ReadText): ReceiverRoute[] {
   const used = new Set(receiversOf(tree))
-  return receivers
-    .filter(({ name }) => used.has(name))
-    .flatMap((receiver) =>
-      namedIntegrations.flatMap(([name]) =>
-        routesByEntry(receiver, name, readText).flatMap((routes, index) =>
-          routes.map((route) => ({ owner, receiver: receiver.name, integration: `${name}[${index}]`, route })),
-        ),
-      ),
-    )
+  const result: ReceiverRoute[] = []
+  for (const receiver of receivers) {
+    if (!used.has(receiver.name)) continue
+    for (const [name] of namedIntegrations) {
+      for (const [index, routes] of routesByEntry(receiver, name, readText).entries()) {
+        const integration = `${name}[${index}]`
+        for (const route of routes) result.push({ owner, receiver: receiver.name, integration, route })
+      }
+    }
+  }
+  return result
 }
 
 /** The routes of each entry in a receiver's `‹name›_configs`. */
 function routesByEntry(receiver: ReceiverOptions, name: string, readText: ReadText): ServerRoute[][] {
-  if (name === 'email')
-    // One route, or none if the address is invalid
-    return receiver.email_configs.map(({ smarthost }) => [parseAddress(smarthost) ?? []].flat().map(directRoute))
+  if (name === 'email') {
+    return receiver.email_configs.map(({ smarthost }) => {
+      const address = parseAddress(smarthost)
+      return address === null ? [] : [directRoute(address)]
+    })
+  }
 
-  // Pushover's `url` is a link in its message
+  // Pushover has a fixed server, and its option `url` is only a link in the message
   const urlsOfEntry = (entry: Entry): string[] => (name === 'pushover' ? [pushoverUrl] : urlsOf(entry, readText))
   return entriesNamed(receiver, name).map((entry) => routesOfEntry(entry, urlsOfEntry(entry)))
 }
 
 function routesOfEntry({ http_config }: AnyEntry, urls: readonly string[]): ServerRoute[] {
   const options = http_config === undefined || http_config === null ? null : toHttpClientOptions(http_config)
-  const routes = urls.flatMap((url) => routeOfUrl(url, options ?? {}) ?? [])
+  const routes = urls.map((url) => routeOfUrl(url, options ?? noProxySettings)).filter((route) => route !== null)
   if (routes.length > 0) return routes
 
   // The server is unknown, but its proxy may be known
-  const toProxy = routeOfUrl(options?.proxyUrl ?? '', {})
+  const toProxy = routeToProxy(options?.proxyUrl)
   return toProxy === null ? [] : [toProxy]
+}
+
+/** Null if there is no proxy. */
+function routeToProxy(proxyUrl: string | undefined): ServerRoute | null {
+  return routeOfUrl(proxyUrl ?? '', noProxySettings)
 }
 
 /** The receivers of a node of the routing tree and of all nodes below it. Null stands for an inherited one. */

@@ -9,21 +9,21 @@ import type { Destinations } from './destinations.ts'
 type Ports = Pick<ReceiverDependencies, 'http' | 'mail' | 'files' | 'environment'>
 
 export function confinedPorts({ http, mail }: Ports, destinations: Destinations): Ports {
-  // Throws if there is a reason to refuse a destination; null means that it is allowed
-  const demand = (refusal: string | null): void => {
+  // `refusal` is the reason to refuse a destination, or null if it is allowed
+  const throwIfRefused = (refusal: string | null): void => {
     if (refusal !== null) throw new PromhiveError('FORBIDDEN', refusal)
   }
   return {
     http: {
       client(options, name) {
-        const checkUrl = ({ href }: URL): void => demand(destinations.refusalOf(href))
+        const checkUrl = ({ href }: URL): void => throwIfRefused(destinations.refusalOf(href))
         // Proxy variables are part of the server's environment, so even clients that use them by default must not
         return http.client({ ...options, proxyFromEnvironment: false, checkUrl }, name)
       },
     },
     mail: {
       async send(message, server, signal) {
-        demand(destinations.mailRefusalOf(printAddress(server)))
+        throwIfRefused(destinations.mailRefusalOf(printAddress(server)))
         return mail.send(message, server, signal)
       },
     },

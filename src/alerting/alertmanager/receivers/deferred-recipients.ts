@@ -47,14 +47,14 @@ export class DeferredRecipients {
     }
     const before = this.#entries.get(groupKey)
     if (before !== undefined) this.#store(groupKey, { ...before, attemptMs: nowMs })
-    const mailId = hexOf(
-      sha256(
-        JSON.stringify([to, alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])]),
-      ),
-    )
+
+    const alertStates = alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])
+    const mailId = hexOf(sha256(JSON.stringify([to, alertStates])))
     const isFiring = alerts.some(({ status }) => status === 'firing')
-    // a changed group, or a repeat that has become due, is a new mail for everybody
-    const isRetry = before?.mailId === mailId && !(isFiring && nowMs - before.deliveredMs >= repeatIntervalMs)
+    const isRepeatDue = isFiring && before !== undefined && nowMs - before.deliveredMs >= repeatIntervalMs
+    // A changed group, or a repeat that has become due, is a new mail for everybody
+    const isRetry = before?.mailId === mailId && !isRepeatDue
+
     const sinceMs = before?.sinceMs ?? nowMs
     const deliveredMs = isRetry ? before.deliveredMs : nowMs
     return {

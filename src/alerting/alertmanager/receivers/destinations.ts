@@ -12,6 +12,13 @@ const defaultPorts: Readonly<Record<string, string>> = {
   'socks5:': '1080',
 }
 
+/**
+ * A pattern is only a scheme, a host that may begin with `*.`, and an optional port. Paths cannot be restricted
+ * reliably, because servers differ in how they decode them.
+ */
+const originPattern = /^\w+:\/\/(\*\.)?[^*/\\?#@,\s]+\/?$/
+const hostAndPortCharacters = /^[\w.:[\]-]+$/
+
 export class Destinations {
   /** Origins such as `https://hooks.slack.com`, `https://*.example.org` and `smtp://mail:587`. */
   readonly patterns: readonly string[]
@@ -21,9 +28,7 @@ export class Destinations {
   constructor(patterns: readonly string[]) {
     this.patterns = patterns
     this.#allowed = patterns.map((pattern) => {
-      // Paths cannot be restricted reliably, because servers differ in how they decode them.
-      // So a pattern is only a scheme, a host that may begin with `*.`, and an optional port.
-      const url = /^\w+:\/\/(\*\.)?[^*/\\?#@,\s]+\/?$/.test(pattern) ? parseHttpUrl(pattern) : null
+      const url = originPattern.test(pattern) ? parseHttpUrl(pattern) : null
       if (url !== null && url.protocol in defaultPorts) return url
       const expected =
         'a scheme and a host without a path, such as https://hooks.slack.com, https://*.example.org or smtp://mail:587'
@@ -46,16 +51,15 @@ export class Destinations {
 
   /** Like `refusalOf`, for `host:port` of a mail server. */
   mailRefusalOf(address: string): string | null {
-    return /^[\w.:[\]-]+$/.test(address)
-      ? this.refusalOf(`smtp://${address}`)
-      : 'the destination is not a valid host and port'
+    if (!hostAndPortCharacters.test(address)) return 'the destination is not a valid host and port'
+    return this.refusalOf(`smtp://${address}`)
   }
 }
 
 function matches(pattern: URL, url: URL): boolean {
   const portOf = ({ port, protocol }: URL) => port || defaultPorts[protocol]
-  const wanted = pattern.hostname.toLowerCase()
+  const patternHost = pattern.hostname.toLowerCase()
   const host = url.hostname.toLowerCase()
-  const isHost = wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted
-  return isHost && pattern.protocol === url.protocol && portOf(pattern) === portOf(url)
+  const matchesHost = patternHost.startsWith('*.') ? host.endsWith(patternHost.slice(1)) : host === patternHost
+  return matchesHost && pattern.protocol === url.protocol && portOf(pattern) === portOf(url)
 }

@@ -21,6 +21,10 @@ export const userAgent = `Alertmanager/${alertmanagerVersion}`
 /** Only a safeguard, because the pipeline ends an attempt much earlier. */
 const attemptMsMax = 3_600_000
 const responseBytesMax = 16 << 20
+/** How much of a response an error message quotes. */
+const detailsLengthMax = 2_000
+const requestTimeoutStatus = 408
+const quotedUrl = /"[a-z]+:\/\/[^"]*"/gi
 
 export type Post = Readonly<{
   url: string
@@ -42,11 +46,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
   const body = post.json === undefined ? post.body : jsonText(post.json)
   const timeoutMs = post.timeoutMs ?? 0
   try {
-    const {
-      status,
-      headers,
-      body: reply,
-    } = await client.request({
+    const response = await client.request({
       method: post.method ?? 'POST',
       url: post.url,
       headers: {
@@ -61,13 +61,12 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       repeatable: true,
       signal,
     })
-    return new ReceiverResponse(post.url, status, headers, reply)
+    return new ReceiverResponse(post.url, response.status, response.headers, response.body)
   } catch (thrown) {
-    const why = messageOf(thrown)
-      .replaceAll(post.url, '<redacted>')
-      .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
+    const why = messageOf(thrown).replaceAll(post.url, '<redacted>').replace(quotedUrl, '"<redacted>"')
     if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN')
       throw new SendFailure(why, { retry: false, reason: 'configError' })
+
     // The error has a status if the response had begun. The status is then returned, and reading the body throws.
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
     if (typeof status === 'number') {
@@ -76,18 +75,17 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
         reason: 'other',
         unsure: status < 300,
       })
-      return new ReceiverResponse(post.url, status, {}, failure)
+      const noHeaders = {}
+      return new ReceiverResponse(post.url, status, noHeaders, failure)
     }
+
     // Unless no connection was established, the notification may have arrived
     const isUnsure = !isUnsent(thrown)
     if (signal.aborted) throw new SendFailure(why, { retry: true, reason: 'contextCanceled', unsure: isUnsure })
     // The HTTP client reports its timeouts with the code QUERY_TIMEOUT
-    const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
-    throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, {
-      retry: true,
-      reason: 'requestError',
-      unsure: isUnsure,
-    })
+    const isTimeout = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT'
+    const message = isTimeout && timeoutMs > 0 ? `${why}: configured timeout reached (${timeoutMs}ms)` : why
+    throw new SendFailure(message, { retry: true, reason: 'requestError', unsure: isUnsure })
   }
 }
 
@@ -100,26 +98,23 @@ export function jsonText(value: unknown): string {
  * A size limit for a text that applies to the whole JSON body, in which an escaped character takes up to six bytes.
  * @param bodyOf puts the text into the body
  */
-export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
+export const wholeBodyLimit = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
   max,
   sizeOf: (text) => utf8Length(jsonText(bodyOf(text))),
 })
 
 /** Removes the fields that Go's `omitempty` omits. */
 export function omitEmpty(object: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  return Object.fromEntries(
-    Object.entries(object).filter(
-      ([, value]) =>
-        value !== '' &&
-        value !== undefined &&
-        value !== null &&
-        value !== false &&
-        value !== 0 &&
-        !(Array.isArray(value) && value.length === 0),
-    ),
-  )
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)))
 }
 
+const emptyValues: readonly unknown[] = ['', undefined, null, false, 0]
+
+function isEmpty(value: unknown): boolean {
+  return Array.isArray(value) ? value.length === 0 : emptyValues.includes(value)
+}
+
+/** How a service differs from the usual meanings of HTTP statuses. */
 export type StatusRules = Readonly<{
   /** Another status that the service uses for its rate limit, besides 429. */
   limitStatus?: number
@@ -140,10 +135,12 @@ export type StatusRules = Readonly<{
 /** Bad Request, Content Too Large, URI Too Long and Unprocessable Content. */
 export const contentStatuses: readonly number[] = [400, 413, 414, 422]
 
-export function reasonOf(status: number): FailureReason {
+export function failureReasonOf(status: number): FailureReason {
   if (status === 401 || status === 403) return 'authError'
   if (status === 429) return 'rateLimited'
-  return status >= 400 && status < 500 ? 'clientError' : status >= 500 && status < 600 ? 'serverError' : 'other'
+  if (status >= 400 && status < 500) return 'clientError'
+  if (status >= 500 && status < 600) return 'serverError'
+  return 'other'
 }
 
 /**
@@ -151,21 +148,23 @@ export function reasonOf(status: number): FailureReason {
  * 0 if the service does not say.
  */
 export function requestedWaitMs({ headers }: ReceiverResponse): number {
-  return retryAfterMs(headers['retry-after'] ?? '', Date.parse(headers['date'] ?? '')) || 0
+  const serviceNowMs = Date.parse(headers['date'] ?? '')
+  return retryAfterMs(headers['retry-after'] ?? '', serviceNowMs) || 0
 }
 
-/**
- * Accepts a 2xx. Any other status throws; rate limits and 5xx are retried, after the wait that the service asks for.
- */
-export function accept(response: ReceiverResponse, statusRules: StatusRules = {}): void {
+/** Throws unless the status is a 2xx. Rate limits and 5xx are retried, after the wait that the service asks for. */
+export function throwUnlessAccepted(response: ReceiverResponse, statusRules: StatusRules = {}): void {
   const { status } = response
   if (status >= 200 && status < 300) return
+
   const { errorBody } = response
-  const details = (statusRules.details?.(status, errorBody) ?? errorBody).slice(0, 2_000)
-  const message = `${statusRules.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
-  const isLimit = status === statusRules.limitStatus || statusRules.limit?.test(errorBody) === true
-  const reason = isLimit ? 'rateLimited' : reasonOf(status)
-  const { temporary = [408], content = contentStatuses } = statusRules
+  const details = statusRules.details?.(status, errorBody) ?? errorBody
+  const suffix = details === '' ? '' : `: ${details.slice(0, detailsLengthMax)}`
+  const message = `${statusRules.prefix ?? ''}unexpected status code ${status}${suffix}`
+
+  const isRateLimit = status === statusRules.limitStatus || statusRules.limit?.test(errorBody) === true
+  const reason = isRateLimit ? 'rateLimited' : failureReasonOf(status)
+  const { temporary = [requestTimeoutStatus], content = contentStatuses } = statusRules
   const retry = reason === 'rateLimited' || reason === 'serverError' || temporary.includes(status)
   const isContent = !retry && content.includes(status)
   throw new SendFailure(message, {
@@ -185,7 +184,7 @@ export async function post(
   statusRules: StatusRules = {},
 ): Promise<ReceiverResponse> {
   const response = await exchange(client, request, signal)
-  accept(response, statusRules)
+  throwUnlessAccepted(response, statusRules)
   return response
 }
 
@@ -193,7 +192,7 @@ export async function post(
  * A secret from the configuration, or the current content of its file.
  * @param name the key of the file in the configuration, for the error message
  */
-export function secretOf(
+export function readSecret(
   value: Secret | string,
   file: string,
   files: ReceiverDependencies['files'],
@@ -209,11 +208,11 @@ export function secretOf(
 }
 
 /** The address of an incoming webhook is its password. */
-export function webhookUrlOf(
+export function readWebhookUrl(
   options: Readonly<{ webhook_url: Secret; webhook_url_file: string }>,
   { files }: Pick<ReceiverDependencies, 'files'>,
 ): string {
-  return secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
+  return readSecret(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
 }
 
 /** Options of the HTTP client that send a bearer token, which is given directly or in a file. */

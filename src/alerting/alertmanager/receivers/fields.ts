@@ -1,4 +1,5 @@
 // Schemas and checks for the configuration of receivers: URLs of web servers, secret URLs, templates and shared keys.
+// A check calls `report` with the key that has a problem, or with null if the problem concerns the whole entry.
 import { Secret } from '../../../core/base/secret.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { httpClientConfig } from '../../../core/schema/http-client.ts'
@@ -32,14 +33,18 @@ export function secretUrl(options: { templates?: boolean } = {}): Schema<Secret>
       const value = inner.read(node, reader, path)
       const address = value?.reveal() ?? ''
       // A key without a value counts as not set. A quoted empty string is checked like any other URL.
-      if (address === '' && node.kind === 'scalar' && node.plain) return value
-      if (address === '<secret>' || (options.templates === true && address.includes('{{'))) return value
+      const isUnquoted = node.kind === 'scalar' && node.plain
+      if (address === '' && isUnquoted) return value
+      const isTemplate = options.templates === true && address.includes('{{')
+      if (address === '<secret>' || isTemplate) return value
       const why = webUrlProblem(address)
       if (why === null) return value
 
-      // the parser's message would contain the URL
       const isMalformed = parseGoUrl(address).problem !== null
-      return reader.problem(node.at, path, isMalformed ? `not a URL${why.slice(why.lastIndexOf(': '))}` : why)
+      if (!isMalformed) return reader.problem(node.at, path, why)
+      // The parser's message contains the secret URL, so only its last part is shown
+      const lastPart = why.slice(why.lastIndexOf(': '))
+      return reader.problem(node.at, path, `not a URL${lastPart}`)
     },
   }
 }
@@ -82,7 +87,7 @@ export function atMostOne<V extends object>(
 }
 
 /** Reports a problem unless a value is set either in the configuration or by a file, but not both. */
-export function oneOfBoth<V extends object>(
+export function exactlyOne<V extends object>(
   value: V,
   report: Report,
   name: keyof V & string,
@@ -99,9 +104,9 @@ export const webhookFields = {
   webhook_url_file: field(filePath()),
 }
 /** The struct options for `webhookFields`: exactly one of `webhook_url` and `webhook_url_file` must be set. */
-export const webhookGiven = {
+export const webhookUrlCheck = {
   check: (value: { webhook_url: unknown; webhook_url_file: string }, report: Report) =>
-    oneOfBoth(value, report, 'webhook_url', 'webhook_url_file'),
+    exactlyOne(value, report, 'webhook_url', 'webhook_url_file'),
 }
 
 /**
@@ -120,14 +125,21 @@ export const attachmentField = (service: string) =>
     },
   )
 
+const bracketedHost = /\[[^[\]]*\]/.source
+const plainHost = /[^:[\]]*/.source
+const hostAndOptionalPort = new RegExp(`^(?:${bracketedHost}|${plainHost})(?::([^:]*))?$`)
+
 /** `host:port`; '' if missing. @see Go net.SplitHostPort */
 export const hostPort = text({
   check(address) {
     if (address === '') return null
-    const match = /^(?:\[([^[\]]*)\]|([^:[\]]*))(?::([^:]*))?$/.exec(address)
-    if (match === null)
-      return `address ${address}: ${address.includes('[') ? "missing ']' in address" : 'too many colons in address'}`
-    if (match[3] === undefined) return `address ${address}: missing port in address`
-    return match[3] === '' ? `address ${quote(address)}: port cannot be empty` : null
+    const match = hostAndOptionalPort.exec(address)
+    if (match === null) {
+      const why = address.includes('[') ? "missing ']' in address" : 'too many colons in address'
+      return `address ${address}: ${why}`
+    }
+    const [, port] = match
+    if (port === undefined) return `address ${address}: missing port in address`
+    return port === '' ? `address ${quote(address)}: port cannot be empty` : null
   },
 })

@@ -44,7 +44,7 @@ export const receiverGlobalFields = {
 export type ReceiverGlobals = FieldsValue<typeof receiverGlobalFields>
 
 /** Secrets in `global:` that can be given inline or as `<name>_file`, but not both. */
-const pairs = [
+const secretNames = [
   'slack_app_token',
   'slack_api_url',
   'opsgenie_api_key',
@@ -60,7 +60,7 @@ const pairs = [
 
 /** Checks combinations of these keys, for the `check` of `global`. */
 export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): void {
-  for (const name of pairs) atMostOne(value, report, name, `${name}_file`)
+  for (const name of secretNames) atMostOne(value, report, name, `${name}_file`)
   const hasToken = isGiven(value.slack_app_token) || value.slack_app_token_file !== ''
   const hasUrl = isGiven(value.slack_api_url) || value.slack_api_url_file !== ''
   // Both may be set if slack_api_url equals slack_app_url, as in configurations from before app tokens
@@ -72,23 +72,33 @@ export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): vo
   }
 }
 
-/** The entry's own value, or else the one in `global`. */
-export const or = <T>(own: T, inherited: T): T => (isGiven(own) ? own : inherited)
+// The functions below are for the `inherit` of integrations. An entry is an item of a list such as `slack_configs`.
+
+/** The entry's value, or else the one in `global`. */
+export const orInherited = <T>(value: T, inherited: T): T => (isGiven(value) ? value : inherited)
+
 /** Inherits a secret and its `_file` key together: the entry's own pair if it sets either, or else the global pair. */
-export function orPair<N extends string, F extends string>(
+export function inheritSecret<N extends string, F extends string>(
   name: N,
   file: F,
   entry: Record<N, Secret> & Record<F, string>,
   inherited: Secret,
   inheritedFile: string,
 ): Record<N, Secret> & Record<F, string> {
-  const own = isGiven(entry[name]) || entry[file] !== ''
-  return { [name]: own ? entry[name] : inherited, [file]: own ? entry[file] : inheritedFile } as Record<N, Secret> &
-    Record<F, string>
+  const isSetInEntry = isGiven(entry[name]) || entry[file] !== ''
+  const pair = isSetInEntry
+    ? { [name]: entry[name], [file]: entry[file] }
+    : { [name]: inherited, [file]: inheritedFile }
+  return pair as Record<N, Secret> & Record<F, string>
 }
-/** Reports `message` if none of the values in `found` is set. */
-export const need = (report: Report, found: readonly unknown[], message: string): void => {
-  if (!found.some(isGiven)) report(null, message)
+
+/** Reports `message` for the whole entry if none of the values is set. */
+export const requireAny = (report: Report, values: readonly unknown[], message: string): void => {
+  if (!values.some(isGiven)) report(null, message)
 }
+
+/** Everything before a URL's query or fragment, unless it ends with a slash. */
+const pathWithoutTrailingSlash = /^([^?#]*[^/?#])(?=[?#]|$)/
+
 /** Adds a slash to the end of a URL's path, before any query or fragment, unless it has one. */
-export const withTrailingSlash = (url: string): string => url.replace(/^([^?#]*[^/?#])(?=[?#]|$)/, '$1/')
+export const withTrailingSlash = (url: string): string => url.replace(pathWithoutTrailingSlash, '$1/')

@@ -24,12 +24,14 @@ export const unchanged = (text: string): string => text
 /** Invisible. It interrupts markup for which a service has no escape sequence. */
 const zeroWidthSpace = '\u200b'
 
+/** The `<` of Slack's `<!channel>` and the like. */
+const slackMention = /<(?=!(?:channel|here|everyone|all|group|subteam)\b)/u
 /**
- * The first character of `@all` (Mattermost, Rocket.Chat), `@everyone` (Discord), `<!channel>` (Slack), `<@all>`
- * (Webex) and the like.
+ * The `@` of `@all` (Mattermost, Rocket.Chat), `@everyone` (Discord), `<@all>` (Webex) and the like, unless it is part
+ * of a longer word. `\p{L}` is a letter, and `\p{N}` a digit.
  */
-const channelMention =
-  /(?:<(?=!(?:channel|here|everyone|all|group|subteam)\b)|(?<![\p{L}\p{N}])@(?=(?:channel|here|everyone|all)(?![\p{L}\p{N}])))/giu
+const atMention = /(?<![\p{L}\p{N}])@(?=(?:channel|here|everyone|all)(?![\p{L}\p{N}]))/u
+const channelMention = new RegExp(`${slackMention.source}|${atMention.source}`, 'giu')
 
 export const withoutMentions = (text: string): string => text.replace(channelMention, `$&${zeroWidthSpace}`)
 
@@ -46,13 +48,14 @@ function outsideUrls(special: RegExp, replace: (character: string) => string): (
   return (text) => text.replace(pattern, (found, url: string | undefined) => url ?? replace(found))
 }
 
-/** An underscore within a word, as in `node_exporter`, is no markup. */
+/** The characters that format text. An underscore within a word, as in `node_exporter`, is no markup. */
 const emphasis = /[*~`]|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/u
 const interruptEmphasis = outsideUrls(emphasis, (character) => zeroWidthSpace + character + zeroWidthSpace)
-const escapeMarkdown = outsideUrls(
-  new RegExp(`${emphasis.source}|[\\\\[\\]]|<(?=\\S)`, 'u'),
-  (character) => `\\${character}`,
-)
+
+/** A backslash, the brackets of a link, or a `<` that may begin a tag. */
+const otherMarkdown = /[\\[\]]|<(?=\S)/u
+const anyMarkdown = new RegExp(`${emphasis.source}|${otherMarkdown.source}`, 'u')
+const escapeMarkdown = outsideUrls(anyMarkdown, (character) => `\\${character}`)
 
 export const noMarkup: Markup = { label: unchanged, escape: unchanged }
 
@@ -66,11 +69,12 @@ const escapeSlack = (text: string): string =>
 
 export const slackMarkup: Markup = { label: escapeSlack, escape: escapeSlack }
 
-/**
- * These characters begin links, mentions, images and macros. A backslash directly before their escape would undo it.
- */
-const escapeWiki = (text: string): string =>
-  text.replace(/\\(?=[[{!])/g, `$&${zeroWidthSpace}`).replace(/[[{!]/g, '\\$&')
+/** Escapes `[`, `{` and `!`, which begin links, mentions, macros and images in Jira's wiki markup. */
+function escapeWiki(text: string): string {
+  // A backslash of the text directly before one of them would undo the escape, so it is separated first
+  const separated = text.replace(/\\(?=[[{!])/g, `$&${zeroWidthSpace}`)
+  return separated.replace(/[[{!]/g, '\\$&')
+}
 
 /** Only for descriptions, before version 3 of Jira's API. */
 export const jiraWikiMarkup: Markup = { label: escapeWiki, escape: escapeWiki }

@@ -25,14 +25,13 @@ export const integrationNames: readonly string[] = namedIntegrations.map(([name]
 
 /** All integrations of one receiver. Nothing is sent, read or connected before the first notification. */
 export function openReceivers(options: ReceiverOptions, deps: ReceiverDependencies): readonly Receiver[] {
-  return namedIntegrations.flatMap(([name, integration]) =>
-    (options[`${name}_configs` as keyof ReceiverOptions] as readonly AnyEntry[]).map((entry, index) =>
-      openOne(entry, index, name, integration, options.name, deps),
-    ),
-  )
+  return namedIntegrations.flatMap(([name, integration]) => {
+    const entries = options[`${name}_configs` as keyof ReceiverOptions] as readonly AnyEntry[]
+    return entries.map((entry, index) => openEntry(entry, index, name, integration, options.name, deps))
+  })
 }
 
-function openOne(
+function openEntry(
   options: AnyEntry,
   index: number,
   name: string,
@@ -41,11 +40,12 @@ function openOne(
   deps: ReceiverDependencies,
 ): Receiver {
   const logger = deps.logger.child({ receiver, integration: `${name}[${index}]` })
-  const written =
+  const configuredHttp =
     options.http_config === undefined || options.http_config === null
       ? defaultHttpClientOptions
       : toHttpClientOptions(options.http_config)
-  const client = deps.http.client(integration.client?.(options, written, deps.environment) ?? written, name)
+  const httpOptions = integration.client?.(options, configuredHttp, deps.environment) ?? configuredHttp
+  const client = deps.http.client(httpOptions, name)
   const send = integration.open(options, { ...deps, logger, client })
   const { markup = noMarkup, hasPlainForm = true } = integration
   return {
@@ -57,9 +57,10 @@ function openOne(
       const texts = new Texts(notification, { templates: deps.templates, logger, markup, hasPlainForm })
       const attempt = { notification, texts, plain: null, signal, logger }
       try {
-        return hasPlainForm ? await sendOrFallBack(send, attempt, markup) : sent(await send(attempt), null)
+        if (hasPlainForm) return await sendOrFallBack(send, attempt, markup)
+        return sentResult(await send(attempt))
       } catch (thrown) {
-        return failed(thrown)
+        return failedResult(thrown)
       }
     },
     close: () => client.close(),
@@ -80,26 +81,29 @@ function digestOf(options: AnyEntry): number {
 async function sendOrFallBack(send: Send, attempt: Attempt, markup: Markup): Promise<SendResult> {
   try {
     const data = await send(attempt)
-    return sent(data, attempt.texts.fallback)
+    return sentResult(data, attempt.texts.fallback)
   } catch (thrown) {
-    if (!(thrown instanceof SendFailure) || !(thrown.isContent || thrown.reason === 'templateError')) throw thrown
-    const data = await send({ ...attempt, plain: new PlainForm(attempt.notification, markup, thrown) }).catch(
-      (second: unknown) => {
-        // If the plain form is refused too, the first refusal says more about the cause
-        throw second instanceof SendFailure && second.isContent ? thrown : second
-      },
-    )
+    if (!(thrown instanceof SendFailure)) throw thrown
+    const mayPlainFormHelp = thrown.isContent || thrown.reason === 'templateError'
+    if (!mayPlainFormHelp) throw thrown
+
+    const plain = new PlainForm(attempt.notification, markup, thrown)
+    const data = await send({ ...attempt, plain }).catch((secondFailure: unknown) => {
+      // If the plain form is refused too, the first refusal says more about the cause
+      const isRefusedToo = secondFailure instanceof SendFailure && secondFailure.isContent
+      throw isRefusedToo ? thrown : secondFailure
+    })
     // Logs the fallback, and sets `texts.fallback`
     attempt.texts.fallBack({ reason: thrown.isContent ? 'refused' : 'templateError', message: thrown.message })
-    return sent(data, attempt.texts.fallback)
+    return sentResult(data, attempt.texts.fallback)
   }
 }
 
-function sent(data: ReceiverData | void, fallback: Fallback | null): SendResult {
+function sentResult(data: ReceiverData | void, fallback: Fallback | null = null): SendResult {
   return { kind: 'sent', ...(data !== undefined && { data }), ...(fallback !== null && { fallback }) }
 }
 
-function failed(thrown: unknown): SendResult {
+function failedResult(thrown: unknown): SendResult {
   if (!(thrown instanceof SendFailure))
     return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
   const { retry, reason, message, unsure, waitMs } = thrown

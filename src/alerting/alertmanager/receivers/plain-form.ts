@@ -2,7 +2,7 @@
 // It replaces a text whose template fails, and the whole message if the service refuses the content.
 import { escapeQuery } from '../../../core/base/escapes.ts'
 import { labelPairs, labelValue, type Labels } from '../../../core/model/labels.ts'
-import type { Notification } from '../notification.ts'
+import type { Notification, NotifiedAlert } from '../notification.ts'
 import { commonLabels, escapedReceiver, statusOf } from '../templates/data.ts'
 import type { SendFailure } from './failure.ts'
 import type { Markup } from './markup.ts'
@@ -23,27 +23,34 @@ const oneLine = (text: string): string => text.toWellFormed().replace(/\p{Cc}+/g
 /** Shortens a label's name or value to one line, so that it leaves room for the other labels. */
 export const shortened = (text: string): string => truncate(oneLine(text), valueMax)
 
-const pairsOf = (labels: Labels, escape: Escape): string =>
+/** `job=api, severity=page` */
+const printPairs = (labels: Labels, escape: Escape): string =>
   Array.from(labelPairs(labels), ([name, value]) => `${escape(name)}=${escape(value)}`).join(', ')
 
+const isFiring = ({ status }: NotifiedAlert): boolean => status === 'firing'
+
+export function firingFirst(alerts: readonly NotifiedAlert[]): NotifiedAlert[] {
+  return [...alerts.filter(isFiring), ...alerts.filter((alert) => !isFiring(alert))]
+}
+
+/** `[FIRING:2]` or `[RESOLVED]` */
 function statusText({ alerts }: Notification): string {
-  const firing = alerts.filter(({ status }) => status === 'firing').length
-  return `[${statusOf(alerts).toUpperCase()}${firing > 0 ? `:${firing}` : ''}]`
+  const firingCount = alerts.filter(isFiring).length
+  const suffix = firingCount > 0 ? `:${firingCount}` : ''
+  return `[${statusOf(alerts).toUpperCase()}${suffix}]`
 }
 
 /** `[FIRING:2] Down, Slow (job=api)` */
 export function plainTitle(notification: Notification, escape: Escape): string {
-  const sets = notification.alerts.map(({ labels }) => labels)
-  const names = [...new Set(sets.map((labels) => labelValue(labels, 'alertname')))]
-    .filter((name) => name !== '')
-    .join(', ')
-  const common = Array.from(labelPairs(commonLabels(sets))).filter(([name]) => name !== 'alertname')
-  const parts = [
-    statusText(notification),
-    shortened(names),
-    common.length === 0 ? '' : `(${pairsOf(common.flat(), shortened)})`,
-  ]
-  return escape(truncate(parts.filter((part) => part !== '').join(' '), titleMax))
+  const labelSets = notification.alerts.map(({ labels }) => labels)
+  const names = new Set(labelSets.map((labels) => labelValue(labels, 'alertname')))
+  names.delete('')
+  const common = Array.from(labelPairs(commonLabels(labelSets))).filter(([name]) => name !== 'alertname')
+
+  const parts = [statusText(notification)]
+  if (names.size > 0) parts.push(shortened([...names].join(', ')))
+  if (common.length > 0) parts.push(`(${printPairs(common.flat(), shortened)})`)
+  return escape(truncate(parts.join(' '), titleMax))
 }
 
 /** The link to the receiver's alerts, as in the default templates. */
@@ -56,11 +63,11 @@ export function alertLines(notification: Notification, count: number, escape: Es
   const listed = alerts
     .slice(0, count)
     .flatMap(({ status, labels, annotations }) => [
-      `${status}: ${pairsOf(labels, escape)}`,
+      `${status}: ${printPairs(labels, escape)}`,
       ...Array.from(labelPairs(annotations), ([name, value]) => `  ${escape(name)}: ${escape(value)}`),
     ])
   const omitted = alerts.length > count ? [`and ${alerts.length - count} more`] : []
-  return [`${statusText(notification)} ${pairsOf(groupLabels, escape)}`.trim(), ...listed, ...omitted]
+  return [`${statusText(notification)} ${printPairs(groupLabels, escape)}`.trim(), ...listed, ...omitted]
 }
 
 /**
@@ -78,7 +85,7 @@ export class PlainForm {
   readonly #markup: Markup
 
   constructor(notification: Notification, markup: Markup, cause: SendFailure) {
-    const alerts = notification.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
+    const alerts = firingFirst(notification.alerts)
     this.notification = { ...notification, alerts: alerts.map((alert) => ({ ...alert, annotations: [] })) }
     this.title = plainTitle(this.notification, markup.label)
     this.link = linkOf(notification)
@@ -97,10 +104,11 @@ export class PlainForm {
     const textOf = (count: number): string => [...linesOf(count), ending].join(lineBreak)
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed > 0) return textOf(listed)
-    // the title comes first, because the cut may remove the label `alertname`.
-    // Not even one alert fits, so its text is cut. The title replaces the status line.
-    return cutToFit([plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak), limit, {
-      note: ending,
-    })
+
+    // Not even one alert fits, so its text is cut. The cut may remove the label `alertname`, so the title, which has
+    // the name too, replaces the status line.
+    const [, ...linesAfterStatus] = linesOf(1)
+    const text = [plainTitle(this.notification, escape), ...linesAfterStatus].join(lineBreak)
+    return cutToFit(text, limit, { note: ending })
   }
 }

@@ -1,7 +1,7 @@
 import { SendFailure } from './failure.ts'
 
 /** Invalid UTF-8 becomes U+FFFD instead of an error, because error pages of proxies come in any encoding. */
-const lenient = new TextDecoder()
+const lenientDecoder = new TextDecoder()
 
 /**
  * The response of a service. The status counts even if the body was cut off, too long or too late,
@@ -24,7 +24,7 @@ export class ReceiverResponse {
   /** @throws SendFailure if the body is incomplete. */
   get text(): string {
     if (this.#body instanceof SendFailure) throw this.#body
-    return lenient.decode(this.#body)
+    return lenientDecoder.decode(this.#body)
   }
 
   /**
@@ -34,9 +34,11 @@ export class ReceiverResponse {
   get errorBody(): string {
     if (this.#body instanceof SendFailure) return ''
     const { pathname = '', search = '' } = URL.parse(this.#url) ?? {}
-    return [pathname + search, pathname, search]
-      .filter((part) => part.length > 1)
-      .reduce((text, secret) => text.replaceAll(secret, '<redacted>'), this.text)
+    // A path that is only `/` is no secret
+    const secrets = [pathname + search, pathname, search].filter((part) => part.length > 1)
+    let text = this.text
+    for (const secret of secrets) text = text.replaceAll(secret, '<redacted>')
+    return text
   }
 }
 

@@ -30,12 +30,19 @@ export function mostThatFit(max: number, fits: (count: number) => boolean): numb
   let fitting = 0
   let tooMany = max + 1
   while (fitting + 1 < tooMany) {
-    const count = Math.min(fitting * 2 + 1, (fitting + tooMany) >>> 1)
+    // The count doubles until one does not fit. Then the search bisects.
+    const doubled = fitting * 2 + 1
+    const middle = (fitting + tooMany) >>> 1
+    const count = Math.min(doubled, middle)
     if (fits(count)) fitting = count
     else tooMany = count
   }
   return fitting
 }
+
+const htmlTag = /<[^<>]*>/g
+/** What a cut leaves of a character reference such as `&amp;`. */
+const unfinishedReference = /&#?\w*$/
 
 /**
  * Cuts the end of a text, so that it fits together with the note.
@@ -48,22 +55,27 @@ export function cutToFit(
   { note = '', format = 'text' }: Readonly<{ note?: string; format?: 'text' | 'html' }> = {},
 ): string {
   const isHtml = format === 'html'
-  const all = Array.from(isHtml ? text.replace(/<[^<>]*>/g, '') : text)
-  const first = (count: number): string => {
-    const start = all.slice(0, count).join('')
-    // HTML must not end in the middle of a character reference such as `&amp;`
-    const cut = count === all.length ? start : `${isHtml ? start.replace(/&#?\w*$/, '') : start}…`
-    return note === '' ? cut : addParagraph(cut, note)
+  const codePoints = Array.from(isHtml ? text.replace(htmlTag, '') : text)
+  const cutAfter = (count: number): string => {
+    let start = codePoints.slice(0, count).join('')
+    if (count < codePoints.length) {
+      if (isHtml) start = start.replace(unfinishedReference, '')
+      start += '…'
+    }
+    return note === '' ? start : addParagraph(start, note)
   }
-  return first(mostThatFit(all.length, (count) => limit.sizeOf(first(count)) <= limit.max))
+
+  const keptCount = mostThatFit(codePoints.length, (count) => limit.sizeOf(cutAfter(count)) <= limit.max)
+  return cutAfter(keptCount)
 }
 
 /** Truncates a text to `charactersMax`, with an ellipsis as the last character. */
 export function truncate(text: string, charactersMax: number): string {
   if (text.length <= charactersMax) return text
-  const characters = Array.from(text)
-  if (characters.length <= charactersMax) return text
-  return charactersMax <= 3
-    ? characters.slice(0, charactersMax).join('')
-    : `${characters.slice(0, charactersMax - 1).join('')}…`
+  const codePoints = Array.from(text)
+  if (codePoints.length <= charactersMax) return text
+
+  const hasRoomForEllipsis = charactersMax > 3
+  if (!hasRoomForEllipsis) return codePoints.slice(0, charactersMax).join('')
+  return `${codePoints.slice(0, charactersMax - 1).join('')}…`
 }

@@ -1,7 +1,7 @@
 // Sends a message to Microsoft Teams, whose connectors report failures in the body of a response with status 200.
 // Source: https://learn.microsoft.com/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
 import type { HttpClient } from '../../../core/ports/http.ts'
-import { accept, contentStatuses, exchange, jsonText, reasonOf } from './exchange.ts'
+import { throwUnlessAccepted, contentStatuses, exchange, jsonText, failureReasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
 import { markdown, type Markup, withoutNamedLinks } from './markup.ts'
@@ -15,6 +15,8 @@ import { utf8Length } from '../../../core/base/bytes.ts'
 const messageBytesMax = 20_000
 /** The room for the text is never reduced below this. */
 const textBytesMin = 2_000
+/** How much of a response an error message quotes. */
+const quotedLengthMax = 200
 
 /** Labels need no protection against mentions, because text alone cannot mention anybody in Teams. */
 export const teamsMarkup: Markup = { ...markdown, label: withoutNamedLinks }
@@ -33,24 +35,26 @@ export async function sendToTeams(
   { texts, plain, signal }: Attempt,
 ): Promise<void> {
   const sizeOf = (text: string): number => utf8Length(jsonText(text))
-  let max = Math.max(messageBytesMax - utf8Length(jsonText(message(''))), textBytesMin)
+  const emptyMessageBytes = utf8Length(jsonText(message('')))
+  let max = Math.max(messageBytesMax - emptyMessageBytes, textBytesMin)
 
   for (;;) {
     // Teams ignores a single line break
     const text = plain?.text({ lineBreak: '\n\n' }) ?? texts.body(template, { max, sizeOf })
     const response = await exchange(client, { url, json: message(text) }, signal)
-    const statusInBody = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
+    const [, statusInBody] = /\bHTTP error (\d{3})\b/.exec(response.errorBody) ?? []
 
     // A templated text that was too large is sent again with half the size
-    max = sizeOf(text) >>> 1
-    if ((response.status === 413 || statusInBody === '413') && max >= textBytesMin && plain === null) continue
+    max = Math.floor(sizeOf(text) / 2)
+    const isTooLarge = response.status === 413 || statusInBody === '413'
+    const canShrink = plain === null && max >= textBytesMin
+    if (isTooLarge && canShrink) continue
 
-    // Throws unless the status is a 2xx
-    accept(response)
+    throwUnlessAccepted(response)
     if (statusInBody === '429')
       throw new SendFailure('Microsoft Teams takes no more messages for now', { retry: true, reason: 'rateLimited' })
     if (statusInBody !== undefined) {
-      const reason = reasonOf(Number(statusInBody))
+      const reason = failureReasonOf(Number(statusInBody))
       // Microsoft asks to retry 412, which reports concurrent changes of a conversation
       const retry = reason === 'serverError' || statusInBody === '412'
       throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${statusInBody}`, {
@@ -60,7 +64,7 @@ export async function sendToTeams(
       })
     }
     if (/\bdelivery failed\b/i.test(response.errorBody))
-      throw new SendFailure(response.errorBody.slice(0, 200), { retry: true })
+      throw new SendFailure(response.errorBody.slice(0, quotedLengthMax), { retry: true })
     return
   }
 }

@@ -13,14 +13,22 @@ export type TestAlert = Readonly<{
   isResolved: boolean
 }>
 
-/** @param wanted `slack`, or `slack[1]`; null for all. @throws PromhiveError NOT_FOUND if that leaves none. */
-export function integrationsToTest(name: string, all: readonly Receiver[], wanted: string | null): Receiver[] {
-  const chosen = all.filter(({ integration, index }) =>
-    [null, integration, `${integration}[${index}]`].includes(wanted),
-  )
+/**
+ * @param wanted `slack`, or `slack[1]`; null for all.
+ * @throws PromhiveError NOT_FOUND if the receiver has no such integration.
+ */
+export function integrationsToTest(
+  receiverName: string,
+  integrations: readonly Receiver[],
+  wanted: string | null,
+): Receiver[] {
+  const isWanted = ({ integration, index }: Receiver): boolean =>
+    wanted === null || wanted === integration || wanted === `${integration}[${index}]`
+  const chosen = integrations.filter(isWanted)
   if (chosen.length > 0) return chosen
-  const lack = all.length === 0 ? 'no integrations: it drops all notifications' : `no ${wanted}`
-  throw new PromhiveError('NOT_FOUND', `receiver ${name} has ${lack}`)
+
+  const lack = integrations.length === 0 ? 'no integrations: it drops all notifications' : `no ${wanted}`
+  throw new PromhiveError('NOT_FOUND', `receiver ${receiverName} has ${lack}`)
 }
 
 /** The group key contains the time, so that services do not take a test for a repeat of an earlier one. */

@@ -43,6 +43,8 @@ export type FittedText = Readonly<{
   isFallback?: true
 }>
 
+const loggedLengthMax = 100
+
 export class Texts {
   #data: ReturnType<typeof templateData> | null = null
   readonly #notification: Notification
@@ -70,7 +72,8 @@ export class Texts {
 
   /** The value of `.` in templates. Created on first use, because most configured texts contain no `{{`. */
   get data(): ReturnType<typeof templateData> {
-    return (this.#data ??= templateData(this.#notification))
+    this.#data ??= templateData(this.#notification)
+    return this.#data
   }
 
   /** Text that decides where the notification goes: an address, a key, a channel. Throws if the template fails. */
@@ -94,10 +97,10 @@ export class Texts {
    */
   oneOf(template: string, values: readonly string[]): string | null {
     const text = this.optional(template).trim()
-    const value = values.find((one) => one.toLowerCase() === text.toLowerCase())
+    const value = values.find((candidate) => candidate.toLowerCase() === text.toLowerCase())
     if (value === undefined && text !== '')
       this.#options.logger.warn(
-        { value: text.slice(0, 100), known: values },
+        { value: text.slice(0, loggedLengthMax), known: values },
         'The service does not know this value; the default is sent instead',
       )
     return value ?? null
@@ -118,9 +121,8 @@ export class Texts {
 
   /** A part of an HTML page. */
   html(template: string): string {
-    return this.#textOrFallback(this.#options.templates.html(template, this.data), (mistake) =>
-      preformatted(this.#plainText(mistake)),
-    )
+    const result = this.#options.templates.html(template, this.data)
+    return this.#textOrFallback(result, (mistake) => preformatted(this.#plainText(mistake)))
   }
 
   /** Like `body` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
@@ -142,20 +144,20 @@ export class Texts {
       const result = expand(this.listingOnly(count))
       return result.kind === 'ok' ? addNote(result.text, moreAlerts(total - count)) : null
     }
-    const listed = mostThatFit(total - 1, (count) => {
+    const listedCount = mostThatFit(total - 1, (count) => {
       const candidate = textListing(count)
       return candidate !== null && fits(candidate)
     })
-    const text = listed > 0 ? textListing(listed) : null
+    const text = listedCount > 0 ? textListing(listedCount) : null
     if (text !== null && fits(text)) return { text, shortened: 'fewerAlerts' }
 
     // Not even one alert fits: cut the text
-    const first = total > 1 ? expand(this.listingOnly(1)) : whole
-    if (first.kind === 'failed') return this.#fitPlainText(first.message, limit, format)
+    const withOneAlert = total > 1 ? expand(this.listingOnly(1)) : whole
+    if (withOneAlert.kind === 'failed') return this.#fitPlainText(withOneAlert.message, limit, format)
     // A template that gives the same text for one alert as for all does not list them, so none were omitted
-    const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
+    const listsAlerts = whole.kind === 'failed' || whole.text !== withOneAlert.text
     return {
-      text: cutToFit(first.text, limit, { note: listsAlerts ? moreAlerts(total - 1) : '', format }),
+      text: cutToFit(withOneAlert.text, limit, { note: listsAlerts ? moreAlerts(total - 1) : '', format }),
       shortened: 'cut',
     }
   }
@@ -189,11 +191,11 @@ export class Texts {
       const plain = this.#plainText(mistake, count)
       return format === 'html' ? preformatted(plain) : plain
     }
-    const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
-    if (listed === 0) return { text: cutToFit(textOf(1), limit, { format }), shortened: 'cut', isFallback: true }
+    const listedCount = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
+    if (listedCount === 0) return { text: cutToFit(textOf(1), limit, { format }), shortened: 'cut', isFallback: true }
     return {
-      text: textOf(listed),
-      shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no',
+      text: textOf(listedCount),
+      shortened: listedCount < this.#notification.alerts.length ? 'fewerAlerts' : 'no',
       isFallback: true,
     }
   }
@@ -218,16 +220,14 @@ export class Texts {
    */
   #expandWithMarkup(template: string): Expansion {
     const { label, escape, escapesDefaults } = this.#options.markup
-    return this.#expand(
-      template,
-      escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged },
-    )
+    const escapes = escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged }
+    return this.#expand(template, escapes)
   }
 
-  #textOrFallback(result: Expansion, instead: (mistake: string) => string): string {
+  #textOrFallback(result: Expansion, fallbackText: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text
     this.#recordFallback(result.message)
-    return instead(result.message)
+    return fallbackText(result.message)
   }
 
   #recordFallback(mistake: string): void {

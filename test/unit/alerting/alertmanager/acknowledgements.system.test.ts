@@ -447,7 +447,7 @@ it('the flag does not follow an alert that is only inhibited', () => {
   const group = { alerts: () => [alert], route: { activeTimeIntervals: [] } }
   const muting = {
     inhibitor: { inhibitionOf: () => ({}) },
-    intervals: { holding: () => [] },
+    intervals: { containing: () => [] },
     silences: { matching: () => [] },
   }
   expect(snapshotOf(group, { ...muting, sendsSilencedResolved: true }, 2, 2)).toMatchObject({

@@ -127,7 +127,7 @@ it('names which of several hold', () => {
       ['never', [{ ...always, years: [] }]],
     ]),
   )
-  expect(intervals.holding(['never', 'always'], 0)).toEqual(['always'])
+  expect(intervals.containing(['never', 'always'], 0)).toEqual(['always'])
 })
 
 it('knows the names of time zones, as Go does', () => {

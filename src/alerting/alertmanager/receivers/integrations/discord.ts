@@ -3,8 +3,8 @@
 // `texts` expands templates, and gives the alerts as plain text if one fails.
 import { address, field, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { omitEmpty, webhookUrlOf, post } from '../exchange.ts'
-import { templated, webhookFields, webhookGiven } from '../fields.ts'
+import { omitEmpty, readWebhookUrl, post } from '../exchange.ts'
+import { templated, webhookFields, webhookUrlCheck } from '../fields.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
 import { characters, truncate } from '../size-limit.ts'
@@ -20,23 +20,28 @@ const section = struct(
     username: field(text()),
     avatar_url: field(address()),
   },
-  webhookGiven,
+  webhookUrlCheck,
 )
 type DiscordOptions = ValueOf<typeof section>
 
 export const discord: Integration<DiscordOptions> = { section, markup: markdown, open }
 
+// Discord's limits
 const contentLimit = characters(2000)
+const descriptionLimit = characters(4096)
+const titleMax = 256
 
-/** The lengths are Discord's limits. The colour is red while an alert fires, and green otherwise. */
+const red = 0x992d22
+const green = 0x2ecc71
+
 function fullMessage(options: DiscordOptions, { notification, texts }: Attempt): object {
   return {
     content: texts.body(options.content, contentLimit),
     embeds: [
       {
-        title: truncate(texts.title(options.title), 256),
-        description: texts.body(options.message, characters(4096)),
-        color: statusOf(notification.alerts) === 'firing' ? 0x992d22 : 0x2ecc71,
+        title: truncate(texts.title(options.title), titleMax),
+        description: texts.body(options.message, descriptionLimit),
+        color: statusOf(notification.alerts) === 'firing' ? red : green,
       },
     ],
     ...omitEmpty({ username: options.username, avatar_url: options.avatar_url }),
@@ -50,6 +55,6 @@ function open(options: DiscordOptions, deps: IntegrationDependencies): Send {
       plain === null
         ? fullMessage(options, attempt)
         : { content: plain.text({ limit: contentLimit }), allowed_mentions: { parse: [] } }
-    await post(deps.client, { url: webhookUrlOf(options, deps), json }, signal)
+    await post(deps.client, { url: readWebhookUrl(options, deps), json }, signal)
   }
 }

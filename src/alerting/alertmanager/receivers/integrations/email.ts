@@ -20,11 +20,19 @@ import type { MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from 
 import { formatTime } from '../../../template/time.ts'
 import type { Notification } from '../../notification.ts'
 import { DeferredRecipients } from '../deferred-recipients.ts'
-import { groupHash, secretOf } from '../exchange.ts'
+import { groupHash, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, hostPort, secretOrFile, templated } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+
+/** Printable ASCII without spaces and colons. Another name could end the headers, or start a further one. */
+const validHeaderName = /^[\x21-\x39\x3b-\x7e]+$/
+const implicitTlsPort = 465
+/** Go's layout for year, month and day. */
+const dateLayout = '2006-01-02'
+/** How many digits of a group's hash the id of its thread has. */
+const threadHashDigits = 16
 
 const threading = struct('email.ThreadingConfig', { enabled: field(bool()), thread_by_date: field(text()) })
 
@@ -54,16 +62,16 @@ const section = struct(
       if (value.to === '') report(null, 'missing to address in email config')
       atMostOne(value, report, 'auth_password', 'auth_password_file')
       atMostOne(value, report, 'auth_secret', 'auth_secret_file')
+
       const headers = new Map<string, string>()
-      for (const [written, content] of Object.entries(value.headers)) {
-        const name = canonicalHeader(written)
-        // such a name would end the headers, or start another one.
-        // A valid name has only printable ASCII characters, without spaces and colons.
-        if (!/^[\x21-\x39\x3b-\x7e]+$/.test(name))
-          report(['headers', written], `${quote(written)} is not a valid header name`)
-        if (headers.has(name)) report(['headers', written], `duplicate header ${quote(name)} in email config`)
+      for (const [writtenName, content] of Object.entries(value.headers)) {
+        const name = canonicalHeader(writtenName)
+        if (!validHeaderName.test(name))
+          report(['headers', writtenName], `${quote(writtenName)} is not a valid header name`)
+        if (headers.has(name)) report(['headers', writtenName], `duplicate header ${quote(name)} in email config`)
         headers.set(name, content)
       }
+
       if (value.threading.enabled) {
         for (const name of ['References', 'In-Reply-To']) {
           if (headers.has(name))
@@ -82,21 +90,27 @@ type EmailOptions = ValueOf<typeof section>
 export const email: Integration<EmailOptions> = { section, inherit, open }
 
 function inherit(entry: EmailOptions, global: ReceiverGlobals, report: Report): Partial<EmailOptions> {
-  const made = {
+  const options = {
     tls_config: entry.tls_config ?? global.smtp_tls_config,
-    smarthost: or(entry.smarthost, global.smtp_smarthost),
-    from: or(entry.from, global.smtp_from),
-    hello: or(entry.hello, global.smtp_hello),
-    auth_username: or(entry.auth_username, global.smtp_auth_username),
-    ...orPair('auth_password', 'auth_password_file', entry, global.smtp_auth_password, global.smtp_auth_password_file),
-    ...orPair('auth_secret', 'auth_secret_file', entry, global.smtp_auth_secret, global.smtp_auth_secret_file),
-    auth_identity: or(entry.auth_identity, global.smtp_auth_identity),
+    smarthost: orInherited(entry.smarthost, global.smtp_smarthost),
+    from: orInherited(entry.from, global.smtp_from),
+    hello: orInherited(entry.hello, global.smtp_hello),
+    auth_username: orInherited(entry.auth_username, global.smtp_auth_username),
+    ...inheritSecret(
+      'auth_password',
+      'auth_password_file',
+      entry,
+      global.smtp_auth_password,
+      global.smtp_auth_password_file,
+    ),
+    ...inheritSecret('auth_secret', 'auth_secret_file', entry, global.smtp_auth_secret, global.smtp_auth_secret_file),
+    auth_identity: orInherited(entry.auth_identity, global.smtp_auth_identity),
     require_tls: entry.require_tls ?? global.smtp_require_tls,
     force_implicit_tls: entry.force_implicit_tls ?? global.smtp_force_implicit_tls,
   }
-  need(report, [made.smarthost], 'no global SMTP smarthost set')
-  need(report, [made.from], 'no global SMTP from set')
-  return made
+  requireAny(report, [options.smarthost], 'no global SMTP smarthost set')
+  requireAny(report, [options.from], 'no global SMTP from set')
+  return options
 }
 
 /** Connection settings for the mail server. Passwords are read from their files each time. */
@@ -107,7 +121,7 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
   return {
     ...address,
     hello: options.hello,
-    implicitTls: options.force_implicit_tls ?? address.port === 465,
+    implicitTls: options.force_implicit_tls ?? address.port === implicitTlsPort,
     requireTls: options.require_tls !== false,
     tls: options.tls_config === null ? undefined : toTlsOptions(options.tls_config),
     login:
@@ -116,8 +130,8 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
         : {
             user: options.auth_username,
             identity: options.auth_identity,
-            password: secretOf(options.auth_password, options.auth_password_file, files, 'auth_password_file'),
-            secret: secretOf(options.auth_secret, options.auth_secret_file, files, 'auth_secret_file'),
+            password: readSecret(options.auth_password, options.auth_password_file, files, 'auth_password_file'),
+            secret: readSecret(options.auth_secret, options.auth_secret_file, files, 'auth_secret_file'),
           },
   }
 }
@@ -125,49 +139,54 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
 /**
  * Headers that make all mails of a group, or of a group and day, replies to the same non-existent mail,
  * so that mail programs show them as one thread.
- * `2006-01-02` is Go's layout for a date.
  */
 function threadHeaders({ threading }: EmailOptions, notification: Notification): [string, string][] {
   if (!threading.enabled) return []
-  const day =
-    threading.thread_by_date === 'none'
-      ? ''
-      : formatTime(BigInt(Math.trunc(notification.nowMs)) * 1_000_000n, '2006-01-02')
-  const root = `<alert-${groupHash(notification).slice(0, 16)}-${day}@alertmanager>`
+  const day = threading.thread_by_date === 'none' ? '' : printDay(notification.nowMs)
+  const rootMessageId = `<alert-${groupHash(notification).slice(0, threadHashDigits)}-${day}@alertmanager>`
   return [
-    ['References', root],
-    ['In-Reply-To', root],
+    ['References', rootMessageId],
+    ['In-Reply-To', rootMessageId],
   ]
 }
 
-/** The plain form has only the headers that every mail needs. */
-function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, sentAtMs: number): OutgoingMail {
-  const from = texts.required(options.from)
-  const to = texts.required(options.to)
-  const written = {
+function printDay(timeMs: number): string {
+  const timeNs = BigInt(Math.trunc(timeMs)) * 1_000_000n
+  return formatTime(timeNs, dateLayout)
+}
+
+/** A line break in the value of a header would begin another header. */
+const withoutLineBreaks = (value: string): string => value.replace(/\s*[\r\n]+\s*/g, ' ')
+
+/** The simpler message has only the headers that every mail needs. */
+function expandHeaders(options: EmailOptions, { texts, plain }: Attempt, from: string): [string, string][] {
+  const templates = {
     Subject: '{{ template "email.default.subject" . }}',
     To: options.to,
     From: options.from,
     ...options.headers,
   }
-  const headers: (readonly [string, string])[] =
-    plain === null
-      ? Object.entries(written).map(([name, value]) => [
-          name,
-          name === 'Subject' ? texts.title(value) : texts.required(value),
-        ])
-      : // a header `To` may be there to hide the recipients from each other
-        Object.entries({
-          Subject: plain.title,
-          To: texts.optional(written.To) || 'undisclosed-recipients:;',
-          From: from,
-        })
+  if (plain !== null) {
+    // A configured header `To` is kept, because it may be there to hide the recipients from each other
+    const to = texts.optional(templates.To) || 'undisclosed-recipients:;'
+    return Object.entries({ Subject: plain.title, To: to, From: from })
+  }
+  return Object.entries(templates).map(([name, template]) => [
+    name,
+    name === 'Subject' ? texts.title(template) : texts.required(template),
+  ])
+}
+
+function buildMail(options: EmailOptions, attempt: Attempt, sentAtMs: number): OutgoingMail {
+  const { notification, texts, plain } = attempt
+  const from = texts.required(options.from)
+  const to = texts.required(options.to)
+  const headers = expandHeaders(options, attempt, from)
   return {
     from,
     to,
     headers: [
-      // a line break would begin another header
-      ...headers.map(([name, value]) => [name, value.replace(/\s*[\r\n]+\s*/g, ' ')] as const),
+      ...headers.map(([name, value]) => [name, withoutLineBreaks(value)] as const),
       ...threadHeaders(options, notification),
     ],
     sentAtMs,
@@ -190,7 +209,8 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { recipients, isContent = false } = thrown.detail as MailFailure
-      // The server has accepted no recipient. In a retry that is no failure of the whole mail, which the others have.
+      // `recipients` is set if the server has accepted none of them. In a retry, the mail as a whole has not failed
+      // then, because the other recipients already have it.
       if (remaining !== null && recipients !== undefined) return recipients
       // Errors in the configuration are permanent; all others may be temporary
       const retry = !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code)
@@ -200,17 +220,18 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
 
   return async (attempt) => {
     const { notification, logger } = attempt
-    const mail = mailOf(options, attempt, deps.clock.nowMs())
+    const mail = buildMail(options, attempt, deps.clock.nowMs())
     // A server may defer some recipients (4xx) and accept the others. A retry then goes only to the `remaining` ones.
     // `defer` records them, and returns whether they are still to be retried.
     const { remaining, defer } = deferredRecipients.begin(notification, mail.to, deps.clock.monotonicMs())
     const { refused, deferred } = await deliver(mail, remaining, attempt)
     if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
-    // `unsure`, because the recipients who got the mail need its resolution, even if the others are never reached
-    if (defer(deferred))
+    const mustRetry = defer(deferred)
+    if (mustRetry)
       throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, {
         retry: true,
         reason: 'other',
+        // The recipients who got the mail need its resolution, even if the others are never reached
         unsure: true,
       })
     if (deferred.length > 0)

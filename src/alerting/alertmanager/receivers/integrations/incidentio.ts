@@ -13,10 +13,11 @@ import {
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { bearer, post, secretOf } from '../exchange.ts'
-import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
+import { bearer, post, readSecret } from '../exchange.ts'
+import { atMostOne, commonFields, isGiven, exactlyOne, secretOrFile, webUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { plainAlertsMax, shortened } from '../plain-form.ts'
+import { sortedByKey } from '../key-order.ts'
+import { firingFirst, plainAlertsMax, shortened } from '../plain-form.ts'
 import { mostThatFit } from '../size-limit.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
@@ -35,7 +36,7 @@ const section = struct(
   },
   {
     check(value, report) {
-      oneOfBoth(value, report, 'url', 'url_file')
+      exactlyOne(value, report, 'url', 'url_file')
       atMostOne(value, report, 'alert_source_token', 'alert_source_token_file')
       const hasToken = isGiven(value.alert_source_token) || value.alert_source_token_file !== ''
       const http = value.http_config
@@ -63,54 +64,56 @@ export const incidentio: Integration<IncidentIoOptions> = {
   open,
 }
 
-const incidentBytesMax = 512 * 1024
+const bodyBytesMax = 512 * 1024
+/** The version of the body's format. */
+const version = '1'
 
 /** The reasons in the body of an error response, for the error message. */
-function incidentDetails(_: number, body: string): string {
+function errorDetails(_status: number, body: string): string {
   const { message, error, errors } = jsonObject(body)
-  const textOf = (one: unknown): string => String((one as Readonly<{ message?: unknown }> | null)?.message ?? one)
-  return [message, error, Array.isArray(errors) ? errors.map(textOf).join(', ') : '']
-    .filter((part) => typeof part === 'string' && part !== '')
-    .join(': ')
+  // An item of `errors` is a text, or an object with a message
+  const textOf = (item: unknown): string => String((item as Readonly<{ message?: unknown }> | null)?.message ?? item)
+  const errorList = Array.isArray(errors) ? errors.map(textOf).join(', ') : ''
+  return [message, error, errorList].filter((part) => typeof part === 'string' && part !== '').join(': ')
 }
 
 function open(options: IncidentIoOptions, { client, files, logger }: IntegrationDependencies): Send {
-  return async ({ notification, texts: all, plain, signal }) => {
-    // `max_alerts: 0` means all alerts. `truncatedAlerts` is the number of those that are left out.
-    const { notification: truncated, truncatedAlerts } =
-      plain === null
-        ? firstAlerts(notification, options.max_alerts)
-        : firstAlerts(plain.notification, Math.min(options.max_alerts || Infinity, plainAlertsMax))
-    const texts = all.forAlertsOf(truncated)
-    // the plain form keeps the metadata, by which incident.io may route the alert
-    const valueOf = (template: string): string =>
+  return async ({ notification, texts: allTexts, plain, signal }) => {
+    const configuredMax = options.max_alerts === 0 ? Infinity : options.max_alerts
+    const alertsMax = plain === null ? configuredMax : Math.min(configuredMax, plainAlertsMax)
+    // `truncatedAlerts` is the number of alerts that are left out
+    const { notification: truncated, truncatedAlerts } = firstAlerts(plain?.notification ?? notification, alertsMax)
+    const texts = allTexts.forAlertsOf(truncated)
+
+    // The simpler message keeps the metadata, by which incident.io may route the alert
+    const expand = (template: string): string =>
       plain === null ? texts.optional(template) : shortened(texts.optional(template))
-    const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
-    const metadata =
-      written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
-    let body = webhookMessage({ notification: truncated, version: '1', truncatedAlerts, moreKeys: metadata })
-    if (utf8Length(body) > incidentBytesMax) {
+    const templates = sortedByKey(Object.entries(options.metadata))
+    const metadata = Object.fromEntries(templates.map(([name, template]) => [name, expand(template)]))
+    const moreKeys = templates.length === 0 ? {} : { metadata }
+
+    let body = webhookMessage({ notification: truncated, version, truncatedAlerts, moreKeys })
+    if (utf8Length(body) > bodyBytesMax) {
       // The body is too large, so it lists only as many alerts as fit: firing ones first, and at least one
-      const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
-      const listing = (count: number): string =>
+      const alerts = firingFirst(truncated.alerts)
+      const bodyWithAlerts = (count: number): string =>
         webhookMessage({
           notification: { ...truncated, alerts },
-          version: '1',
+          version,
           truncatedAlerts: truncatedAlerts + alerts.length - count,
           listedAlertsMax: count,
-          moreKeys: metadata,
+          moreKeys,
         })
-      const listed = Math.max(
-        1,
-        mostThatFit(alerts.length - 1, (count) => utf8Length(listing(count)) <= incidentBytesMax),
-      )
-      body = listing(listed)
+      const fits = (count: number): boolean => utf8Length(bodyWithAlerts(count)) <= bodyBytesMax
+      const listedCount = Math.max(1, mostThatFit(alerts.length - 1, fits))
+      body = bodyWithAlerts(listedCount)
       logger.warn(
-        { alerts: alerts.length, sent: listed, max_size: incidentBytesMax },
+        { alerts: alerts.length, sent: listedCount, max_size: bodyBytesMax },
         'Some alerts are omitted because of the size limit of incident.io',
       )
     }
-    const url = secretOf(options.url, options.url_file, files, 'url_file')
-    await post(client, { url, body, timeoutMs: options.timeout }, signal, { details: incidentDetails })
+
+    const url = readSecret(options.url, options.url_file, files, 'url_file')
+    await post(client, { url, body, timeoutMs: options.timeout }, signal, { details: errorDetails })
   }
 }

@@ -25,11 +25,13 @@ import { jsonObject } from '../response.ts'
 import { groupHash, post, type StatusRules } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
-import { need, or, type ReceiverGlobals } from '../global.ts'
+import { requireAny, orInherited, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { compareCodeUnits, objectWithSortedKeys } from '../key-order.ts'
 import { jiraWikiMarkup, noMarkup } from '../markup.ts'
 import { expandStructure } from '../payload.ts'
 import { addParagraph, codeUnits, cutToFit, type SizeLimit } from '../size-limit.ts'
+import type { Texts } from '../texts.ts'
 
 const jiraFieldStruct = struct('jira.plain', { template: field(text()), enable_update: field(optional(bool())) })
 type JiraField = ValueOf<typeof jiraFieldStruct>
@@ -47,7 +49,8 @@ function jiraField(template: string): {
       read(node, reader, path) {
         if (node.kind === 'scalar') return Object.freeze({ template: node.text, enable_update: null })
         const value = jiraFieldStruct.read(node, reader, path)
-        return value === undefined || reader.hasKey(value, 'template') ? value : Object.freeze({ ...value, template })
+        if (value === undefined || reader.hasKey(value, 'template')) return value
+        return Object.freeze({ ...value, template })
       },
     },
     initial: () => initial,
@@ -89,8 +92,8 @@ type JiraOptions = ValueOf<typeof section>
 export const jira: Integration<JiraOptions> = { section, inherit, open }
 
 function inherit(entry: JiraOptions, global: ReceiverGlobals, report: Report): Partial<JiraOptions> {
-  const api_url = or(entry.api_url, global.jira_api_url)
-  need(report, [api_url], 'no global Jira Cloud URL set')
+  const api_url = orInherited(entry.api_url, global.jira_api_url)
+  requireAny(report, [api_url], 'no global Jira Cloud URL set')
   return { api_url }
 }
 
@@ -100,23 +103,22 @@ type Issue = Readonly<{
 }>
 
 /** The JQL query for the issues of a group: open ones and, if they may be reopened, recently closed ones. */
-function query(options: JiraOptions, project: string, label: string, firing: boolean): string {
+function searchQuery(options: JiraOptions, project: string, label: string, isFiring: boolean): string {
   const wontFix = options.wont_fix_resolution
   const reopenMinutes = Math.trunc(options.reopen_duration / 60_000)
-  const canReopen = firing && options.reopen_transition !== '' && reopenMinutes > 0
-  return [
-    // "not equal" alone would exclude issues without a resolution
-    wontFix === '' ? '' : `(resolution is EMPTY or resolution != ${quote(wontFix)}) and `,
-    canReopen
-      ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m) and `
-      : 'statusCategory != Done and ',
-    `project=${quote(project)} and labels=${quote(label)} order by status ASC,resolutiondate DESC`,
-  ].join('')
+  const canReopen = isFiring && options.reopen_transition !== '' && reopenMinutes > 0
+
+  const conditions: string[] = []
+  // "not equal" alone would exclude issues without a resolution
+  if (wontFix !== '') conditions.push(`(resolution is EMPTY or resolution != ${quote(wontFix)})`)
+  if (canReopen) conditions.push(`(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m)`)
+  else conditions.push('statusCategory != Done')
+  conditions.push(`project=${quote(project)}`, `labels=${quote(label)}`)
+  return `${conditions.join(' and ')} order by status ASC,resolutiondate DESC`
 }
 
-/** Version 3 of the API requires a document instead of text. */
-function description(text: string, isV3: boolean): unknown {
-  if (!isV3) return text
+/** Version 3 of the API requires a JSON document instead of text. A template may already have written one. */
+function toDocument(text: string): unknown {
   try {
     return JSON.parse(text) as unknown
   } catch {
@@ -136,21 +138,33 @@ const textLimit = codeUnits(32_767)
 /** The markup of a document counts too. */
 const documentLimit: SizeLimit = {
   max: textLimit.max,
-  sizeOf: (text) => JSON.stringify(description(text, true)).length,
+  sizeOf: (text) => JSON.stringify(toDocument(text)).length,
   addNote: addToDocument,
 }
 
+const summaryLimit = codeUnits(255)
+const labelLengthMax = 255
+/** How much of a response an error message quotes. */
+const quotedLengthMax = 200
+
 /** Jira refuses a summary with a line break. */
-const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), codeUnits(255))
+const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), summaryLimit)
 
 /** What identifies an issue, and whether it exists already. */
 type Target = Readonly<{ project: string; label: string; exists: boolean }>
+
+/** Jira refuses labels with spaces, and long ones. The plain form replaces the spaces, and drops long labels. */
+function plainLabels(options: JiraOptions, texts: Texts): string[] {
+  const labels = options.labels.map((template) => texts.optional(template).replace(/\s+/g, '_'))
+  return labels.filter((label) => label !== '' && label.length <= labelLengthMax)
+}
 
 function issueFields(
   options: JiraOptions,
   { texts, plain }: Attempt,
   { project, label, exists }: Target,
 ): Record<string, unknown> {
+  // The URL of version 3 ends with /rest/api/3
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
   const markup = isV3 ? noMarkup : jiraWikiMarkup
   const descriptionText =
@@ -159,10 +173,8 @@ function issueFields(
   const text = isV3 ? descriptionText.trim() : descriptionText
 
   const priority = texts.optional(options.priority)
-  // Jira refuses labels with spaces or over 255 characters. The plain form replaces the spaces, and drops long labels.
-  const plainLabel = (template: string): string[] =>
-    /^\S{1,255}$/.exec(texts.optional(template).replace(/\s+/g, '_')) ?? []
-  const labels = plain === null ? options.labels.map((one) => texts.required(one)) : options.labels.flatMap(plainLabel)
+  const labels =
+    plain === null ? options.labels.map((template) => texts.required(template)) : plainLabels(options, texts)
 
   const configuredFields = {
     ...(priority !== '' && { priority: { name: priority } }),
@@ -170,22 +182,22 @@ function issueFields(
   }
   // A project may require any of these fields, so the plain form omits only those that Jira has refused.
   // `security` is always kept, because the issue would otherwise be visible to more people.
+  const refusedNames = plain?.cause.fields ?? []
   const keptFields = Object.entries(configuredFields).filter(
-    ([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name),
+    ([name]) => name === 'security' || !refusedNames.includes(name),
   )
 
+  const maySet = ({ enable_update }: JiraField): boolean => !exists || enable_update !== false
+  const setsDescription = text !== '' && maySet(options.description)
   const fields: Record<string, unknown> = {
-    ...(text !== '' &&
-      (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
+    ...(setsDescription && { description: isV3 ? toDocument(text) : text }),
     issuetype: { name: texts.required(options.issue_type) },
-    labels: [...labels, label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
+    labels: [...labels, label].sort(compareCodeUnits),
     project: { key: project },
-    ...((!exists || options.summary.enable_update !== false) && {
-      summary: summaryOf(plain?.title ?? texts.title(options.summary.template)),
-    }),
+    ...(maySet(options.summary) && { summary: summaryOf(plain?.title ?? texts.title(options.summary.template)) }),
     ...Object.fromEntries(keptFields),
   }
-  return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
+  return objectWithSortedKeys(Object.entries(fields))
 }
 
 /**
@@ -197,11 +209,11 @@ const lookupRules: StatusRules = { content: [] }
 const issueRules: StatusRules = { fields: (body) => Object.keys(jsonObject(body)['errors'] ?? {}) }
 
 function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
-  const base = options.api_url.replace(/\/+$/, '')
+  const apiUrl = options.api_url.replace(/\/+$/, '')
   const isCloud =
     options.api_type === 'cloud' ||
     (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
-  const searchUrl = isCloud ? `${base}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${base}/search`
+  const searchUrl = isCloud ? `${apiUrl}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${apiUrl}/search`
 
   const callApi = async (
     { signal }: Attempt,
@@ -216,44 +228,44 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     try {
       return text === '' ? {} : (JSON.parse(text) as unknown)
     } catch {
-      throw new SendFailure(`cannot read Jira's answer: ${text.slice(0, 200)}`, { retry: false })
+      throw new SendFailure(`cannot read Jira's answer: ${text.slice(0, quotedLengthMax)}`, { retry: false })
     }
   }
 
   /** Reopens a closed issue if its group fires, and closes an open one if it does not. */
-  const transitionIssue = async (attempt: Attempt, issue: Issue, firing: boolean): Promise<void> => {
+  const transitionIssue = async (attempt: Attempt, issue: Issue, isFiring: boolean): Promise<void> => {
     const category = issue.fields?.status?.statusCategory?.key
-    const wanted = firing ? options.reopen_transition : options.resolve_transition
+    const transitionName = isFiring ? options.reopen_transition : options.resolve_transition
     const isClosed = category === 'done'
-    const needsTransition = isClosed === firing
-    if (category === undefined || !needsTransition || wanted === '') return
+    const needsTransition = isFiring ? isClosed : !isClosed
+    if (category === undefined || !needsTransition || transitionName === '') return
 
-    const url = `${base}/issue/${issue.key}/transitions`
+    const url = `${apiUrl}/issue/${issue.key}/transitions`
     const { transitions = [] } = (await callApi(attempt, 'GET', url)) as {
       transitions?: { id: string; name: string }[]
     }
-    const found = transitions.find(({ name }) => name === wanted)
-    if (found === undefined)
-      throw new SendFailure(`can't find transition ${wanted} for issue ${issue.key}`, { retry: false })
-    await callApi(attempt, 'POST', url, { transition: { id: found.id } })
+    const transition = transitions.find(({ name }) => name === transitionName)
+    if (transition === undefined)
+      throw new SendFailure(`can't find transition ${transitionName} for issue ${issue.key}`, { retry: false })
+    await callApi(attempt, 'POST', url, { transition: { id: transition.id } })
   }
 
   return async (attempt) => {
     const { notification, texts } = attempt
-    const firing = statusOf(notification.alerts) === 'firing'
+    const isFiring = statusOf(notification.alerts) === 'firing'
     // The label by which the group's issue is found again
     const label = `ALERT{${groupHash(notification)}}`
     const project = texts.required(options.project)
-    const search = { fields: ['status'], jql: query(options, project, label, firing), maxResults: 2 }
+    const search = { fields: ['status'], jql: searchQuery(options, project, label, isFiring), maxResults: 2 }
     const { issues = [] } = (await callApi(attempt, 'POST', searchUrl, search)) as { issues?: Issue[] }
     const issue = issues[0]
-    if (issue === undefined && !firing) return
+    if (issue === undefined && !isFiring) return
 
     const json = { fields: issueFields(options, attempt, { project, label, exists: issue !== undefined }) }
-    if (issue === undefined) await callApi(attempt, 'POST', `${base}/issue`, json, issueRules)
+    if (issue === undefined) await callApi(attempt, 'POST', `${apiUrl}/issue`, json, issueRules)
     else {
-      await callApi(attempt, 'PUT', `${base}/issue/${issue.key}`, json, issueRules)
-      await transitionIssue(attempt, issue, firing)
+      await callApi(attempt, 'PUT', `${apiUrl}/issue/${issue.key}`, json, issueRules)
+      await transitionIssue(attempt, issue, isFiring)
     }
   }
 }

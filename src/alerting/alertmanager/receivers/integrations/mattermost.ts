@@ -12,10 +12,10 @@ import {
   type Report,
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
-import { omitEmpty, jsonText, post, secretOf } from '../exchange.ts'
+import { omitEmpty, jsonText, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
-import { need, orPair, type ReceiverGlobals } from '../global.ts'
+import { requireAny, inheritSecret, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
 import { characters } from '../size-limit.ts'
@@ -86,19 +86,25 @@ type MattermostOptions = ValueOf<typeof section>
 export const mattermost: Integration<MattermostOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: MattermostOptions, global: ReceiverGlobals, report: Report): Partial<MattermostOptions> {
-  const url = orPair(
+  const url = inheritSecret(
     'webhook_url',
     'webhook_url_file',
     entry,
     global.mattermost_webhook_url,
     global.mattermost_webhook_url_file,
   )
-  need(report, [url.webhook_url, url.webhook_url_file], 'missing webhook_url or webhook_url_file on mattermost_config')
+  requireAny(
+    report,
+    [url.webhook_url, url.webhook_url_file],
+    'missing webhook_url or webhook_url_file on mattermost_config',
+  )
   return url
 }
 
 /** Mattermost refuses an attachment whose JSON has more than 760,000 characters. */
 const attachmentTextMax = 700_000
+
+const messageLimit = characters(16_383)
 
 const mattermostPriorities = ['urgent', 'important', 'standard']
 
@@ -129,8 +135,8 @@ function mattermostPriority(
   options: NonNullable<MattermostOptions['priority']>,
   texts: Texts,
 ): Record<string, unknown> {
-  const wanted = texts.optional(options.priority).toLowerCase()
-  const priority = mattermostPriorities.includes(wanted) ? wanted : 'standard'
+  const configuredPriority = texts.optional(options.priority).toLowerCase()
+  const priority = mattermostPriorities.includes(configuredPriority) ? configuredPriority : 'standard'
   return omitEmpty({
     priority,
     requested_ack: options.requested_ack && priority !== 'standard',
@@ -139,28 +145,28 @@ function mattermostPriority(
 }
 
 function fullMessage(options: MattermostOptions, texts: Texts, channel: string): Record<string, unknown> {
-  /** The attachments that the user has configured */
-  const own = options.attachments.map((one) => mattermostAttachment(one, texts))
+  const { props, priority } = options
+  const attachments = options.attachments.map((configured) => mattermostAttachment(configured, texts))
+  const hasAttachments = attachments.length > 0
+  const hasCard = props !== null && props.card !== ''
+  const hasPriority = priority !== null && priority.priority !== ''
   return {
     // without configured attachments, the text goes into the default attachment
-    text: own.length > 0 ? texts.body(options.text, characters(16_383)) : '',
+    text: hasAttachments ? texts.body(options.text, messageLimit) : '',
     channel,
     username: texts.optional(options.username),
     icon_url: texts.optional(options.icon_url),
     icon_emoji: texts.optional(options.icon_emoji),
-    attachments: own.length > 0 ? own : [mattermostAttachment(options, texts)],
+    attachments: hasAttachments ? attachments : [mattermostAttachment(options, texts)],
     type: texts.optional(options.type),
-    props: options.props === null || options.props.card === '' ? null : { card: texts.body(options.props.card) },
-    priority:
-      options.priority === null || options.priority.priority === ''
-        ? null
-        : mattermostPriority(options.priority, texts),
+    props: hasCard ? { card: texts.body(props.card) } : null,
+    priority: hasPriority ? mattermostPriority(priority, texts) : null,
   }
 }
 
 function open(options: MattermostOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
-    const url = secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
+    const url = readSecret(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
     if (url === '') throw new SendFailure('webhook url missing', { retry: false, reason: 'configError' })
     const channel = texts.required(options.channel)
     const json = omitEmpty(plain === null ? fullMessage(options, texts, channel) : { text: plain.text(), channel })

@@ -3,8 +3,8 @@
 // `texts` expands templates, and gives the alerts as plain text if one fails.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { webhookUrlOf } from '../exchange.ts'
-import { templated, webhookFields, webhookGiven } from '../fields.ts'
+import { readWebhookUrl } from '../exchange.ts'
+import { templated, webhookFields, webhookUrlCheck } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
 import { titleMax, truncate } from '../size-limit.ts'
@@ -18,24 +18,27 @@ const section = struct(
     summary: templated('msteams.default.summary'),
     text: templated('msteams.default.text'),
   },
-  webhookGiven,
+  webhookUrlCheck,
 )
 type MsTeamsOptions = ValueOf<typeof section>
 
 export const msteams: Integration<MsTeamsOptions> = { section, markup: teamsMarkup, open }
 
+const red = '8C1A1A'
+const green = '2DC72D'
+
 function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts, plain } = attempt
-    // `sendToTeams` fills in the text. The colour is red while an alert fires, and green otherwise.
+    // `sendToTeams` fills in the text
     const card = (text: string): object => ({
       '@context': 'http://schema.org/extensions',
       type: 'MessageCard',
       title: plain?.title ?? truncate(texts.title(options.title), titleMax),
       summary: plain?.title ?? truncate(texts.title(options.summary), titleMax),
       text,
-      themeColor: statusOf(notification.alerts) === 'firing' ? '8C1A1A' : '2DC72D',
+      themeColor: statusOf(notification.alerts) === 'firing' ? red : green,
     })
-    await sendToTeams(deps.client, webhookUrlOf(options, deps), options.text, card, attempt)
+    await sendToTeams(deps.client, readWebhookUrl(options, deps), options.text, card, attempt)
   }
 }

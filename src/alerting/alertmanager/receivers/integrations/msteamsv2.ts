@@ -3,8 +3,8 @@
 // `texts` expands templates, and gives the alerts as plain text if one fails.
 import { struct, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { webhookUrlOf } from '../exchange.ts'
-import { templated, webhookFields, webhookGiven } from '../fields.ts'
+import { readWebhookUrl } from '../exchange.ts'
+import { templated, webhookFields, webhookUrlCheck } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
@@ -14,19 +14,19 @@ import { titleMax, truncate } from '../size-limit.ts'
 const section = struct(
   'msteamsv2.plain',
   { ...webhookFields, title: templated('msteamsv2.default.title'), text: templated('msteamsv2.default.text') },
-  webhookGiven,
+  webhookUrlCheck,
 )
 type MsTeamsV2Options = ValueOf<typeof section>
 
 export const msteamsv2: Integration<MsTeamsV2Options> = { section, inherit, markup: teamsMarkup, open }
 
 function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTeamsV2Options> {
-  const own = entry.http_config
-  const shared = global.http_config
-  // the proxy is the only option of `http_config` that is inherited separately
-  return own !== null && shared !== null && own.proxy_url === ''
-    ? { http_config: { ...own, proxy_url: shared.proxy_url } }
-    : {}
+  const entryHttp = entry.http_config
+  const globalHttp = global.http_config
+  if (entryHttp === null || globalHttp === null) return {}
+  // The proxy is the only option of `http_config` that is inherited separately
+  if (entryHttp.proxy_url !== '') return {}
+  return { http_config: { ...entryHttp, proxy_url: globalHttp.proxy_url } }
 }
 
 function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
@@ -49,6 +49,6 @@ function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
       type: 'message',
       attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: card(text) }],
     })
-    await sendToTeams(deps.client, webhookUrlOf(options, deps), options.text, message, attempt)
+    await sendToTeams(deps.client, readWebhookUrl(options, deps), options.text, message, attempt)
   }
 }

@@ -4,10 +4,11 @@
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
-import { omitEmpty, groupHash, post, secretOf } from '../exchange.ts'
+import { omitEmpty, groupHash, post, readSecret } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { objectWithSortedKeys } from '../key-order.ts'
 import { type PlainForm, shortened } from '../plain-form.ts'
 import { characters, mostThatFit, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -19,14 +20,14 @@ const responder = struct(
   { id: field(text()), name: field(text()), username: field(text()), type: field(text()) },
   {
     check(value, report) {
-      const shown = `{${value.id} ${value.name} ${value.username} ${value.type}}`
+      const printed = `{${value.id} ${value.name} ${value.username} ${value.type}}`
       if (value.id === '' && value.username === '' && value.name === '') {
-        report(null, `opsGenieConfig responder ${shown} has to have at least one of id, username or name specified`)
+        report(null, `opsGenieConfig responder ${printed} has to have at least one of id, username or name specified`)
       }
       if (!value.type.includes('{{') && !responderTypes.includes(value.type.toLowerCase())) {
         report(
           'type',
-          `opsGenieConfig responder ${shown} type does not match valid options ^(${responderTypes.join('|')})$`,
+          `opsGenieConfig responder ${printed} type does not match valid options ^(${responderTypes.join('|')})$`,
         )
       }
     },
@@ -59,15 +60,22 @@ type OpsGenieOptions = ValueOf<typeof section>
 export const opsgenie: Integration<OpsGenieOptions> = { section, inherit, open }
 
 function inherit(entry: OpsGenieOptions, global: ReceiverGlobals, report: Report): Partial<OpsGenieOptions> {
-  const api_url = withTrailingSlash(or(entry.api_url, global.opsgenie_api_url))
-  const key = orPair('api_key', 'api_key_file', entry, global.opsgenie_api_key, global.opsgenie_api_key_file)
-  need(report, [api_url], 'no global OpsGenie URL set')
-  need(report, [key.api_key, key.api_key_file], 'no global OpsGenie API Key set either inline or in a file')
+  const api_url = withTrailingSlash(orInherited(entry.api_url, global.opsgenie_api_url))
+  const key = inheritSecret('api_key', 'api_key_file', entry, global.opsgenie_api_key, global.opsgenie_api_key_file)
+  requireAny(report, [api_url], 'no global OpsGenie URL set')
+  requireAny(report, [key.api_key, key.api_key_file], 'no global OpsGenie API Key set either inline or in a file')
   return { api_url, ...key }
 }
 
+// Opsgenie's limits. Lengths are in characters.
 const messageMax = 130
-/** The default source is a URL, which may exceed the limit of 100 characters. */
+const descriptionLimit = characters(15_000)
+const noteLimit = characters(25_000)
+const detailsLengthMax = 8_000
+const tagLengthMax = 50
+const tagsMax = 20
+
+/** The source of a fallback alert. The default source is a URL, which may exceed the limit of 100 characters. */
 const plainSource = 'Alertmanager'
 
 const commaSeparated = (text: string): string[] =>
@@ -80,36 +88,40 @@ type Responder = Readonly<{ id?: unknown; name?: unknown; username?: unknown; ty
 
 /** @param expand executes a template */
 function opsgenieResponders(options: OpsGenieOptions, expand: (template: string) => string): Responder[] {
-  return options.responders.flatMap((one) => {
+  return options.responders.flatMap((templates) => {
     const responder = {
-      id: expand(one.id),
-      name: expand(one.name),
-      username: expand(one.username),
-      type: expand(one.type),
+      id: expand(templates.id),
+      name: expand(templates.name),
+      username: expand(templates.username),
+      type: expand(templates.type),
     }
     // a responder whose templates use missing labels is empty, and is left out
     if (Object.values(responder).every((value) => value === '')) return []
     if (responder.type === 'teams') return commaSeparated(responder.name).map((name) => ({ name, type: 'team' }))
-    const { type, ...rest } = responder
-    return [{ ...omitEmpty(rest), type }]
+    const { type, ...identifiers } = responder
+    return [{ ...omitEmpty(identifiers), type }]
   })
 }
 
-const commonLabelsOf = (texts: Texts): [string, string][] =>
-  [...(texts.data.fields.get('CommonLabels') as MapValue).entries] as [string, string][]
+/** What templates see as `.CommonLabels`. */
+function commonLabelsOf(texts: Texts): [string, string][] {
+  const labels = texts.data.fields.get('CommonLabels') as MapValue
+  return [...labels.entries] as [string, string][]
+}
 
 function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unknown> {
-  const own = Object.entries(options.details).map(([name, value]) => [name, texts.body(value)] as const)
-  const details = [...new Map([...commonLabelsOf(texts), ...own])].sort(([a], [b]) => (a < b ? -1 : 1))
+  const configuredDetails = Object.entries(options.details).map(([name, value]) => [name, texts.body(value)] as const)
+  // A configured detail replaces a label of the same name
+  const details = new Map([...commonLabelsOf(texts), ...configuredDetails])
   return {
     message: truncate(texts.title(options.message), messageMax),
-    ...omitEmpty({ description: texts.body(options.description, characters(15_000)) }),
-    details: Object.fromEntries(details),
+    ...omitEmpty({ description: texts.body(options.description, descriptionLimit) }),
+    details: objectWithSortedKeys(details),
     source: texts.optional(options.source),
     ...omitEmpty({
       responders: opsgenieResponders(options, (template) => texts.required(template)),
       tags: commaSeparated(texts.optional(options.tags)),
-      note: texts.body(options.note, characters(25_000)),
+      note: texts.body(options.note, noteLimit),
       priority: texts.optional(options.priority),
       entity: texts.optional(options.entity),
       actions: commaSeparated(texts.optional(options.actions)),
@@ -117,24 +129,22 @@ function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unkno
   }
 }
 
-/**
- * The fallback alert. It keeps the valid parts of the fields by which Opsgenie routes an alert. The numbers are
- * Opsgenie's limits: 8,000 characters of details, and 20 tags of 50 characters each.
- */
+/** The fallback alert. It keeps the valid parts of the fields by which Opsgenie routes an alert. */
 function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): Record<string, unknown> {
   const isValid = ({ id, name, username, type }: Responder): boolean =>
     responderTypes.includes(type.toLowerCase()) && (id ?? name ?? username) !== undefined
   const labels = commonLabelsOf(texts).map(([name, value]) => [shortened(name), shortened(value)] as const)
-  const listed = mostThatFit(labels.length, (count) => labels.slice(0, count).flat().join('').length <= 8000)
+  const lengthOfFirst = (count: number): number => labels.slice(0, count).flat().join('').length
+  const labelCount = mostThatFit(labels.length, (count) => lengthOfFirst(count) <= detailsLengthMax)
   return omitEmpty({
     message: truncate(plain.title, messageMax),
     description: plain.text(),
-    details: Object.fromEntries(labels.slice(0, listed)),
+    details: Object.fromEntries(labels.slice(0, labelCount)),
     source: plainSource,
     responders: opsgenieResponders(options, (template) => texts.optional(template)).filter(isValid),
     tags: commaSeparated(texts.optional(options.tags))
-      .filter((tag) => tag.length <= 50)
-      .slice(0, 20),
+      .filter((tag) => tag.length <= tagLengthMax)
+      .slice(0, tagsMax),
     priority: texts.oneOf(options.priority, ['P1', 'P2', 'P3', 'P4', 'P5']),
     entity: shortened(texts.optional(options.entity)),
   })
@@ -144,23 +154,23 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationDependenci
   return async ({ notification, texts, plain, signal }) => {
     // Opsgenie identifies the group's alert by this alias
     const alias = groupHash(notification)
-    const key = texts.required(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
-    const send = (method: 'POST' | 'PUT', path: string, json: object): Promise<unknown> =>
-      post(
-        client,
-        { method, url: `${options.api_url}v2/alerts${path}`, json, headers: { Authorization: `GenieKey ${key}` } },
-        signal,
-      )
+    const key = texts.required(readSecret(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
+    const headers = { Authorization: `GenieKey ${key}` }
+    const alertsUrl = `${options.api_url}v2/alerts`
+    const actionUrl = (action: string): string => `${alertsUrl}/${alias}/${action}?identifierType=alias`
+    const send = (method: 'POST' | 'PUT', url: string, json: object): Promise<unknown> =>
+      post(client, { method, url, json, headers }, signal)
+
     if (statusOf(notification.alerts) === 'resolved') {
-      await send('POST', `/${alias}/close?identifierType=alias`, {
-        source: plain === null ? texts.optional(options.source) : plainSource,
-      })
+      const source = plain === null ? texts.optional(options.source) : plainSource
+      await send('POST', actionUrl('close'), { source })
       return
     }
+
     const alert = plain === null ? fullAlert(options, texts) : plainAlert(options, texts, plain)
-    await send('POST', '', { alias, ...alert })
+    await send('POST', alertsUrl, { alias, ...alert })
     if (!options.update_alerts) return
-    await send('PUT', `/${alias}/message?identifierType=alias`, omitEmpty({ message: alert['message'] }))
-    await send('PUT', `/${alias}/description?identifierType=alias`, omitEmpty({ description: alert['description'] }))
+    await send('PUT', actionUrl('message'), omitEmpty({ message: alert['message'] }))
+    await send('PUT', actionUrl('description'), omitEmpty({ description: alert['description'] }))
   }
 }

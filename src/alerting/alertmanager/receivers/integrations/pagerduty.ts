@@ -16,10 +16,10 @@ import {
 } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
-import { omitEmpty, groupHash, jsonText, post, secretOf } from '../exchange.ts'
+import { omitEmpty, groupHash, jsonText, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, type ReceiverGlobals } from '../global.ts'
+import { requireAny, orInherited, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { type PlainForm, shortened } from '../plain-form.ts'
 import { expandStructure } from '../payload.ts'
@@ -84,24 +84,25 @@ type PagerDutyOptions = ValueOf<typeof section>
 export const pagerduty: Integration<PagerDutyOptions> = { section, inherit, open }
 
 function inherit(entry: PagerDutyOptions, global: ReceiverGlobals, report: Report): Partial<PagerDutyOptions> {
-  const url = or(entry.url, global.pagerduty_url)
-  need(report, [url], 'no global PagerDuty URL set')
+  const url = orInherited(entry.url, global.pagerduty_url)
+  requireAny(report, [url], 'no global PagerDuty URL set')
   return { url }
 }
 
-const pagerdutyBytesMax = 512_000
-const pagerdutyV1 = 'https://events.pagerduty.com/generic/2010-04-15/create_event.json'
-const tooLarge = {
+const eventBytesMax = 512_000
+const summaryMax = 1024
+const eventsV1Url = 'https://events.pagerduty.com/generic/2010-04-15/create_event.json'
+const tooLargeDetails = {
   error: 'Custom details have been removed because the original event exceeds the maximum size of 512KB',
 }
 
 /** PagerDuty gives reasons only with status 400. */
-function pagerdutyDetails(status: number, body: string): string {
+function errorDetails(status: number, body: string): string {
   if (status !== 400) return ''
   const { message, errors } = jsonObject(body)
-  return message === undefined && errors === undefined
-    ? ''
-    : `${String(message ?? '')}: ${Array.isArray(errors) ? errors.join(',') : ''}`
+  if (message === undefined && errors === undefined) return ''
+  const errorList = Array.isArray(errors) ? errors.join(',') : ''
+  return `${String(message ?? '')}: ${errorList}`
 }
 
 const severities = ['critical', 'error', 'warning', 'info']
@@ -125,17 +126,18 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
   const isV1 = !options.service_key.isEmpty || options.service_key_file !== ''
   const keyName = isV1 ? 'service_key' : 'routing_key'
   return async ({ notification, texts, plain, signal }) => {
-    const key = texts.required(secretOf(options[keyName], options[`${keyName}_file`], files, `${keyName}_file`))
+    const key = texts.required(readSecret(options[keyName], options[`${keyName}_file`], files, `${keyName}_file`))
     if (key === '')
       throw new SendFailure(`${isV1 ? 'service' : 'routing'} key cannot be empty`, {
         retry: false,
         reason: 'configError',
       })
+
     const event: Event = {
       key,
       action: statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger',
       hash: groupHash(notification),
-      summary: plain?.title ?? truncate(texts.title(options.description), 1024),
+      summary: plain?.title ?? truncate(texts.title(options.description), summaryMax),
       client: plain === null ? texts.optional(options.client) : 'Alertmanager',
       clientUrl: plain?.link ?? texts.optional(options.client_url),
     }
@@ -144,25 +146,25 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
       plain === null
         ? fittingBody(message, options, texts, notification.alerts.length)
         : jsonText(message({ alerts: plain.text() }))
+
     // Version 1 reports its rate limit with status 403
-    const statusRules = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
-    await post(client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
+    const statusRules = { ...(isV1 && { limitStatus: 403 }), details: errorDetails }
+    const url = isV1 ? eventsV1Url : options.url
+    await post(client, { url, body, timeoutMs: options.timeout }, signal, statusRules)
   }
 }
 
-/**
- * The JSON of the event, with as many alerts in its details as fit PagerDuty's size limit.
- * @param total the number of alerts in the notification
- */
-function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, total: number): string {
-  const detailsOf = (from: Texts) => expandStructure(options.details, from) as Record<string, unknown>
-  const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax
+/** The JSON of the event, with as many alerts in its details as fit PagerDuty's size limit. */
+function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, alertCount: number): string {
+  const detailsOf = (detailTexts: Texts) => expandStructure(options.details, detailTexts) as Record<string, unknown>
+  const fits = (json: string): boolean => utf8Length(json) <= eventBytesMax
   const whole = jsonText(message(detailsOf(texts)))
   if (fits(whole)) return whole
-  const listing = (count: number): string =>
-    jsonText(message({ ...detailsOf(texts.listingOnly(count)), truncated: moreAlerts(total - count) }))
-  const listed = mostThatFit(total - 1, (count) => fits(listing(count)))
-  return listed > 0 ? listing(listed) : jsonText(message(tooLarge))
+
+  const bodyWithAlerts = (count: number): string =>
+    jsonText(message({ ...detailsOf(texts.listingOnly(count)), truncated: moreAlerts(alertCount - count) }))
+  const listedCount = mostThatFit(alertCount - 1, (count) => fits(bodyWithAlerts(count)))
+  return listedCount > 0 ? bodyWithAlerts(listedCount) : jsonText(message(tooLargeDetails))
 }
 
 function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Message {
@@ -176,18 +178,18 @@ function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Me
 }
 
 function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain: PlainForm | null): Message {
-  // the plain form keeps the fields by which PagerDuty may route an event
-  const valueOf = (template: string): string =>
+  // The simpler message keeps the fields by which PagerDuty may route an event
+  const expand = (template: string): string =>
     plain === null ? texts.optional(template) : shortened(texts.optional(template)).trim()
   const payload = {
     summary: event.summary,
     // PagerDuty refuses an event without a source or a severity
-    source: valueOf(options.source) || 'Alertmanager',
+    source: expand(options.source) || 'Alertmanager',
     severity: texts.oneOf(options.severity, severities) ?? 'error',
     ...omitEmpty({
-      class: valueOf(options.class),
-      component: valueOf(options.component),
-      group: valueOf(options.group),
+      class: expand(options.class),
+      component: expand(options.component),
+      group: expand(options.group),
     }),
   }
   const images = options.images.map(({ src, alt, href }) => ({
@@ -196,7 +198,7 @@ function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain:
     href: texts.optional(href),
   }))
   const links = options.links.map(({ href, text }) => ({ href: texts.optional(href), text: texts.optional(text) }))
-  const attached = plain === null && {
+  const imagesAndLinks = {
     images: images.filter(({ src }) => src !== ''),
     links: links.filter(({ href }) => href !== ''),
   }
@@ -205,6 +207,6 @@ function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain:
     dedup_key: event.hash,
     event_action: event.action,
     payload: { ...payload, custom_details: details },
-    ...omitEmpty({ client: event.client, client_url: event.clientUrl, ...attached }),
+    ...omitEmpty({ client: event.client, client_url: event.clientUrl, ...(plain === null && imagesAndLinks) }),
   })
 }

@@ -4,9 +4,10 @@
 import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { post, secretOf } from '../exchange.ts'
-import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
+import { post, readSecret } from '../exchange.ts'
+import { commonFields, exactlyOne, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { sortedByKey } from '../key-order.ts'
 import type { PlainForm } from '../plain-form.ts'
 import { characters, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -35,8 +36,8 @@ const section = struct(
   },
   {
     check(value, report) {
-      oneOfBoth(value, report, 'user_key', 'user_key_file')
-      oneOfBoth(value, report, 'token', 'token_file')
+      exactlyOne(value, report, 'user_key', 'user_key_file')
+      exactlyOne(value, report, 'token', 'token_file')
       if (value.html && value.monospace) report(null, 'at most one of monospace & html must be configured')
     },
   },
@@ -45,7 +46,20 @@ type PushoverOptions = ValueOf<typeof section>
 
 export const pushover: Integration<PushoverOptions> = { section, open }
 
+// Pushover's limits
 const messageLimit = characters(1024)
+const titleMax = 250
+const urlMax = 512
+const urlTitleMax = 100
+const retryMsMin = 30_000
+const expireMsMin = 30_000
+const expireMsMax = 3 * 3_600_000
+const validDeviceName = /^[\w-]{1,25}$/
+
+/** Pushover repeats an emergency every `retry`, until it is acknowledged or `expire` is over. */
+const emergencyPriority = '2'
+const normalPriority = '0'
+
 const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
 
 function fullParameters(options: PushoverOptions, texts: Texts): Record<string, string> {
@@ -59,36 +73,36 @@ function fullParameters(options: PushoverOptions, texts: Texts): Record<string, 
     priority: texts.optional(options.priority),
     retry: seconds(options.retry),
     sound: texts.optional(options.sound),
-    title: truncate(texts.title(options.title), 250),
+    title: truncate(texts.title(options.title), titleMax),
     ...(options.ttl >= 1000 && { ttl: seconds(options.ttl) }),
-    url: truncate(texts.optional(options.url), 512),
-    url_title: truncate(texts.optional(options.url_title), 100),
+    url: truncate(texts.optional(options.url), urlMax),
+    url_title: truncate(texts.optional(options.url_title), urlTitleMax),
   }
 }
 
 /** The fallback message. It keeps the devices and the priority, with values that Pushover accepts. */
 function plainParameters(options: PushoverOptions, texts: Texts, plain: PlainForm): Record<string, string> {
   const devices = texts.optional(options.device).split(',')
-  // 2 is an emergency, which Pushover repeats every `retry` until it is acknowledged or `expire` is over. 0 is normal.
-  const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? '2' : '0'
+  const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? emergencyPriority : normalPriority
   return {
-    device: devices.filter((name) => /^[\w-]{1,25}$/.test(name)).join(','),
-    expire: seconds(Math.min(Math.max(options.expire, 30_000), 10_800_000)),
+    device: devices.filter((name) => validDeviceName.test(name)).join(','),
+    expire: seconds(Math.min(Math.max(options.expire, expireMsMin), expireMsMax)),
     message: plain.text({ limit: messageLimit }),
     priority: texts.oneOf(options.priority, ['-2', '-1', '0', '1', '2']) ?? defaultPriority,
-    retry: seconds(Math.max(options.retry, 30_000)),
+    retry: seconds(Math.max(options.retry, retryMsMin)),
     title: plain.title,
   }
 }
 
 function open(options: PushoverOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
-    const parameters = Object.entries({
+    const parameters = {
       ...(plain === null ? fullParameters(options, texts) : plainParameters(options, texts, plain)),
-      token: texts.required(secretOf(options.token, options.token_file, files, 'token_file')),
-      user: texts.required(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
-    }).sort(([a], [b]) => (a < b ? -1 : 1))
-    const query = parameters.map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&')
+      token: texts.required(readSecret(options.token, options.token_file, files, 'token_file')),
+      user: texts.required(readSecret(options.user_key, options.user_key_file, files, 'user_key_file')),
+    }
+    const pairs = sortedByKey(Object.entries(parameters))
+    const query = pairs.map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&')
     await post(client, { url: `${pushoverUrl}?${query}`, headers: { 'Content-Type': 'text/plain' } }, signal)
   }
 }

@@ -14,10 +14,10 @@ import {
   type ValueOf,
 } from '../../../../core/schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { omitEmpty, post, secretOf } from '../exchange.ts'
+import { omitEmpty, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
 import { codeUnits, truncate } from '../size-limit.ts'
@@ -77,11 +77,21 @@ type RocketchatOptions = ValueOf<typeof section>
 export const rocketchat: Integration<RocketchatOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: RocketchatOptions, global: ReceiverGlobals, report: Report): Partial<RocketchatOptions> {
-  const id = orPair('token_id', 'token_id_file', entry, global.rocketchat_token_id, global.rocketchat_token_id_file)
-  const token = orPair('token', 'token_file', entry, global.rocketchat_token, global.rocketchat_token_file)
-  need(report, [id.token_id, id.token_id_file], 'no global Rocketchat TokenID set either inline or in a file')
-  need(report, [token.token, token.token_file], 'no global Rocketchat Token set either inline or in a file')
-  return { api_url: or(entry.api_url, global.rocketchat_api_url), ...id, ...token }
+  const tokenId = inheritSecret(
+    'token_id',
+    'token_id_file',
+    entry,
+    global.rocketchat_token_id,
+    global.rocketchat_token_id_file,
+  )
+  const token = inheritSecret('token', 'token_file', entry, global.rocketchat_token, global.rocketchat_token_file)
+  requireAny(
+    report,
+    [tokenId.token_id, tokenId.token_id_file],
+    'no global Rocketchat TokenID set either inline or in a file',
+  )
+  requireAny(report, [token.token, token.token_file], 'no global Rocketchat Token set either inline or in a file')
+  return { api_url: orInherited(entry.api_url, global.rocketchat_api_url), ...tokenId, ...token }
 }
 
 const titleMax = 1024
@@ -120,13 +130,14 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     const channel = texts.required(options.channel)
     const json = omitEmpty({ channel, ...(plain === null ? fullMessage(options, texts) : { text: plain.text() }) })
     const headers = {
-      'X-Auth-Token': secretOf(options.token, options.token_file, files, 'token_file'),
-      'X-User-Id': secretOf(options.token_id, options.token_id_file, files, 'token_id_file'),
+      'X-Auth-Token': readSecret(options.token, options.token_file, files, 'token_file'),
+      'X-User-Id': readSecret(options.token_id, options.token_id_file, files, 'token_id_file'),
     }
     const url = `${options.api_url.replace(/\/+$/, '')}/api/v1/chat.postMessage`
     const prefix = `channel "${channel}": `
     // `limit` recognizes Rocket.Chat's rate limit by the body of the response
     const response = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
+
     const reply = jsonObject(response.text)
     if (reply['success'] === true) return
     const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'

@@ -17,7 +17,7 @@ import {
 } from '../../../../core/schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
-import { accept, requestedWaitMs, bearer, exchange, omitEmpty, secretOf } from '../exchange.ts'
+import { throwUnlessAccepted, requestedWaitMs, bearer, exchange, omitEmpty, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import {
   atMostOne,
@@ -29,7 +29,7 @@ import {
   templated,
   webUrl,
 } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { slackMarkup } from '../markup.ts'
 import { bytes, characters, truncate } from '../size-limit.ts'
@@ -60,6 +60,7 @@ const slackAction = struct(
     check(value, report) {
       if (value.type === '') report(null, 'missing type in Slack action configuration')
       if (value.text === '') report(null, 'missing text in Slack action configuration')
+      // A button with a URL is only a link, so its other options are dropped
       if (value.url !== '') return { ...value, name: '', value: '', confirm: null }
       if (value.name === '') report(null, 'missing name or url in Slack action configuration')
       return value
@@ -122,16 +123,17 @@ export const slack: Integration<SlackOptions> = {
 }
 
 function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): Partial<SlackOptions> {
-  const app_url = or(entry.app_url, global.slack_app_url)
-  const authorized = entry.http_config !== null && entry.http_config.authorization !== null
-  const inheritsToken = !authorized && !isGiven(entry.api_url)
+  const app_url = orInherited(entry.app_url, global.slack_app_url)
+  const hasAuthorization = entry.http_config !== null && entry.http_config.authorization !== null
+  const inheritsToken = !hasAuthorization && !isGiven(entry.api_url)
   const token = inheritsToken
-    ? orPair('app_token', 'app_token_file', entry, global.slack_app_token, global.slack_app_token_file)
+    ? inheritSecret('app_token', 'app_token_file', entry, global.slack_app_token, global.slack_app_token_file)
     : { app_token: entry.app_token, app_token_file: entry.app_token_file }
-  const url = orPair('api_url', 'api_url_file', entry, global.slack_api_url, global.slack_api_url_file)
+  const url = inheritSecret('api_url', 'api_url_file', entry, global.slack_api_url, global.slack_api_url_file)
   const hasToken = isGiven(token.app_token) || token.app_token_file !== ''
-  need(report, [app_url], 'no global Slack App URL set')
-  need(
+
+  requireAny(report, [app_url], 'no global Slack App URL set')
+  requireAny(
     report,
     [url.api_url, url.api_url_file, token.app_token, token.app_token_file],
     'no Slack API URL nor App token set either inline or in a file',
@@ -141,8 +143,9 @@ function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): 
     if (!entry[option] || hasToken || url.api_url.reveal() === slackPostMessageUrl) continue
     report(option, `${option} can only be used with bot tokens. api_url must be set to ${slackPostMessageUrl}`)
   }
+
   if (!hasToken) return { app_url, ...token, ...url }
-  if (authorized) report('http_config', "http authorization can't be set when using Slack App tokens")
+  if (hasAuthorization) report('http_config', "http authorization can't be set when using Slack App tokens")
   // the token is used with app_url, even if api_url is configured
   return { app_url, ...token, api_url: new Secret(app_url), api_url_file: '' }
 }
@@ -150,6 +153,12 @@ function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): 
 const titleMax = 1024
 /** Slack cuts a longer text without an error. */
 const attachmentTextLimit = bytes(8000)
+/** chat.postMessage cuts a longer text. */
+const postedTextLimit = characters(40_000)
+/** chat.update refuses a longer text. */
+const updatedTextLimit = characters(4000)
+/** How much of a response an error message quotes. */
+const quotedLengthMax = 2_000
 
 function slackAttachment(options: SlackOptions, texts: Texts): Record<string, unknown> {
   const fields = options.fields.map(({ title, value, short }) => ({
@@ -205,8 +214,7 @@ function fullMessage(options: SlackOptions, texts: Texts): Record<string, unknow
       icon_emoji: texts.optional(options.icon_emoji),
       icon_url: texts.optional(options.icon_url),
       link_names: options.link_names,
-      // chat.update refuses a longer text, and chat.postMessage cuts it
-      text: texts.body(options.message_text, characters(options.update_message ? 4000 : 40_000)),
+      text: texts.body(options.message_text, options.update_message ? updatedTextLimit : postedTextLimit),
     }),
     attachments: [slackAttachment(options, texts)],
   }
@@ -247,35 +255,27 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       plain === null
         ? { ...(form === 'plain' && { text: '' }), ...fullMessage(options, texts) }
         : { text: plain.text(), mrkdwn: false, attachments: [] }
-    // The `form` to store; false if nothing needs to be recorded
-    const newForm = options.update_message &&
-      (plain !== null || form === 'plain') && { form: plain === null ? 'full' : 'plain' }
-    const address = secretOf(options.api_url, options.api_url_file, files, 'api_url_file')
-    const send = async (url: string, where: Readonly<Record<string, string>>): Promise<ReceiverData | null> => {
-      const response = await exchange(
-        client,
-        { url, json: { ...where, ...message }, timeoutMs: options.timeout },
-        signal,
-      )
-      const prefix = `channel "${where['channel'] ?? ''}": `
-      accept(response, { prefix })
+    const isOrWasPlain = plain !== null || form === 'plain'
+    const mustRecordForm = options.update_message && isOrWasPlain
+    const newForm = plain === null ? 'full' : 'plain'
+
+    const apiUrl = readSecret(options.api_url, options.api_url_file, files, 'api_url_file')
+    const send = async (url: string, destination: Readonly<Record<string, string>>): Promise<ReceiverData | null> => {
+      const json = { ...destination, ...message }
+      const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
+      const prefix = `channel "${destination['channel'] ?? ''}": `
+      throwUnlessAccepted(response, { prefix })
       return sentMessage(response, prefix)
     }
-    // Whether later notifications refer to the first message. The data that is returned below goes into the
-    // notification log; undefined leaves the log's data unchanged.
-    const isFollowed = options.update_message || options.post_updates_to_thread
-    if (
-      isFollowed &&
-      typeof threadTs === 'string' &&
-      typeof channelId === 'string' &&
-      threadTs !== '' &&
-      channelId !== ''
-    ) {
+
+    // The data that is returned below goes into the notification log; undefined leaves the log's data unchanged
+    const refersToFirstMessage = options.update_message || options.post_updates_to_thread
+    if (refersToFirstMessage && isNonEmptyText(threadTs) && isNonEmptyText(channelId)) {
       try {
         if (options.update_message)
-          await send(address.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
-        if (options.post_updates_to_thread) await send(address, { channel: channelId, thread_ts: threadTs })
-        return newForm === false ? undefined : { ...notification.data, ...newForm }
+          await send(apiUrl.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
+        if (options.post_updates_to_thread) await send(apiUrl, { channel: channelId, thread_ts: threadTs })
+        return mustRecordForm ? { ...notification.data, form: newForm } : undefined
       } catch (thrown) {
         if (!(thrown instanceof LostMessage)) throw thrown
         logger.warn(
@@ -284,11 +284,15 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
         )
       }
     }
+
     const channel = texts.required(options.channel)
-    const place = await send(address, channel === '' ? {} : { channel })
-    return isFollowed && place !== null ? { ...notification.data, ...place, ...newForm } : undefined
+    const messageId = await send(apiUrl, channel === '' ? {} : { channel })
+    if (!refersToFirstMessage || messageId === null) return undefined
+    return { ...notification.data, ...messageId, ...(mustRecordForm && { form: newForm }) }
   }
 }
+
+const isNonEmptyText = (value: unknown): value is string => typeof value === 'string' && value !== ''
 
 function refusal(error: string, message: string, response: ReceiverResponse): SendFailure {
   const waitMs = requestedWaitMs(response)
@@ -304,13 +308,15 @@ function refusal(error: string, message: string, response: ReceiverResponse): Se
  */
 function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData | null {
   const { text } = response
+  const quoted = text.slice(0, quotedLengthMax)
   if (response.headers['content-type']?.startsWith('application/json') !== true) {
     if (text === 'ok') return null
-    throw refusal(text, `${prefix}received an error response from Slack: ${text.slice(0, 2_000)}`, response)
+    throw refusal(text, `${prefix}received an error response from Slack: ${quoted}`, response)
   }
+
   const reply = jsonObject(text)
   if (reply['ok'] === undefined && reply['error'] === undefined) {
-    throw new SendFailure(`${prefix}could not unmarshal JSON response "${text.slice(0, 2_000)}"`, {
+    throw new SendFailure(`${prefix}could not unmarshal JSON response "${quoted}"`, {
       retry: true,
       reason: 'clientError',
     })
@@ -320,7 +326,5 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
     throw refusal(error, `${prefix}error response from Slack: ${error}`, response)
   }
   const { ts, channel } = reply
-  return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== ''
-    ? { threadTs: ts, channelId: channel }
-    : null
+  return isNonEmptyText(ts) && isNonEmptyText(channel) ? { threadTs: ts, channelId: channel } : null
 }

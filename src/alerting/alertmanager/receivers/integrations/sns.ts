@@ -10,10 +10,11 @@ import { AwsAccount } from '../../../../core/cloud/aws.ts'
 import { Api } from '../../../../core/cloud/api.ts'
 import { defaultTlsOptions, orEnvironmentProxy, type HttpClientOptions } from '../../../../core/model/http-options.ts'
 import type { Notification } from '../../notification.ts'
-import { accept, exchange, omitEmpty, groupHash, userAgent } from '../exchange.ts'
+import { throwUnlessAccepted, exchange, omitEmpty, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { sortedByKey } from '../key-order.ts'
 import type { Texts } from '../texts.ts'
 import { bytes } from '../size-limit.ts'
 import { utf8Length } from '../../../../core/base/bytes.ts'
@@ -35,9 +36,9 @@ const section = struct(
   },
   {
     check(value, report) {
-      const given = [value.topic_arn, value.phone_number, value.target_arn].filter((to) => to !== '').length
-      // All three together pass this check
-      if (given === 0 || given === 2)
+      const destinationCount = [value.topic_arn, value.phone_number, value.target_arn].filter((to) => to !== '').length
+      // Only none or two are refused: an entry with all three destinations is accepted
+      if (destinationCount === 0 || destinationCount === 2)
         report(null, 'must provide either a Target ARN, Topic ARN, or Phone Number for SNS config')
     },
   },
@@ -47,20 +48,38 @@ type SnsOptions = ValueOf<typeof section>
 export const sns: Integration<SnsOptions> = { section, client: snsClient, open }
 
 /** A form as AWS' own clients write it: sorted, spaces as plus signs. */
-function form(values: Readonly<Record<string, unknown>>): string {
-  const names = Object.keys(values).sort((a, b) => (a < b ? -1 : 1))
-  return names.map((name) => `${escapeQuery(name)}=${escapeQuery(String(values[name]))}`).join('&')
+function encodeForm(values: Readonly<Record<string, unknown>>): string {
+  const pairs = sortedByKey(Object.entries(values))
+  return pairs.map(([name, value]) => `${escapeQuery(name)}=${escapeQuery(String(value))}`).join('&')
 }
 
 /** The text of the first XML element with this name; '' if there is none. */
-const tag = (xml: string, name: string): string => new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? ''
+function elementText(xml: string, name: string): string {
+  const [, content = ''] = new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml) ?? []
+  return content
+}
+
 /** Timeout of requests for AWS credentials. */
 const loginTimeoutMs = 30_000
+
+// The limits of SNS
+const smsBytesMax = 1600
+/** For all other messages, including their attributes. */
+const messageBytesMax = 256 * 1024
+const subjectLengthMax = 99
+const attributeNameMax = 256
+/** Words that single dots separate, without the prefixes that AWS reserves. */
+const validAttributeName = /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i
+
+/** The simpler message drops attributes with longer values. */
+const attributeValueMax = 1024
+/** The error codes of a rate limit: Throttled, Throttling, KMSThrottling. */
+const throttlingCode = /<Code>(?:KMS)?Thrott/
 
 /**
  * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from
  * `http_config`, because a signed request needs no other credentials. Its default proxy is that of the environment.
- * The bundle's authorities take the place of the system's; `ca` and `ca_file` come before it.
+ * The certificates in AWS_CA_BUNDLE replace those of the system, unless `ca` or `ca_file` is set.
  */
 export function snsClient(
   options: SnsOptions,
@@ -70,16 +89,29 @@ export function snsClient(
   const bundle = environment['AWS_CA_BUNDLE'] ?? ''
   if (!options.use_aws_http_client && bundle === '') return http
   // Drops all credentials and extra headers
-  const { basicAuth: _, authorization: __, oauth2: ___, httpHeaders: ____, ...rest } = orEnvironmentProxy(http)
-  const tls = rest.tls ?? defaultTlsOptions
+  const {
+    basicAuth: _basicAuth,
+    authorization: _authorization,
+    oauth2: _oauth2,
+    httpHeaders: _httpHeaders,
+    ...connectionOptions
+  } = orEnvironmentProxy(http)
+  const tls = connectionOptions.tls ?? defaultTlsOptions
   const isBundleUsed = bundle !== '' && tls.ca === '' && tls.caFile === ''
-  return { ...rest, followRedirects: true, enableHttp2: true, ...(isBundleUsed && { tls: { ...tls, caFile: bundle } }) }
+  return {
+    ...connectionOptions,
+    followRedirects: true,
+    enableHttp2: true,
+    ...(isBundleUsed && { tls: { ...tls, caFile: bundle } }),
+  }
 }
 
-/** SNS refuses a message whose subject has a line break, or 100 characters or more. */
+/** SNS refuses a message whose subject has a line break or is too long. */
 function subjectOf(text: string): string {
-  const line = Array.from(text.replace(/\p{Cc}+/gu, ' '))
-  return line.length < 100 ? line.join('') : `${line.slice(0, 96).join('')}...`
+  const characters = Array.from(text.replace(/\p{Cc}+/gu, ' '))
+  if (characters.length <= subjectLengthMax) return characters.join('')
+  const ellipsis = '...'
+  return characters.slice(0, subjectLengthMax - ellipsis.length).join('') + ellipsis
 }
 
 /**
@@ -96,13 +128,16 @@ function deduplicationId({ message, subject, attributes }: SnsOptions, notificat
 
 type Attribute = readonly [name: string, value: string]
 
-/** The plain form keeps the valid attributes, because subscriptions may filter by them. */
+/** The simpler message keeps the valid attributes, because subscriptions may filter by them. */
 function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
-  const all = Object.entries(options.attributes).map(
+  const expanded = Object.entries(options.attributes).map(
     ([name, value]) => [texts.optional(name), texts.optional(value)] as const,
   )
-  const isName = (name: string): boolean => name.length <= 256 && /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i.test(name)
-  return [...new Map(all.filter(([name, value]) => isName(name) && value !== '' && value.length <= 1024))]
+  const isValidName = (name: string): boolean => name.length <= attributeNameMax && validAttributeName.test(name)
+  const isValidValue = (value: string): boolean => value !== '' && value.length <= attributeValueMax
+  const valid = expanded.filter(([name, value]) => isValidName(name) && isValidValue(value))
+  // Keeps only one value for each name
+  return [...new Map(valid)]
 }
 
 function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
@@ -115,16 +150,18 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
       plain === null
         ? Object.entries(options.attributes).map(([name, value]) => [texts.required(name), texts.body(value)])
         : validAttributes(options, texts)
-    // The attributes of a message that had to be shortened
-    const marked = [...attributes, ['truncated', 'true'] as const]
-    // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
-    const attributeBytes = utf8Length(marked.map(([name, value]) => `${name}String${value}`).join(''))
-    const limit = bytes(options.phone_number === '' ? 256 * 1024 - attributeBytes : 1600)
+
+    // A message that has to be shortened gets one more attribute, for which room is reserved
+    const truncatedAttributes = [...attributes, ['truncated', 'true'] as const]
+    // The size of an attribute includes its name, the name of its type, and its value
+    const attributeBytes = utf8Length(truncatedAttributes.map(([name, value]) => `${name}String${value}`).join(''))
+    const limit = bytes(options.phone_number === '' ? messageBytesMax - attributeBytes : smsBytesMax)
     const { text: message, shortened } =
       plain === null
         ? texts.fittedBody(options.message, limit, 'text')
         : { text: plain.text({ limit }), shortened: 'no' }
-    const named = shortened === 'no' ? attributes : marked
+    const sentAttributes = shortened === 'no' ? attributes : truncatedAttributes
+
     const values: Record<string, unknown> = {
       Action: 'Publish',
       Message: message,
@@ -140,25 +177,32 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
       values['MessageDeduplicationId'] = deduplicationId(options, notification)
       values['MessageGroupId'] = groupHash(notification)
     }
-    for (const [i, [name, value]] of named.toSorted(([a], [b]) => (a < b ? -1 : 1)).entries()) {
+    for (const [i, [name, value]] of sortedByKey(sentAttributes).entries()) {
       const entry = `MessageAttributes.entry.${i + 1}`
       values[`${entry}.Name`] = name
       values[`${entry}.Value.DataType`] = 'String'
       values[`${entry}.Value.StringValue`] = value
     }
-    const body = form(values)
+    const body = encodeForm(values)
+
     const api = new Api(client, clock, loginTimeoutMs, userAgent, signal)
-    const signed = async (): Promise<Readonly<{ url: string; headers: Readonly<Record<string, string>> }>> => {
-      const url = (endpoint === '' ? await account.serviceUrl(api, 'sns') : endpoint).replace(/\/*$/, '/')
+    const signRequest = async (): Promise<Readonly<{ url: string; headers: Readonly<Record<string, string>> }>> => {
+      const baseUrl = endpoint === '' ? await account.serviceUrl(api, 'sns') : endpoint
+      // The URL must end with exactly one slash
+      const url = baseUrl.replace(/\/*$/, '/')
       const headers = { 'Content-Type': 'application/x-www-form-urlencoded' }
       return { url, headers: await account.sign(api, 'sns', { method: 'POST', url, headers, body }) }
     }
-    const request = await signed().catch((thrown: unknown) => {
+    const request = await signRequest().catch((thrown: unknown) => {
       throw new SendFailure(`cannot log in to AWS: ${messageOf(thrown)}`, { retry: true, reason: 'authError' })
     })
+
     const response = await exchange(client, { ...request, body }, signal)
     // Drops the cached credentials, so that the next attempt looks for new ones
     if (response.status === 401 || response.status === 403) account.forget()
-    accept(response, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>(?:KMS)?Thrott/ })
+    throwUnlessAccepted(response, {
+      details: (_status, xml) => elementText(xml, 'Message') || xml,
+      limit: throttlingCode,
+    })
   }
 }

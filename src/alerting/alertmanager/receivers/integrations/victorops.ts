@@ -4,15 +4,16 @@
 import { alwaysPrinted, field, map, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
-import { groupHash, post, secretOf } from '../exchange.ts'
+import { groupHash, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { objectWithSortedKeys } from '../key-order.ts'
 import { characters } from '../size-limit.ts'
 
 /** The names that custom fields may not have. */
-const victoropsFixed = [
+const reservedFieldNames = [
   'routing_key',
   'message_type',
   'state_message',
@@ -40,7 +41,7 @@ const section = struct(
     check(value, report) {
       if (value.routing_key === '') report(null, 'missing Routing key in VictorOps config')
       atMostOne(value, report, 'api_key', 'api_key_file')
-      for (const name of victoropsFixed) {
+      for (const name of reservedFieldNames) {
         if (!Object.hasOwn(value.custom_fields, name)) continue
         const why = `victorOps config contains custom field ${name} which cannot be used as it conflicts with the fixed/static fields`
         report(['custom_fields', name], why)
@@ -53,34 +54,42 @@ type VictorOpsOptions = ValueOf<typeof section>
 export const victorops: Integration<VictorOpsOptions> = { section, inherit, open }
 
 function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Report): Partial<VictorOpsOptions> {
-  const api_url = withTrailingSlash(or(entry.api_url, global.victorops_api_url))
-  const key = orPair('api_key', 'api_key_file', entry, global.victorops_api_key, global.victorops_api_key_file)
-  need(report, [api_url], 'no global VictorOps URL set')
-  need(report, [key.api_key, key.api_key_file], 'no global VictorOps API Key set')
+  const api_url = withTrailingSlash(orInherited(entry.api_url, global.victorops_api_url))
+  const key = inheritSecret('api_key', 'api_key_file', entry, global.victorops_api_key, global.victorops_api_key_file)
+  requireAny(report, [api_url], 'no global VictorOps URL set')
+  requireAny(report, [key.api_key, key.api_key_file], 'no global VictorOps API Key set')
   return { api_url, ...key }
 }
 
+const stateMessageLimit = characters(20_480)
+const firingTypes = ['INFO', 'WARNING', 'CRITICAL']
+
+/** Escapes a path for a URL. `encodeURI` alone would let `?` and `#` end the path. */
+const escapePath = (path: string): string => encodeURI(path).replace(/[?#]/g, encodeURIComponent)
+
 function open(options: VictorOpsOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, plain, signal }) => {
-    const key = secretOf(options.api_key, options.api_key_file, files, 'api_key_file')
-    const url = `${options.api_url}${encodeURI(`${key}/${texts.required(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
-    const type = texts.optional(options.message_type)
+    const key = readSecret(options.api_key, options.api_key_file, files, 'api_key_file')
+    const routingKey = texts.required(options.routing_key)
+    const url = options.api_url + escapePath(`${key}/${routingKey}`)
+
+    const configuredType = texts.optional(options.message_type)
+    const firingType = firingTypes.includes(configuredType) ? configuredType : 'CRITICAL'
     const isResolved = statusOf(notification.alerts) === 'resolved'
-    const custom = Object.entries(plain === null ? options.custom_fields : {}).map(([name, value]) => [
-      name,
-      texts.body(value),
-    ])
+    const customTemplates = plain === null ? Object.entries(options.custom_fields) : []
+    const customFields = customTemplates.map(([name, template]) => [name, texts.body(template)])
     const message: Record<string, unknown> = {
       entity_display_name: plain?.title ?? texts.title(options.entity_display_name),
       entity_id: groupHash(notification),
-      message_type: isResolved ? 'RECOVERY' : ['INFO', 'WARNING', 'CRITICAL'].includes(type) ? type : 'CRITICAL',
+      message_type: isResolved ? 'RECOVERY' : firingType,
       monitoring_tool: plain === null ? texts.optional(options.monitoring_tool) : 'Alertmanager',
-      state_message: plain?.text() ?? texts.body(options.state_message, characters(20_480)),
-      ...Object.fromEntries(custom),
+      state_message: plain?.text() ?? texts.body(options.state_message, stateMessageLimit),
+      ...Object.fromEntries(customFields),
     }
-    const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
+
+    const response = await post(client, { url, json: objectWithSortedKeys(Object.entries(message)) }, signal)
     // VictorOps can report a failure with status 200. `errorBody` is the body without the secret parts of the URL.
-    const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).errorBody)
+    const { result, message: why } = jsonObject(response.errorBody)
     if (result === 'failure')
       throw new SendFailure(`error response from VictorOps: ${String(why)}`, {
         retry: false,

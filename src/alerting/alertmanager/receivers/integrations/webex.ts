@@ -4,7 +4,7 @@
 import { alwaysPrinted, field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { omitEmpty, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
-import { need, or, type ReceiverGlobals } from '../global.ts'
+import { requireAny, orInherited, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown, withoutMentions } from '../markup.ts'
 import { bytes } from '../size-limit.ts'
@@ -32,20 +32,22 @@ type WebexOptions = ValueOf<typeof section>
 export const webex: Integration<WebexOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): Partial<WebexOptions> {
-  const api_url = or(entry.api_url, global.webex_api_url)
-  need(report, [api_url], 'no global Webex URL set')
+  const api_url = orInherited(entry.api_url, global.webex_api_url)
+  requireAny(report, [api_url], 'no global Webex URL set')
   return { api_url }
 }
 
+const markdownLimit = bytes(7439)
+/** Request Timeout, and Locked, with which Webex says that the room is locked for a moment. */
+const temporaryStatuses = [408, 423]
+
 function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
-    // Webex accepts messages of up to 7,439 bytes
     const content =
       plain === null
-        ? { markdown: texts.body(options.message, bytes(7439)) }
+        ? { markdown: texts.body(options.message, markdownLimit) }
         : { text: plain.text({ escape: withoutMentions }) }
     const json = { ...content, ...omitEmpty({ roomId: texts.required(options.room_id) }) }
-    // 423: the room is locked for a moment
-    await post(client, { url: options.api_url, json }, signal, { temporary: [408, 423] })
+    await post(client, { url: options.api_url, json }, signal, { temporary: temporaryStatuses })
   }
 }

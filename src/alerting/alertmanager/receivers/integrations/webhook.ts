@@ -12,9 +12,9 @@ import {
 } from '../../../../core/schema/schema.ts'
 import type { Notification } from '../../notification.ts'
 import { plainData } from '../../templates/data.ts'
-import { jsonText, post, secretOf } from '../exchange.ts'
+import { jsonText, post, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
-import { commonFields, oneOfBoth, secretUrl } from '../fields.ts'
+import { commonFields, exactlyOne, secretUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { expandStructure } from '../payload.ts'
 
@@ -29,7 +29,7 @@ const section = struct(
     timeout: alwaysPrinted(goDuration()),
     payload: field(anything({ keepsLargeIntegers: true })),
   },
-  { check: (value, report) => oneOfBoth(value, report, 'url', 'url_file') },
+  { check: (value, report) => exactlyOne(value, report, 'url', 'url_file') },
 )
 type WebhookOptions = ValueOf<typeof section>
 
@@ -77,7 +77,7 @@ function open(options: WebhookOptions, { client, files }: IntegrationDependencie
         ? webhookMessage({ notification, version: '4', truncatedAlerts })
         : jsonText(expandStructure(options.payload, texts))
 
-    const url = texts.required(secretOf(options.url, options.url_file, files, 'url_file'))
+    const url = texts.required(readSecret(options.url, options.url_file, files, 'url_file'))
     if (url === '')
       throw new SendFailure('webhook URL is empty after templating', { retry: false, reason: 'configError' })
 

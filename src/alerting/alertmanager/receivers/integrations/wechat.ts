@@ -7,10 +7,10 @@ import { escapeQuery } from '../../../../core/base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../../core/schema/schema.ts'
 import { quote } from '../../../../core/model/labels.ts'
 import { jsonObject } from '../response.ts'
-import { exchange, omitEmpty, reasonOf, secretOf } from '../exchange.ts'
+import { exchange, omitEmpty, failureReasonOf, readSecret } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
+import { requireAny, orInherited, inheritSecret, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes } from '../size-limit.ts'
 
@@ -48,32 +48,38 @@ type WechatOptions = ValueOf<typeof section>
 export const wechat: Integration<WechatOptions> = { section, inherit, open }
 
 function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report): Partial<WechatOptions> {
-  const api_url = withTrailingSlash(or(entry.api_url, global.wechat_api_url))
-  const secret = orPair('api_secret', 'api_secret_file', entry, global.wechat_api_secret, global.wechat_api_secret_file)
-  const corp_id = or(entry.corp_id, global.wechat_api_corp_id)
-  need(report, [api_url], 'no global Wechat URL set')
-  need(
+  const api_url = withTrailingSlash(orInherited(entry.api_url, global.wechat_api_url))
+  const secret = inheritSecret(
+    'api_secret',
+    'api_secret_file',
+    entry,
+    global.wechat_api_secret,
+    global.wechat_api_secret_file,
+  )
+  const corp_id = orInherited(entry.corp_id, global.wechat_api_corp_id)
+  requireAny(report, [api_url], 'no global Wechat URL set')
+  requireAny(
     report,
     [secret.api_secret, secret.api_secret_file],
     'no global Wechat Api Secret set either inline or in a file',
   )
-  need(report, [corp_id], 'no global Wechat CorpID set')
+  requireAny(report, [corp_id], 'no global Wechat CorpID set')
   return { api_url, corp_id, ...secret }
 }
 
 const textLimit = bytes(2048)
-const tokenMs = 2 * 3_600_000
+const tokenLifetimeMs = 2 * 3_600_000
 
 /** WeChat reports its own errors with status 200, so any other status may be temporary. */
 function checkStatus(status: number): void {
   if (status !== 200)
-    throw new SendFailure(`unexpected status code ${status}`, { retry: true, reason: reasonOf(status) })
+    throw new SendFailure(`unexpected status code ${status}`, { retry: true, reason: failureReasonOf(status) })
 }
 
 /** The error code with which WeChat says that it is busy. */
 const busyCode = -1
 /** Error codes for too many calls per minute, or too many concurrent calls. */
-const limitCodes: readonly unknown[] = [45_009, 45_033]
+const rateLimitCodes: readonly unknown[] = [45_009, 45_033]
 /** Error codes for a token that has expired, or is no longer valid. */
 const tokenCodes: readonly unknown[] = [42_001, 40_014]
 /** Error codes for a text that is empty or too long. */
@@ -83,32 +89,34 @@ const contentCodes: readonly unknown[] = [44_004, 45_002]
 function checkTemporary({ errcode, errmsg }: Readonly<Record<string, unknown>>): void {
   if (errcode === undefined) throw new SendFailure('the answer is not JSON', { retry: true })
   if (errcode === busyCode) throw new SendFailure(String(errmsg), { retry: true, reason: 'serverError' })
-  if (limitCodes.includes(errcode)) throw new SendFailure(String(errmsg), { retry: true, reason: 'rateLimited' })
+  if (rateLimitCodes.includes(errcode)) throw new SendFailure(String(errmsg), { retry: true, reason: 'rateLimited' })
 }
 
 function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
-  // The access token, which is '' while there is none, and when it was received on the monotonic clock
+  // The access token, which is '' while there is none
   let token = ''
+  // When the token was received, on the monotonic clock
   let tokenAtMs = 0
 
-  const refresh = async ({ texts, signal }: Attempt): Promise<void> => {
-    const secret = texts.required(secretOf(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
+  const refreshToken = async ({ texts, signal }: Attempt): Promise<void> => {
+    const secret = texts.required(readSecret(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
     const query = `corpid=${escapeQuery(texts.required(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
     const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
     checkStatus(response.status)
     const reply = jsonObject(response.text)
-    const given = reply['access_token']
-    if (typeof given !== 'string' || given === '') {
+    const accessToken = reply['access_token']
+    if (typeof accessToken !== 'string' || accessToken === '') {
       checkTemporary(reply)
       throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, { retry: false })
     }
-    token = given
+    token = accessToken
     tokenAtMs = clock.monotonicMs()
   }
 
   return async (attempt) => {
     const { texts, plain, signal } = attempt
-    if (token === '' || clock.monotonicMs() - tokenAtMs > tokenMs) await refresh(attempt)
+    if (token === '' || clock.monotonicMs() - tokenAtMs > tokenLifetimeMs) await refreshToken(attempt)
+
     const content = { content: plain?.text({ limit: textLimit }) ?? texts.body(options.message, textLimit) }
     const isMarkdown = plain === null && options.message_type === 'markdown'
     const json = {
@@ -123,11 +131,9 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
       msgtype: isMarkdown ? 'markdown' : 'text',
       markdown: isMarkdown ? content : { content: '' },
     }
-    const response = await exchange(
-      client,
-      { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json },
-      signal,
-    )
+
+    const url = `${options.api_url}message/send?access_token=${escapeQuery(token)}`
+    const response = await exchange(client, { url, json }, signal)
     checkStatus(response.status)
     const reply = jsonObject(response.text)
     const { errcode, errmsg } = reply

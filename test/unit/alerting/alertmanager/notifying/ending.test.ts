@@ -4,8 +4,8 @@ import { simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts
 
 it.each([
   { name: 'take their full time', end: null, endsMs: [100, 200], isCut: false },
-  { name: 'end on leaving', end: 'leave', endsMs: [40, 40], isCut: false },
-  { name: 'end on a cut', end: 'cut', endsMs: [40, 40], isCut: true },
+  { name: 'end on leaving', end: 'stop', endsMs: [40, 40], isCut: false },
+  { name: 'end on a cut', end: 'abort', endsMs: [40, 40], isCut: true },
 ])('running and later waits $name', async ({ end, endsMs, isCut }) => {
   const clock = simulatedClock()
   const ending = new Ending(clock)
@@ -14,5 +14,5 @@ it.each([
   void sleep().then(sleep)
   if (end !== null) clock.after(40, () => ending[end]())
   await clock.advance(200)
-  expect([endedMs, ending.isLeaving, ending.whenCut.aborted]).toEqual([endsMs, end !== null, isCut])
+  expect([endedMs, ending.isStopping, ending.abortSignal.aborted]).toEqual([endsMs, end !== null, isCut])
 })

@@ -36,7 +36,7 @@ it.each([
   }
   const muting = {
     silences: { matching: (_, options) => (options?.withExpired ? [{ endsAtMs }] : []) },
-    intervals: { holding: (names, atMs) => (atMs === 10 ? names : []) },
+    intervals: { containing: (names, atMs) => (atMs === 10 ? names : []) },
   }
   expect(awaitedAlerts({ notifiable: [alert, ...others], atMs: 30 }, group, muting)).toEqual(waits ? [alert] : [])
 })
