@@ -1,10 +1,9 @@
-// Finds "dead" rules, which once had results and no longer can: a metric or label that they select is gone, or a join
-// has lost all its pairs. Each is listed as a blind spot (records.ts). src/alerting/rules/selectors/ finds these
-// causes, on the node that evaluates the rule. An entry ends only with evidence of a repair, so it outlasts the samples
-// that led to it.
+// Finds "dead" rules, which once had results and no longer can: a metric or label that they select is gone, or the two
+// sides of a join no longer match. src/alerting/rules/selectors/ finds these causes, on the node that evaluates the
+// rule.
 //
-// A blind spot is a fault that keeps alerts from firing. Its record is "reported" while it is listed or dismissed. The
-// owner of a rule is the labels of its tenant, which are empty without one. A pair is two series that a join matches.
+// Each dead rule gets an entry in the list of blind spots (records.ts), the faults that keep alerts from firing. The
+// entry ends only with evidence of a repair, so it outlasts the samples that led to it.
 import type { Report } from '../../../protocols/bus/blind-spot-records.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import {
@@ -41,7 +40,7 @@ export type CheckedRules = Readonly<{
 export type DeadRuleDependencies = Readonly<{
   records: BlindSpotRecords
   features: PromqlFeatures
-  /** The series that the rules of this owner read. */
+  /** The series that the rules of a tenant read. `owner` is the tenant's labels, and empty without a tenant. */
   stored: (owner: Labels) => StoredSeries
   queryOf: (group: RuleGroup) => JoinQuery
   /** Runs long work in slices. */
@@ -49,7 +48,8 @@ export type DeadRuleDependencies = Readonly<{
   onFailure: (thrown: unknown) => void
 }>
 
-type OwnRule = Readonly<{
+/** A rule that this node evaluates. */
+type LocalRule = Readonly<{
   group: RuleGroup
   rule: RuleOptions
   joins: readonly JoinWatch[]
@@ -74,7 +74,7 @@ function ruleId({ owner = [] }: RuleGroup, { name, expr }: RuleOptions): string 
 /** Equal for recording rules that write the same metric with the same labels. */
 const outputKey = ({ name, labels }: RuleOptions): string => labelsKey([name, ...labels])
 
-function outputOf({ name, labels }: RuleOptions): Selector {
+function outputSelector({ name, labels }: RuleOptions): Selector {
   return [equals(metricNameLabel, name), ...Array.from(labelPairs(labels), ([label, value]) => equals(label, value))]
 }
 
@@ -87,12 +87,12 @@ export function deadRule(group: RuleGroup, rule: RuleOptions, lost: Readonly<Rec
 
 export class DeadRules {
   readonly #deps: DeadRuleDependencies
-  /** The groups from which `#configuredIds` and `#own` were built. */
-  #applied: readonly RuleGroup[] | null = null
+  /** The groups from which `#configuredIds` and `#localRules` were built. */
+  #appliedGroups: readonly RuleGroup[] | null = null
   /** The ids of the checked rules of all nodes. */
   #configuredIds = new Set<string>()
   /** The checked rules that this node evaluates, by id. */
-  #own = new Map<string, OwnRule>()
+  #localRules = new Map<string, LocalRule>()
 
   constructor(deps: DeadRuleDependencies) {
     this.#deps = deps
@@ -100,50 +100,56 @@ export class DeadRules {
 
   async check(rules: CheckedRules, round: Round): Promise<void> {
     const { records, run, onFailure } = this.#deps
-    if (rules.own !== this.#applied) await run(this.#apply(rules))
+    if (rules.own !== this.#appliedGroups) await run(this.#rebuild(rules))
 
-    // An entry ends if its rule was changed or removed, or if one of the selectors in `repairedBy` has series again
+    // A listed or dismissed entry ends if its rule was changed or removed, or if one of the selectors in `repairedBy`
+    // has series again
     for (const record of records.subjects('dead-rule').filter(isReported)) {
       const { id, repairedBy } = record.report.rule!
-      const own = this.#own.get(id)
+      const localRule = this.#localRules.get(id)
       const isChanged = !this.#configuredIds.has(id) && round.mayForget(record)
-      if (isChanged || (own !== undefined && (await this.#hasSeries(own.group, repairedBy).catch(onFailure))))
-        records.end(record)
+      if (isChanged) records.end(record)
+      else if (localRule !== undefined) {
+        const isRepaired = await this.#hasSeries(localRule.group, repairedBy).catch(onFailure)
+        if (isRepaired) records.end(record)
+      }
     }
-    for (const regression of rules.regressions) await this.#report(regression).catch(onFailure)
+
+    for (const regression of rules.regressions) await this.#reportRegression(regression).catch(onFailure)
+
     const periodMs = joinPeriodMs(rules.periodMs, round.expectAfterMs)
-    for (const own of this.#own.values())
-      for (const watch of own.joins) await this.#checkJoin(own, watch, round, periodMs).catch(onFailure)
+    for (const localRule of this.#localRules.values())
+      for (const watch of localRule.joins) await this.#checkJoin(localRule, watch, round, periodMs).catch(onFailure)
   }
 
   /** Rebuilds the state for new rules. The joins of unchanged rules keep their state. */
-  *#apply({ all, own }: CheckedRules): Steps<void> {
+  *#rebuild({ all: allGroups, own: localGroups }: CheckedRules): Steps<void> {
     const configuredIds = new Set<string>()
     // The number of recording rules with each `outputKey`
-    const recorders = new Map<string, number>()
-    for (const group of all) {
+    const recorderCounts = new Map<string, number>()
+    for (const group of allGroups) {
       for (const rule of group.rules.filter(areSelectorsChecked)) {
         configuredIds.add(ruleId(group, rule))
-        if (rule.kind === 'record') recorders.set(outputKey(rule), (recorders.get(outputKey(rule)) ?? 0) + 1)
+        if (rule.kind === 'record') recorderCounts.set(outputKey(rule), (recorderCounts.get(outputKey(rule)) ?? 0) + 1)
       }
       yield
     }
 
-    const ownRules = new Map<string, OwnRule>()
-    for (const group of own)
+    const localRules = new Map<string, LocalRule>()
+    for (const group of localGroups)
       for (const rule of group.rules.filter(areSelectorsChecked)) {
         const id = ruleId(group, rule)
-        const joins = this.#own.get(id)?.joins ?? this.#joinsOf(rule).map((join) => new JoinWatch(join))
-        const isSoleRecorder = rule.kind === 'record' && recorders.get(outputKey(rule)) === 1
-        ownRules.set(id, { group, rule, joins, output: isSoleRecorder ? outputOf(rule) : null })
+        const joins = this.#localRules.get(id)?.joins ?? this.#neededJoins(rule).map((join) => new JoinWatch(join))
+        const isSoleRecorder = rule.kind === 'record' && recorderCounts.get(outputKey(rule)) === 1
+        localRules.set(id, { group, rule, joins, output: isSoleRecorder ? outputSelector(rule) : null })
         yield
       }
     this.#configuredIds = configuredIds
-    this.#own = ownRules
-    this.#applied = own
+    this.#localRules = localRules
+    this.#appliedGroups = localGroups
   }
 
-  #joinsOf({ expr }: RuleOptions): Join[] {
+  #neededJoins({ expr }: RuleOptions): Join[] {
     return neededJoins(readExpression(expr, this.#deps.features).expr)
   }
 
@@ -153,39 +159,39 @@ export class DeadRules {
     return false
   }
 
-  async #report({ group, rule, regression }: RuleRegression): Promise<void> {
+  async #reportRegression({ group, rule, regression }: RuleRegression): Promise<void> {
     const { records } = this.#deps
     const { cause, lost, text, repairedBy } = regression
     if (cause === 'vanished' && endingByDesign.test(lost.metric)) return
     const subject = deadRule(group, rule, lost)
-    // The finding may be some minutes old.
-    // "Waived" means that a user has dismissed or exempted the entry
-    if (isReported(records.get(subject)) || records.isWaived(subject) || (await this.#hasSeries(group, repairedBy)))
-      return
+    // A waived subject is one that a user has dismissed or exempted
+    if (isReported(records.get(subject)) || records.isWaived(subject)) return
+    // The regression may be some minutes old, and repaired by now
+    if (await this.#hasSeries(group, repairedBy)) return
 
-    const report = reportOf({ group, rule }, text, repairedBy)
+    const report = deadRuleReport({ group, rule }, text, repairedBy)
     records.open(subject, cause === 'vanished' ? { ...report, alsoShownBy: 'vanished-metric' } : report)
   }
 
-  async #checkJoin(own: OwnRule, watch: JoinWatch, round: Round, periodMs: number): Promise<void> {
+  async #checkJoin(localRule: LocalRule, watch: JoinWatch, round: Round, periodMs: number): Promise<void> {
     const { records, queryOf } = this.#deps
     if (!watch.isDue(round.nowMs)) return
-    const subject = deadRule(own.group, own.rule, { join: watch.join.text })
-    const isKnown = isReported(records.get(subject))
-    // Evaluating a join is expensive. If the rule currently records series, its join must have pairs, so skip it.
-    if (!isKnown && own.output !== null && (await this.#hasSeries(own.group, [own.output])))
+    const subject = deadRule(localRule.group, localRule.rule, { join: watch.join.text })
+    const isAlreadyReported = isReported(records.get(subject))
+    // Evaluating a join is expensive. If the rule currently records series, the sides of its join match, so skip it.
+    if (!isAlreadyReported && localRule.output !== null && (await this.#hasSeries(localRule.group, [localRule.output])))
       return watch.skip(round.nowMs, periodMs)
-    const verdict = await watch.check(queryOf(own.group), { ...round, periodMs, isKnown })
+    const verdict = await watch.check(queryOf(localRule.group), { ...round, periodMs, isKnown: isAlreadyReported })
 
     if (verdict.kind === 'paired') records.end(subject)
-    else if (verdict.kind === 'broken') records.open(subject, reportOf(own, verdict.text, []))
+    else if (verdict.kind === 'broken') records.open(subject, deadRuleReport(localRule, verdict.text))
   }
 }
 
-function reportOf(
-  { group, rule }: Pick<OwnRule, 'group' | 'rule'>,
+function deadRuleReport(
+  { group, rule }: Pick<LocalRule, 'group' | 'rule'>,
   cause: string,
-  repairedBy: readonly Selector[],
+  repairedBy: readonly Selector[] = [],
 ): Report {
   return {
     subject: rule.name,

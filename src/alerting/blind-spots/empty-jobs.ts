@@ -2,6 +2,7 @@
 // hive checks its own service discovery, and a job counts as empty only if no node finds targets for it.
 // A job's record is `expected` once the job has had targets for `expectAfterMs`, and `missing` when they are gone.
 // After a lookback without targets, it is opened: listed for users. An ended record counts as none.
+import type { SubjectRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { labelValue, quote, type Labels } from '../../core/model/labels.ts'
 import { subjectId, type BlindSpotRecords, type Subject } from './records.ts'
 import type { Round } from './round.ts'
@@ -27,33 +28,39 @@ export class EmptyJobs {
     const records = this.#records
     this.#notePresent(withTargets, round)
 
-    const names = new Set(withTargets.map((labels) => labelValue(labels, 'job')))
+    const namesWithTargets = new Set(withTargets.map((labels) => labelValue(labels, 'job')))
     for (const record of records.subjects('empty-job')) {
-      if (this.#presentSinceMs.has(record.id)) continue
+      const hasTargets = this.#presentSinceMs.has(record.id)
+      if (hasTargets) continue
+
       if (!isConfigured(record.labels)) {
         // The nodes of a hive may have different jobs, so a record that another live node has observed is left to it
         if (round.mayForget(record)) records.end(record)
-      } else if (names.has(labelValue(record.labels, 'job'))) {
+      } else if (namesWithTargets.has(labelValue(record.labels, 'job'))) {
         // Another file still has targets of this job
         if (record.state !== 'expected') records.set(record, { state: 'expected' })
-      } else if (!round.isSteady) continue
-      else if (record.state === 'expected') records.set(record, { state: 'missing', sinceMs: round.nowMs })
-      // A rollout may end all pods before it starts new ones
-      else if (record.state === 'missing' && round.nowMs - record.sinceMs >= round.lookbackMs) this.#open(record)
+      } else if (round.isSteady) this.#noteAbsent(record, round)
     }
+  }
+
+  /** A missing job is listed only after a lookback, because a rollout may end all pods before it starts new ones. */
+  #noteAbsent(record: SubjectRecord, { nowMs, lookbackMs }: Round): void {
+    if (record.state === 'expected') this.#records.set(record, { state: 'missing', sinceMs: nowMs })
+    else if (record.state === 'missing' && nowMs - record.sinceMs >= lookbackMs) this.#open(record)
   }
 
   /** Marks the jobs with targets as expected. That also ends the blind spot of a job whose targets have returned. */
   #notePresent(jobs: readonly Labels[], { nowMs, expectAfterMs }: Round): void {
-    const before = this.#presentSinceMs
+    const previousSinceMs = this.#presentSinceMs
     this.#presentSinceMs = new Map()
     for (const labels of jobs) {
       const job: Subject = { id: subjectId('empty-job', labels), kind: 'empty-job', labels }
-      const sinceMs = before.get(job.id) ?? nowMs
+      const sinceMs = previousSinceMs.get(job.id) ?? nowMs
       this.#presentSinceMs.set(job.id, sinceMs)
 
       const state = this.#records.get(job)?.state ?? 'ended'
-      const isExpected = state !== 'ended' || nowMs - sinceMs >= expectAfterMs
+      const hasRecord = state !== 'ended'
+      const isExpected = hasRecord || nowMs - sinceMs >= expectAfterMs
       if (isExpected && state !== 'expected') this.#records.set(job, { state: 'expected' })
     }
   }

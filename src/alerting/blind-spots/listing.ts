@@ -1,38 +1,45 @@
 // Presents the open blind spots (faults that keep alerts from firing or being delivered) as a list and as metrics. Both
 // show at most `blindSpotsPerKindMax` entries of each kind.
-import type { Report, ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
+import type { ReportedRecord } from '../../../protocols/bus/blind-spot-records.ts'
 import { blindSpotKinds, blindSpotsPerKindMax, type BlindSpot } from '../../../protocols/http/blind-spots.ts'
 import type { MetricFamily } from '../../core/base/metrics.ts'
 import { compareText, labelsFromObject, labelsToObject, labelValue, type Labels } from '../../core/model/labels.ts'
 import type { RuleGroup } from '../rules/options.ts'
 import { blindSpotMetricName, vanishedMetricsName } from '../rules/selectors/needs.ts'
 
-/**
- * Names of the user's alerting rules that already cover blind spots; undefined where there is none. `list` alerts on
- * the blind spots themselves, `up` on `up == 0`, and `vanished-metric` on vanished metrics. `byAbsentJob` has the rules
- * of the form `absent(up{job="…"})`, by job.
- */
-export type ExistingAlerts = Readonly<
-  Record<'list' | NonNullable<Report['alsoShownBy']>, string | undefined> & { byAbsentJob: ReadonlyMap<string, string> }
->
+/** Names of the user's alerting rules that already cover blind spots; undefined where there is none. */
+export type ExistingAlerts = Readonly<{
+  /** A rule on the metric of the blind spots themselves. */
+  list: string | undefined
+  /** A rule on `up == 0`. */
+  up: string | undefined
+  /** A rule on the metric that reports vanished metrics. */
+  'vanished-metric': string | undefined
+  /** The rules of the form `absent(up{job="…"})`, by job. */
+  byAbsentJob: ReadonlyMap<string, string>
+}>
 
 /** Matches `absent(up{job="…"})`, also with `== 1` inside, and captures the job. */
 const absentJob = /^\s*absent\(up\{job="([^"]+)"\}(\s*==\s*1)?\)\s*$/
+/**
+ * Matches `up == 0`, also with `{job!="…"}`. A rule that selects some jobs, or counts their targets, does not match,
+ * because it may not fire for the target in question.
+ */
+const anyTargetDown = /^\s*up(\{job!="[^"]*"\})?\s*==\s*0\s*$/
 
 export function existingAlerts(groups: readonly RuleGroup[]): ExistingAlerts {
   // The rules of tenants do not notify the operator
   const alerts = groups
     .flatMap(({ owner, rules }) => (owner === undefined ? rules : []))
     .filter(({ kind }) => kind === 'alert')
-  const nameOf = (pattern: RegExp): string | undefined => alerts.find(({ expr }) => pattern.test(expr))?.name
+  const findAlertName = (pattern: RegExp): string | undefined => alerts.find(({ expr }) => pattern.test(expr))?.name
   return {
-    list: nameOf(new RegExp(`\\b${blindSpotMetricName}\\b`)),
-    'vanished-metric': nameOf(new RegExp(`\\b${vanishedMetricsName}\\b`)),
-    // A rule that selects some jobs, or counts their targets, may not fire for the target in question
-    up: nameOf(/^\s*up(\{job!="[^"]*"\})?\s*==\s*0\s*$/),
+    list: findAlertName(new RegExp(`\\b${blindSpotMetricName}\\b`)),
+    'vanished-metric': findAlertName(new RegExp(`\\b${vanishedMetricsName}\\b`)),
+    up: findAlertName(anyTargetDown),
     byAbsentJob: new Map(
       alerts.flatMap(({ name, expr }) => {
-        const job = absentJob.exec(expr)?.[1]
+        const [, job] = absentJob.exec(expr) ?? []
         return job === undefined ? [] : [[job, name] as const]
       }),
     ),
@@ -50,15 +57,14 @@ const oldestFirst = (a: ReportedRecord, b: ReportedRecord): number => a.sinceMs 
 /**
  * Chooses the entries within the limit. Entries with the same subject and start make one alert. This takes one entry
  * from each alert in turn, the newest first, so that the many entries of a dead site cannot hide the next fault.
+ * @param records oldest first.
  */
 function fairShare(records: readonly ReportedRecord[]): ReportedRecord[] {
   const alerts = Map.groupBy(records, ({ sinceMs, report }) => `${sinceMs} ${report.subject}`)
-  return [...alerts.values()]
-    .reverse()
-    .flatMap((ofAlert) => ofAlert.map((record, turn) => ({ record, turn })))
-    .sort((a, b) => a.turn - b.turn)
-    .slice(0, blindSpotsPerKindMax)
-    .map(({ record }) => record)
+  const newestFirst = [...alerts.values()].reverse()
+  const turns = newestFirst.flatMap((alertRecords) => alertRecords.map((record, turn) => ({ record, turn })))
+  turns.sort((a, b) => a.turn - b.turn)
+  return turns.slice(0, blindSpotsPerKindMax).map(({ record }) => record)
 }
 
 export function entryOf({ id, kind, labels, sinceMs, report }: ReportedRecord): BlindSpot {
@@ -67,8 +73,8 @@ export function entryOf({ id, kind, labels, sinceMs, report }: ReportedRecord): 
 
 export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: ExistingAlerts): MetricFamily[] {
   const shown = withinLimit(records)
-  const countOf = (some: readonly ReportedRecord[], kind: string) =>
-    some.filter((record) => record.kind === kind).length
+  const countKind = (counted: readonly ReportedRecord[], kind: string) =>
+    counted.filter((record) => record.kind === kind).length
   return [
     {
       name: blindSpotMetricName,
@@ -83,7 +89,7 @@ export function blindSpotMetrics(records: readonly ReportedRecord[], alerts: Exi
       samples: blindSpotKinds.map((kind) => ({
         suffix: '',
         labels: ['kind', kind],
-        value: countOf(records, kind) - countOf(shown, kind),
+        value: countKind(records, kind) - countKind(shown, kind),
       })),
     },
   ]
@@ -101,7 +107,7 @@ function metricLabels(record: ReportedRecord, alerts: ExistingAlerts): Labels {
   const coveredBy = coveringAlert(record, alerts)
   // `since` makes each outage a new alert. Otherwise a second site would not notify while the same jobs of a first site
   // are still silent.
-  const since = kind === 'silent-sender' && new Date(sinceMs).toISOString().replace(/\.\d+/, '')
+  const since = kind === 'silent-sender' ? printWholeSeconds(sinceMs) : undefined
   return labelsFromObject({
     id,
     kind,
@@ -110,3 +116,5 @@ function metricLabels(record: ReportedRecord, alerts: ExistingAlerts): Labels {
     ...(coveredBy && { covered_by: coveredBy }),
   })
 }
+
+const printWholeSeconds = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '')

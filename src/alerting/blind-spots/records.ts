@@ -1,10 +1,11 @@
 // Keeps a record for each watched sender, job, rule or receiver: whether it is expected to work, has failed (an open
 // "blind spot"), or was dismissed by a user. The nodes of a hive share the records, and the highest version wins.
 //
-// A query such as `x offset 1h unless x` was rejected, because it forgets a dead machine after an hour, and resolves
-// its alert.
+// A query such as `x offset 1h unless x` cannot replace these records, because it forgets a dead machine after an hour,
+// and resolves its alert.
 //
-// An ended record only keeps older versions on other nodes from bringing the subject back, until it expires.
+// A record in the state `ended` is a tombstone. Until it expires, it keeps older versions on other nodes from bringing
+// the subject back.
 import type {
   BlindSpotRecord,
   Report,
@@ -32,7 +33,10 @@ export type RecordsDependencies = Readonly<{
 const dayMs = 86_400_000
 /** How long an ended record is kept if it was listed. A node that is down for longer may bring the entry back. */
 const reportedLifetimeMs = 90 * dayMs
-/** The same for one that was never listed. Every replaced pod leaves one, and its return only causes a new check. */
+/**
+ * How long an ended record is kept if it was never listed. This is short, because every replaced pod leaves such a
+ * record. If a node brings the subject back, it is merely checked again.
+ */
 const unreportedLifetimeMs = dayMs
 
 /** @param identity what tells the subject from others of its kind. */
@@ -48,7 +52,7 @@ export class BlindSpotRecords {
   readonly #deps: RecordsDependencies
   /** By kind, and then by id. */
   readonly #records = new Map(blindSpotKinds.map((kind) => [kind, new Map<string, BlindSpotRecord>()]))
-  /** The records in the state `open`, by id, because each scrape of the server lists them. */
+  /** The records in the state `open`, by id. They have this index because each scrape of the server lists them. */
   readonly #open = new Map<string, ReportedRecord>()
 
   constructor(deps: RecordsDependencies) {
@@ -86,9 +90,9 @@ export class BlindSpotRecords {
   /** Records what this node has observed. */
   set({ id, kind, labels }: Subject, state: SubjectState): void {
     const { nowMs, node } = this.#deps
-    const known = this.get({ kind, id })
-    const firstSeenMs = known === undefined || known.state === 'ended' ? nowMs() : known.firstSeenMs
-    this.#write({ id, kind, labels, firstSeenMs, node, version: this.#versionAfter(known), ...state })
+    const stored = this.get({ kind, id })
+    const firstSeenMs = stored === undefined || stored.state === 'ended' ? nowMs() : stored.firstSeenMs
+    this.#write({ id, kind, labels, firstSeenMs, node, version: this.#versionAfter(stored), ...state })
   }
 
   /** Lists a blind spot, unless it is listed, dismissed or exempt. */
@@ -103,19 +107,19 @@ export class BlindSpotRecords {
 
   /** Forgets a subject, because it is repaired or gone on purpose. */
   end({ kind, id }: Subject): void {
-    const known = this.get({ kind, id })
-    if (known === undefined || known.state === 'ended') return
-    const expiresMs = this.#deps.nowMs() + (isReported(known) ? reportedLifetimeMs : unreportedLifetimeMs)
-    this.#write({ id, kind, state: 'ended', expiresMs, version: this.#versionAfter(known) })
+    const stored = this.get({ kind, id })
+    if (stored === undefined || stored.state === 'ended') return
+    const expiresMs = this.#deps.nowMs() + (isReported(stored) ? reportedLifetimeMs : unreportedLifetimeMs)
+    this.#write({ id, kind, state: 'ended', expiresMs, version: this.#versionAfter(stored) })
   }
 
-  /** Adopts a record from the file or from another node. Returns whether it was newer than the known one. */
+  /** Adopts a record from the file or from another node. Returns whether it was newer than the stored one. */
   merge(record: BlindSpotRecord): boolean {
     const records = this.#records.get(record.kind)
     // A later release may have more kinds
     if (records === undefined) return false
-    const known = records.get(record.id)
-    if (known !== undefined && !isNewer(record, known)) return false
+    const stored = records.get(record.id)
+    if (stored !== undefined && !isNewer(record, stored)) return false
 
     records.set(record.id, record)
     if (record.state === 'open') this.#open.set(record.id, record)
@@ -132,9 +136,9 @@ export class BlindSpotRecords {
     }
   }
 
-  /** A version is the wall time, but always higher than the known one. */
-  #versionAfter(known: BlindSpotRecord | undefined): number {
-    return Math.max(Math.floor(this.#deps.nowMs()), (known?.version ?? -Infinity) + 1)
+  /** A version is the wall time, but always higher than the stored one. */
+  #versionAfter(stored: BlindSpotRecord | undefined): number {
+    return Math.max(Math.floor(this.#deps.nowMs()), (stored?.version ?? -Infinity) + 1)
   }
 
   #write(record: BlindSpotRecord): void {
@@ -144,8 +148,8 @@ export class BlindSpotRecords {
 }
 
 /** Two nodes may write the same version. Any order will do then, if it is the same on all nodes. */
-function isNewer(record: BlindSpotRecord, known: BlindSpotRecord): boolean {
-  return record.version === known.version
-    ? JSON.stringify(record) > JSON.stringify(known)
-    : record.version > known.version
+function isNewer(record: BlindSpotRecord, stored: BlindSpotRecord): boolean {
+  return record.version === stored.version
+    ? JSON.stringify(record) > JSON.stringify(stored)
+    : record.version > stored.version
 }

@@ -30,12 +30,16 @@ export const isTarget = ({ labels }: Subject): boolean => labelValue(labels, 'in
 export function senderOf(series: Labels, tenantLabel: string): Subject | null {
   const isUp = metricName(series) === 'up'
   if (labelValue(series, isUp ? 'instance' : 'job') === '') return null
-  // An OTLP sender is named by its job and tenant. `instance` is left out even if it is the tenant label, because that
-  // would make the sender a target.
-  const labels = isUp
-    ? withoutLabels(series, ignoredLabels)
-    : onlyLabels(series, new Set(['job', tenantLabel === 'instance' ? 'job' : tenantLabel]))
+  const labels = isUp ? withoutLabels(series, ignoredLabels) : onlyLabels(series, otlpSenderLabelNames(tenantLabel))
   return { id: subjectId('silent-sender', labels), kind: 'silent-sender', labels }
+}
+
+/**
+ * An OTLP sender is named by its job and tenant. `instance` is left out even if it is the tenant label, because
+ * `isTarget` would then take the sender for a target.
+ */
+function otlpSenderLabelNames(tenantLabel: string): Set<string> {
+  return new Set(tenantLabel === 'instance' ? ['job'] : ['job', tenantLabel])
 }
 
 /**
@@ -45,14 +49,17 @@ export function senderOf(series: Labels, tenantLabel: string): Subject | null {
 export function senderSeries(bytes: Uint8Array): Labels | null {
   // Skips the tag that precedes the labels of a series from an HA pair
   const start = untagged(bytes, 0, bytes.length)
-  // Labels are sorted, and `__name__` precedes all names that begin with a lowercase letter.
-  // Each label begins with the length of its name, so `at + 1` is the name's first byte.
-  for (let at = start; at < bytes.length && bytes[at + 1]! < lowercaseA; at = labelEnd(bytes, at))
-    for (const name of encodedNames) if (hasAt(bytes, at, name)) return decodeLabels(bytes.subarray(start))
+  // Labels are sorted, and `__name__` precedes all names that begin with a lowercase letter, so the search ends there.
+  // Each label begins with the length of its name, so the name's first byte is at `offset + 1`.
+  let offset = start
+  while (offset < bytes.length && bytes[offset + 1]! < lowercaseA) {
+    for (const name of encodedNames) if (hasBytesAt(bytes, offset, name)) return decodeLabels(bytes.subarray(start))
+    offset = labelEnd(bytes, offset)
+  }
   return null
 }
 
-function hasAt(bytes: Uint8Array, at: number, part: Uint8Array): boolean {
-  for (let i = 0; i < part.length; i++) if (bytes[at + i] !== part[i]) return false
+function hasBytesAt(bytes: Uint8Array, offset: number, part: Uint8Array): boolean {
+  for (let i = 0; i < part.length; i++) if (bytes[offset + i] !== part[i]) return false
   return true
 }

@@ -37,37 +37,49 @@ export type SenderDependencies = Readonly<{
   onRefused: () => void
 }>
 
-/** An expected sender without a current sample. `checks` counts how often its last sample was found unchanged. */
-type Suspect = Readonly<{ record: SubjectRecord; lastMs: number; checks: number }>
+/** An expected sender without a current sample. */
+type Suspect = Readonly<{
+  record: SubjectRecord
+  /** The time of its last sample. */
+  lastMs: number
+  /** How often in a row that sample was found unchanged. */
+  checks: number
+}>
 
 export const senderLimits = { recordsMax: 100_000, labelCharsMax: 2_000 } as const
 /** Reads reach this far into the future, because senders with a fast clock date their samples ahead. */
-const aheadMs = 3_600_000
+const readAheadMs = 3_600_000
 /** How far back a last sample is searched, not counting downtimes. An older one was already judged long ago. */
-const searchedMs = 86_400_000
+const searchRangeMs = 86_400_000
 /** After a downtime, a sender gets this share of its length to send its backlog, but at most `backlogMsMax`. */
 const backlogShareOfDowntime = 1 / 4
-const backlogMsMax = searchedMs / 2
+const backlogMsMax = searchRangeMs / 2
 const instancesPerRead = 200
+const noSeriesLimit = 0
 /**
  * All senders are read only once in this many lookbacks, because that takes most of the time. The checks in between
  * only look for silent senders that have returned.
  */
 const readAllLookbacks = 0.75
-const allSenders = senderMetrics.map((name) => [equals(metricNameLabel, name)])
+const allSenderSelectors = senderMetrics.map((name) => [equals(metricNameLabel, name)])
 /** A last sample must stay the same for this many checks, because it advances while a sender sends a backlog. */
 const confirmingChecks = 2
 /** How long the old and the new pod may run side by side, in lookbacks. */
 const rolloutLookbacks = 2
+/** How long a retired target can claim a successor, in lookbacks from its `replacedFromMs`. */
+const retiredLookbacks = 6
 
 export class SilentSenders {
   readonly #deps: SenderDependencies
   /** By id. */
   #suspects = new Map<string, Suspect>()
-  /** Targets that have recently ended on purpose. They use up their successors, which then replace no silent target. */
+  /**
+   * Targets that have recently ended on purpose. Each claims its successor first, so that the same new target does not
+   * also count as the replacement of a silent one.
+   */
   #retired: Predecessor[] = []
   /** When all senders were last read. */
-  #readAllMs = -Infinity
+  #allReadAtMs = -Infinity
 
   constructor(deps: SenderDependencies) {
     this.#deps = deps
@@ -92,31 +104,33 @@ export class SilentSenders {
   /** Rejects if samples cannot be read. */
   async check(round: Round): Promise<void> {
     const { records } = this.#deps
-    const suspects = this.#suspects
+    const previousSuspects = this.#suspects
     this.#suspects = new Map()
     if (records.count('silent-sender') === 0) return
 
-    // A sender that is first seen during the read is not part of its result
-    const known = records.subjects('silent-sender')
-    if (suspects.size === 0 && Math.abs(round.nowMs - this.#readAllMs) < readAllLookbacks * round.lookbackMs) {
-      const silent = known.filter(({ state }) => state === 'open').slice(0, instancesPerRead)
-      if (silent.length > 0) await this.#notePresent([...selectorsOf(silent)], round)
+    // The senders are listed before the read, because one that is first seen during the read is not in its result
+    const senders = records.subjects('silent-sender')
+    const wereAllReadRecently = Math.abs(round.nowMs - this.#allReadAtMs) < readAllLookbacks * round.lookbackMs
+    if (previousSuspects.size === 0 && wereAllReadRecently) {
+      const silent = senders.filter(({ state }) => state === 'open').slice(0, instancesPerRead)
+      if (silent.length > 0) await this.#notePresent([...senderSelectors(silent)], round)
       return
     }
-    const alive = await this.#notePresent(allSenders, round)
-    this.#readAllMs = round.nowMs
+
+    const aliveIds = await this.#notePresent(allSenderSelectors, round)
+    this.#allReadAtMs = round.nowMs
     // Soon after a start, a freeze or a partition, senders may not have caught up, so none counts as silent
     if (!round.isSteady) return
 
-    const targets = known.filter((record) => isTarget(record) && alive.has(record.id))
-    const listed = known.filter(isReported).filter(({ id }) => !alive.has(id))
+    const aliveTargets = senders.filter((record) => isTarget(record) && aliveIds.has(record.id))
+    const listed = senders.filter(isReported).filter(({ id }) => !aliveIds.has(id))
     // Ends the entries of pods whose workload has come back under new names
-    for (const record of returnedPods(listed, targets)) records.end(record)
+    for (const record of returnedPods(listed, aliveTargets)) records.end(record)
 
-    const missing = known.filter((record) => !isReported(record) && !alive.has(record.id))
+    const missing = senders.filter((record) => !isReported(record) && !aliveIds.has(record.id))
     const lastSamples = await this.#lastSamples(missing, round)
     for (const record of missing) {
-      // Another node may have changed it meanwhile
+      // Another node may have changed the record during the read
       if (records.get(record) !== record) continue
       const last = lastSamples.get(record.id)
       // A sender is forgotten if it has no recent sample at all, has ended with a staleness marker, or was short-lived
@@ -125,47 +139,48 @@ export class SilentSenders {
         continue
       }
       if (this.#mayHaveBacklog(last.timeMs, round.nowMs)) continue
-      const before = suspects.get(record.id)
-      const checks = before?.lastMs === last.timeMs ? before.checks + 1 : 0
+      const previous = previousSuspects.get(record.id)
+      const checks = previous?.lastMs === last.timeMs ? previous.checks + 1 : 0
       this.#suspects.set(record.id, { record, lastMs: last.timeMs, checks })
     }
 
-    this.#retired = this.#retired.filter(({ replacedFromMs }) => replacedFromMs > round.nowMs - 6 * round.lookbackMs)
-    if (this.#suspects.values().some(({ checks }) => checks >= confirmingChecks)) this.#report(alive, round)
+    const retiredKeptFromMs = round.nowMs - retiredLookbacks * round.lookbackMs
+    this.#retired = this.#retired.filter(({ replacedFromMs }) => replacedFromMs > retiredKeptFromMs)
+    const isAnyConfirmed = this.#suspects.values().some(({ checks }) => checks >= confirmingChecks)
+    if (isAnyConfirmed) this.#report(aliveIds, round)
   }
 
   /** Updates the records of the senders that have a current sample, and returns their ids. */
   async #notePresent(selectors: readonly Selector[], round: Round): Promise<Set<string>> {
     const { nowMs, lookbackMs } = round
     const { records, latest, tenantLabel } = this.#deps
-    const alive = new Set<string>()
+    const aliveIds = new Set<string>()
     const note = ({ labels, timeMs }: InstantSample): void => {
       const sender = senderOf(labels, tenantLabel())
       const record = sender && records.get(sender)
       if (!sender || !record) return
-      alive.add(sender.id)
+      aliveIds.add(sender.id)
       if (record.state === 'ended') records.set(sender, { state: 'new' })
       else if (isReported(record) || (record.state === 'new' && isExpected(record, timeMs, round)))
         records.set(sender, { state: 'expected' })
     }
 
     for (const selector of selectors) {
-      const matchers = [selector]
-      for (const sample of await latest({ matchers, startMs: nowMs - lookbackMs, endMs: nowMs + aheadMs, limit: 0 }))
-        note(sample)
+      const range = { startMs: nowMs - lookbackMs, endMs: nowMs + readAheadMs }
+      for (const sample of await latest({ matchers: [selector], ...range, limit: noSeriesLimit })) note(sample)
     }
-    return alive
+    return aliveIds
   }
 
   /** The newest sample or staleness marker of each sender, by id. */
   async #lastSamples(senders: readonly SubjectRecord[], { nowMs }: Round): Promise<Map<string, LastSample>> {
     const { lastSamples, downMs, tenantLabel } = this.#deps
-    const firstMs = senders.reduce((ms, { firstSeenMs }) => Math.min(ms, firstSeenMs), nowMs)
-    const startMs = Math.floor(nowMs - searchedMs - downMs(firstMs, nowMs))
+    const earliestSeenMs = senders.reduce((ms, { firstSeenMs }) => Math.min(ms, firstSeenMs), nowMs)
+    const startMs = Math.floor(nowMs - searchRangeMs - downMs(earliestSeenMs, nowMs))
 
     const newest = new Map<string, LastSample>()
-    for (const selector of selectorsOf(senders))
-      for (const sample of await lastSamples(selector, startMs, nowMs + aheadMs)) {
+    for (const selector of senderSelectors(senders))
+      for (const sample of await lastSamples(selector, startMs, nowMs + readAheadMs)) {
         const id = senderOf(sample.labels, tenantLabel())?.id
         if (id !== undefined && sample.timeMs > (newest.get(id)?.timeMs ?? -Infinity)) newest.set(id, sample)
       }
@@ -178,13 +193,14 @@ export class SilentSenders {
    */
   #mayHaveBacklog(lastMs: number, nowMs: number): boolean {
     const downMs = this.#deps.downMs(lastMs, nowMs)
-    return nowMs - lastMs - downMs < Math.min(downMs * backlogShareOfDowntime, backlogMsMax)
+    const silentWhileUpMs = nowMs - lastMs - downMs
+    return silentWhileUpMs < Math.min(downMs * backlogShareOfDowntime, backlogMsMax)
   }
 
   /** Stops watching a sender. A target is remembered for a while in `#retired`. */
   #retire(record: SubjectRecord, lastMs: number, round: Round): void {
     this.#deps.records.end(record)
-    if (isTarget(record)) this.#retired.push(predecessorOf(record, lastMs, round))
+    if (isTarget(record)) this.#retired.push(asPredecessor(record, lastMs, round))
   }
 
   /**
@@ -192,23 +208,28 @@ export class SilentSenders {
    * scrape interval, so its targets may become suspects in two successive checks. The later ones are reported with the
    * earlier ones, so that there is only one notification.
    */
-  #report(alive: ReadonlySet<string>, round: Round): void {
+  #report(aliveIds: ReadonlySet<string>, round: Round): void {
     const { records, tenantLabel } = this.#deps
-    const due = [...this.#suspects.values()].filter(
+    const reportable = [...this.#suspects.values()].filter(
       ({ record, checks }) => checks > 0 && records.get(record) === record,
     )
-    const predecessors = due.map(({ record, lastMs }) => predecessorOf(record, lastMs, round))
-    const successors = records.subjects('silent-sender').filter((record) => isTarget(record) && alive.has(record.id))
+    const predecessors = reportable.map(({ record, lastMs }) => asPredecessor(record, lastMs, round))
+    const successors = records.subjects('silent-sender').filter((record) => isTarget(record) && aliveIds.has(record.id))
     const replaced = replacedTargets([...this.#retired, ...predecessors], successors, tenantLabel())
 
     const silent: Suspect[] = []
-    for (const [i, suspect] of due.entries()) {
+    for (const [i, suspect] of reportable.entries()) {
       if (isTarget(suspect.record) && replaced.has(predecessors[i]!))
         this.#retire(suspect.record, suspect.lastMs, round)
       else silent.push(suspect)
     }
-    for (const ofJob of Map.groupBy(silent, ({ record }) => labelValue(record.labels, 'job')).values())
-      for (const suspect of ofJob) records.open(suspect.record, reportOf(suspect, ofJob.length === 1), round.nowMs)
+
+    const silentByJob = Map.groupBy(silent, ({ record }) => labelValue(record.labels, 'job'))
+    for (const jobSuspects of silentByJob.values()) {
+      const isAloneInJob = jobSuspects.length === 1
+      for (const suspect of jobSuspects)
+        records.open(suspect.record, silentSenderReport(suspect, isAloneInJob), round.nowMs)
+    }
   }
 }
 
@@ -217,29 +238,31 @@ function isExpected({ state, firstSeenMs }: SubjectRecord, lastMs: number, { exp
 }
 
 /** Describes an ended target. Only a target that was first seen from `replacedFromMs` on can have replaced it. */
-function predecessorOf({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {
-  const rolloutMs = lastMs - rolloutLookbacks * round.lookbackMs
-  // Targets that began together do not replace each other
-  return { labels, replacedFromMs: Math.max(rolloutMs, (firstSeenMs + lastMs) / 2) }
+function asPredecessor({ labels, firstSeenMs }: SubjectRecord, lastMs: number, round: Round): Predecessor {
+  const rolloutStartMs = lastMs - rolloutLookbacks * round.lookbackMs
+  // Targets that began together do not replace each other, so a successor must begin after this one's midlife
+  const midlifeMs = (firstSeenMs + lastMs) / 2
+  return { labels, replacedFromMs: Math.max(rolloutStartMs, midlifeMs) }
 }
 
 /** Selectors for the `up` or `target_info` of these senders, by job. */
-function* selectorsOf(senders: readonly Subject[]): Iterable<Selector> {
-  for (const [job, ofJob] of Map.groupBy(senders, ({ labels }) => labelValue(labels, 'job'))) {
-    if (!ofJob.every(isTarget)) yield [equals(metricNameLabel, 'target_info'), equals('job', job)]
+function* senderSelectors(senders: readonly Subject[]): Iterable<Selector> {
+  for (const [job, jobSenders] of Map.groupBy(senders, ({ labels }) => labelValue(labels, 'job'))) {
+    if (!jobSenders.every(isTarget)) yield [equals(metricNameLabel, 'target_info'), equals('job', job)]
 
-    const instances = [...new Set(ofJob.filter(isTarget).map(({ labels }) => labelValue(labels, 'instance')))]
+    const instances = [...new Set(jobSenders.filter(isTarget).map(({ labels }) => labelValue(labels, 'instance')))]
     for (let i = 0; i < instances.length; i += instancesPerRead) {
-      const some = matcherOfValues('instance', instances.slice(i, i + instancesPerRead))
-      yield [equals(metricNameLabel, 'up'), equals('job', job), some]
+      const instanceMatcher = matcherOfValues('instance', instances.slice(i, i + instancesPerRead))
+      yield [equals(metricNameLabel, 'up'), equals('job', job), instanceMatcher]
     }
   }
 }
 
-function reportOf({ record, lastMs }: Suspect, isAloneInJob: boolean): Report {
+function silentSenderReport({ record, lastMs }: Suspect, isAloneInJob: boolean): Report {
   const job = `job ${quote(labelValue(record.labels, 'job'))}`
   const target = `${labelValue(record.labels, 'instance')} of ${job}`
-  const since = `since ${new Date(lastMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+  const lastMinute = new Date(lastMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm'.length)
+  const since = `since ${lastMinute.replace('T', ' ')} UTC`
   const advice = 'or dismiss this entry if it is gone on purpose.'
   if (!isTarget(record))
     return {

@@ -31,21 +31,21 @@ const podLabels = new Set([
 const jobLabel = new Set(['job'])
 
 const isPod = ({ labels }: Target): boolean => podNameLabels.some((name) => labelValue(labels, name) !== '')
-const sameWorkload = ({ labels }: Target): string => labelsKey(withoutLabels(labels, podLabels))
-const sameButForJob = ({ labels }: Target): string => labelsKey(withoutLabels(labels, jobLabel))
+const workloadKey = ({ labels }: Target): string => labelsKey(withoutLabels(labels, podLabels))
+const keyWithoutJob = ({ labels }: Target): string => labelsKey(withoutLabels(labels, jobLabel))
 
 /**
  * Returns a key function for pods that may differ in any label, such as a commit hash. A label value that also occurs
  * on an older target, such as the cluster's name, is not specific to one rollout. So the key has only such values,
  * besides job, namespace and tenant.
  */
-function sameSharedLabels(older: readonly Target[], tenantLabel: string): (pod: Target) => string {
-  const pairsOf = ({ labels }: Target) => Array.from(labelPairs(withoutLabels(labels, podLabels)), labelsKey)
-  const shared = new Set(older.flatMap(pairsOf))
+function sharedLabelsKeyFunction(older: readonly Target[], tenantLabel: string): (pod: Target) => string {
+  const pairKeys = ({ labels }: Target) => Array.from(labelPairs(withoutLabels(labels, podLabels)), labelsKey)
+  const shared = new Set(older.flatMap(pairKeys))
   return (pod) =>
     labelsKey([
       valuesKey(pod.labels, ['job', 'namespace', tenantLabel]),
-      ...pairsOf(pod).filter((pair) => shared.has(pair)),
+      ...pairKeys(pod).filter((pair) => shared.has(pair)),
     ])
 }
 
@@ -59,30 +59,31 @@ export function replacedTargets(
   successors: readonly Successor[],
   tenantLabel: string,
 ): Set<Predecessor> {
-  const fromMs = ended.reduce((ms, { replacedFromMs }) => Math.min(ms, replacedFromMs), Infinity)
-  const older = successors.filter(({ firstSeenMs }) => firstSeenMs < fromMs)
-  const recent = successors.filter(({ firstSeenMs }) => firstSeenMs >= fromMs)
-  const sameTarget = ({ labels }: Target) => valuesKey(labels, ['job', 'instance', tenantLabel])
+  const earliestReplacementMs = ended.reduce((ms, { replacedFromMs }) => Math.min(ms, replacedFromMs), Infinity)
+  const older = successors.filter(({ firstSeenMs }) => firstSeenMs < earliestReplacementMs)
+  const recent = successors.filter(({ firstSeenMs }) => firstSeenMs >= earliestReplacementMs)
+  const instanceKey = ({ labels }: Target) => valuesKey(labels, ['job', 'instance', tenantLabel])
   // The ways in which a new target can be similar to an ended one. They are tried in this order, and two targets are
   // similar if their keys are equal.
   const comparisons = [
-    { keyOf: sameWorkload, targets: ended },
-    { keyOf: sameTarget, targets: ended },
-    { keyOf: sameButForJob, targets: ended },
-    { keyOf: sameSharedLabels(older, tenantLabel), targets: ended.filter(isPod) },
+    { keyOf: workloadKey, targets: ended },
+    { keyOf: instanceKey, targets: ended },
+    { keyOf: keyWithoutJob, targets: ended },
+    { keyOf: sharedLabelsKeyFunction(older, tenantLabel), targets: ended.filter(isPod) },
   ]
 
   const replaced = new Set<Predecessor>()
   const unused = new Set(recent.sort((a, b) => a.firstSeenMs - b.firstSeenMs))
   for (const { keyOf, targets } of comparisons) {
-    const similar = Map.groupBy(unused, keyOf)
+    const successorsByKey = Map.groupBy(unused, keyOf)
     for (const target of targets) {
       if (replaced.has(target)) continue
-      const candidates = similar.get(keyOf(target)) ?? []
+      const candidates = successorsByKey.get(keyOf(target)) ?? []
       const index = candidates.findIndex(({ firstSeenMs }) => firstSeenMs >= target.replacedFromMs)
       if (index < 0) continue
       replaced.add(target)
-      unused.delete(candidates.splice(index, 1)[0]!)
+      const [successor] = candidates.splice(index, 1)
+      unused.delete(successor!)
     }
   }
   return replaced
@@ -90,8 +91,8 @@ export function replacedTargets(
 
 /**
  * Returns the pods, among those listed as silent, whose workload has come back under new pod names, however late. All
- * live pods of the workload must be newer than the entry: if an older one is alive, a new pod need not be a
- * replacement. Machines are left out, because one that is added a week later does not replace a dead one.
+ * live pods of the workload must have begun after the pod was listed (`sinceMs`): if an older one is alive, a new pod
+ * need not be a replacement. Machines are left out, because one that is added a week later does not replace a dead one.
  */
 export function returnedPods<Listed extends Target & Readonly<{ sinceMs: number }>>(
   listed: readonly Listed[],
@@ -99,7 +100,7 @@ export function returnedPods<Listed extends Target & Readonly<{ sinceMs: number 
 ): Listed[] {
   const pods = listed.filter(isPod)
   if (pods.length === 0) return []
-  const keyOf = (pod: Target): string => labelsKey([sameWorkload(pod), valuesKey(pod.labels, nodeLabels)])
+  const keyOf = (pod: Target): string => labelsKey([workloadKey(pod), valuesKey(pod.labels, nodeLabels)])
   const workloads = Map.groupBy(alive.filter(isPod), keyOf)
   return pods.filter((pod) => workloads.get(keyOf(pod))?.every(({ firstSeenMs }) => firstSeenMs > pod.sinceMs))
 }

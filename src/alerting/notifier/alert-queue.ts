@@ -2,6 +2,9 @@ import { assert } from '../../core/base/assert.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { OutgoingAlert } from './alert.ts'
 
+/** The array of a queue that is not empty is copied only to free at least this many taken alerts. */
+const compactedAlertsMin = 64
+
 /**
  * Alerts that wait for one Alertmanager. If the queue is full, the oldest are dropped, because newer alerts matter
  * more.
@@ -25,13 +28,15 @@ export class AlertQueue {
 
   /** @returns the number of dropped alerts. */
   add(alerts: readonly OutgoingAlert[]): number {
-    if (this.length + alerts.length > this.#capacity && this.#tenantLabel() !== '') return this.#addFairly(alerts)
+    const overflows = this.length + alerts.length > this.#capacity
+    if (overflows && this.#tenantLabel() !== '') return this.#addFairly(alerts)
+
     const fitting = alerts.length > this.#capacity ? alerts.slice(alerts.length - this.#capacity) : alerts
-    const over = Math.max(0, this.length + fitting.length - this.#capacity)
-    this.#head += over
+    const displacedCount = Math.max(0, this.length + fitting.length - this.#capacity)
+    this.#head += displacedCount
     this.#compact()
     for (const alert of fitting) this.#alerts.push(alert)
-    return alerts.length - fitting.length + over
+    return alerts.length - fitting.length + displacedCount
   }
 
   /**
@@ -39,24 +44,31 @@ export class AlertQueue {
    * alert names. Only those above their share lose alerts, so that a flood displaces no others.
    */
   #addFairly(alerts: readonly OutgoingAlert[]): number {
-    const all = this.take(Infinity).concat(alerts)
+    const candidates = this.take(Infinity).concat(alerts)
     const dropped = new Set<number>()
-    // Keeps `room` of these alerts. They are grouped by the first label, and each group gets an equal share of what the
-    // smaller groups have left. When no label remains, the oldest are dropped.
-    const keep = (indexes: readonly number[], room: number, [label, ...others]: readonly string[]): void => {
+
+    // Drops all but `room` of the candidates at `indexes`. They are grouped by the first of `groupLabels`, and each
+    // group gets an equal share of what the smaller groups have left. When no label remains, the oldest are dropped.
+    const dropExcess = (indexes: readonly number[], room: number, groupLabels: readonly string[]): void => {
       if (indexes.length <= room) return
-      if (label === undefined) return indexes.slice(0, indexes.length - room).forEach((i) => dropped.add(i))
-      const groups = [...Map.groupBy(indexes, (i) => labelValue(all[i]!.labels, label)).values()].sort(
-        (a, b) => a.length - b.length,
-      )
-      for (const [done, group] of groups.entries()) {
-        const kept = Math.min(group.length, Math.ceil(room / (groups.length - done)))
-        keep(group, kept, others)
-        room -= kept
+      const [label, ...nextLabels] = groupLabels
+      if (label === undefined) {
+        for (const i of indexes.slice(0, indexes.length - room)) dropped.add(i)
+        return
+      }
+
+      const byValue = Map.groupBy(indexes, (i) => labelValue(candidates[i]!.labels, label))
+      const groups = [...byValue.values()].sort((a, b) => a.length - b.length)
+      for (const [groupsDone, group] of groups.entries()) {
+        const equalShare = Math.ceil(room / (groups.length - groupsDone))
+        const groupRoom = Math.min(group.length, equalShare)
+        dropExcess(group, groupRoom, nextLabels)
+        room -= groupRoom
       }
     }
-    keep([...all.keys()], this.#capacity, [this.#tenantLabel(), 'alertname'])
-    this.#alerts = all.filter((_, i) => !dropped.has(i))
+
+    dropExcess([...candidates.keys()], this.#capacity, [this.#tenantLabel(), 'alertname'])
+    this.#alerts = candidates.filter((_, i) => !dropped.has(i))
     assert(this.length >= this.#capacity, 'alerts were dropped although the queue has room')
     return dropped.size
   }
@@ -69,15 +81,10 @@ export class AlertQueue {
     return batch
   }
 
-  /** Frees the taken alerts once they are at least 64 and half of the array, or the queue is empty. */
+  /** Frees the taken alerts once they are many and half of the array, or the queue is empty. */
   #compact(): void {
-    if (this.#head < 64 || this.#head * 2 < this.#alerts.length) {
-      if (this.#head === this.#alerts.length) {
-        this.#alerts = []
-        this.#head = 0
-      }
-      return
-    }
+    const isWorthCopying = this.#head >= compactedAlertsMin && this.#head * 2 >= this.#alerts.length
+    if (!isWorthCopying && this.length !== 0) return
     this.#alerts = this.#alerts.slice(this.#head)
     this.#head = 0
   }

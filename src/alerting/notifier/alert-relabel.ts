@@ -12,13 +12,14 @@ export function relabelAlerts(
   externalLabels: Labels,
   relabel: Relabel,
 ): OutgoingAlert[] {
-  const out: OutgoingAlert[] = []
+  const result: OutgoingAlert[] = []
   for (const alert of alerts) {
     let labels = alert.labels
     for (const [name, value] of labelPairs(externalLabels))
       if (labelValue(labels, name) === '') labels = withLabel(labels, name, value)
-    const kept = relabel(labels)
-    if (kept !== null) out.push(labelsEqual(kept, alert.labels) ? alert : { ...alert, labels: kept })
+    const relabelled = relabel(labels)
+    if (relabelled !== null)
+      result.push(labelsEqual(relabelled, alert.labels) ? alert : { ...alert, labels: relabelled })
   }
-  return out
+  return result
 }

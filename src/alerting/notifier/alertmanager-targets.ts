@@ -27,38 +27,44 @@ export function alertmanagerTargets(
   const problems: string[] = []
   for (const group of groups) {
     // The group's active and dropped URLs. They count only if none of its targets has a problem.
-    const found: string[] = []
-    const lost: string[] = []
+    const groupActive: string[] = []
+    const groupDropped: string[] = []
     let problem: string | null = null
     for (const target of group.targets) {
-      const labels = labelsFrom([
-        ...labelPairs(group.labels),
-        ...labelPairs(target),
-        ['__scheme__', options.scheme],
-        [pathLabel, alertsPath(options.pathPrefix, options.apiVersion)],
-        // Labels of the group override those from the options, unless the target has them too
-        ...[...labelPairs(group.labels)].filter(([name]) => labelValue(target, name) === ''),
-      ])
-      const kept = relabel(labels)
-      if (kept === null) {
-        lost.push(urlOf(labels))
+      const labels = labelsBeforeRelabelling(target, group, options)
+      const relabelled = relabel(labels)
+      if (relabelled === null) {
+        groupDropped.push(buildUrl(labels))
         continue
       }
-      const address = labelValue(kept, '__address__')
+      const address = labelValue(relabelled, '__address__')
       if (address.includes('/')) {
         problem = `"${address}" is not a valid hostname`
         break
       }
-      found.push(urlOf(kept))
+      groupActive.push(buildUrl(relabelled))
     }
+
     if (problem !== null) {
       problems.push(`cannot use target group ${group.source}: ${problem}`)
       continue
     }
-    for (const url of found) active.add(url)
-    appendAll(dropped, lost)
+    for (const url of groupActive) active.add(url)
+    appendAll(dropped, groupDropped)
   }
   return { active: [...active], dropped, problems }
+}
+
+function labelsBeforeRelabelling(target: Labels, group: TargetGroup, options: AlertmanagerOptions): Labels {
+  const groupOnlyPairs = [...labelPairs(group.labels)].filter(([name]) => labelValue(target, name) === '')
+  // Later pairs win. So labels of the group override those from the options, unless the target has them too.
+  return labelsFrom([
+    ...labelPairs(group.labels),
+    ...labelPairs(target),
+    ['__scheme__', options.scheme],
+    [pathLabel, alertsPath(options.pathPrefix, options.apiVersion)],
+    ...groupOnlyPairs,
+  ])
 }
 
 /** Go's path.Join("/", prefix, "/api/v2/alerts"). */
@@ -71,11 +77,12 @@ export function alertsPath(prefix: string, apiVersion: string): string {
   return `/${parts.join('/')}`
 }
 
-function urlOf(labels: Labels): string {
+function buildUrl(labels: Labels): string {
   const scheme = labelValue(labels, '__scheme__')
   const path = labelValue(labels, pathLabel)
-  const rooted = path === '' || path.startsWith('/') ? path : `/${path}`
-  return `${scheme === '' ? '' : `${scheme}:`}//${labelValue(labels, '__address__')}${encodePath(rooted)}`
+  const schemePrefix = scheme === '' ? '' : `${scheme}:`
+  const absolutePath = path === '' || path.startsWith('/') ? path : `/${path}`
+  return `${schemePrefix}//${labelValue(labels, '__address__')}${encodePath(absolutePath)}`
 }
 
 /** Escapes a path like Go's url.URL. */

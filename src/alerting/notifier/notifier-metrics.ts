@@ -12,6 +12,9 @@ export class NotifierMetrics {
 
   constructor(registry: MetricsRegistry, queueCapacity: number) {
     const byUrl = ['alertmanager']
+    const latencyQuantiles = [0.5, 0.9, 0.99]
+    const latencyBucketsSeconds = [0.01, 0.1, 1, 10]
+
     this.errors = registry.counter(
       'prometheus_notifications_errors_total',
       'Total number of sent alerts affected by errors.',
@@ -38,13 +41,13 @@ export class NotifierMetrics {
     this.#summary = registry.summary(
       'prometheus_notifications_latency_seconds',
       'Latency quantiles for sending alert notifications.',
-      [0.5, 0.9, 0.99],
+      latencyQuantiles,
       byUrl,
     )
     this.#histogram = registry.histogram(
       'prometheus_notifications_latency_histogram_seconds',
       'Latency histogram for sending alert notifications.',
-      [0.01, 0.1, 1, 10],
+      latencyBucketsSeconds,
       byUrl,
     )
   }

@@ -10,16 +10,19 @@ import { isWildcard, parseAddress, splitHostPort } from '../../core/model/net/ad
  */
 export function leadsToListener(url: string, listeners: readonly string[], machine: () => readonly string[]): boolean {
   const [, scheme, authority = ''] = /^(https?):\/\/([^/]*)/.exec(url) ?? []
-  const target = parseAddress(authority.toLowerCase(), scheme === 'https' ? 443 : 80)
+  const defaultPort = scheme === 'https' ? 443 : 80
+  const target = parseAddress(authority.toLowerCase(), defaultPort)
   if (target === null) return false
 
   // A connection to a wildcard address, such as 0.0.0.0, goes to the loopback interface
-  const ips = target.host === 'localhost' || isWildcard(target.host) ? loopbackIps : [target.host]
-  const isThisMachine = (): boolean => [...loopbackIps, ...machine()].some((host) => ips.includes(host.toLowerCase()))
+  const targetHosts = target.host === 'localhost' || isWildcard(target.host) ? loopbackIps : [target.host]
+  const isThisMachine = (): boolean =>
+    [...loopbackIps, ...machine()].some((host) => targetHosts.includes(host.toLowerCase()))
 
-  return listeners
-    .map(splitHostPort)
-    .some(({ host, port }) => Number(port) === target.port && (isWildcard(host) ? isThisMachine() : ips.includes(host)))
+  return listeners.map(splitHostPort).some(({ host, port }) => {
+    if (Number(port) !== target.port) return false
+    return isWildcard(host) ? isThisMachine() : targetHosts.includes(host)
+  })
 }
 
 const loopbackIps = ['127.0.0.1', '::1']

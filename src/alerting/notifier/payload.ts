@@ -31,5 +31,8 @@ function toObject(pairs: readonly string[]): Record<string, string> {
 export function alertTimeText(ms: number): string {
   const { year, month, day, hour, minute, second, nanos } = calendarOf(BigInt(Math.trunc(ms)) * 1_000_000n)
   const pad = (value: number, digits: number): string => String(value).padStart(digits, '0')
-  return `${pad(year, 4)}-${pad(month, 2)}-${pad(day, 2)}T${pad(hour, 2)}:${pad(minute, 2)}:${pad(second, 2)}.${pad(Math.trunc(nanos / 1e6), 3)}Z`
+  const millisecond = Math.trunc(nanos / 1e6)
+  const date = `${pad(year, 4)}-${pad(month, 2)}-${pad(day, 2)}`
+  const time = `${pad(hour, 2)}:${pad(minute, 2)}:${pad(second, 2)}.${pad(millisecond, 3)}`
+  return `${date}T${time}Z`
 }

@@ -10,7 +10,7 @@ const reserve = { perTenant: 0.01, total: 0.1 }
 export class AlertAdmission {
   /** The number of alerts that have been admitted. */
   count = 0
-  /** Their memory. */
+  /** The memory of the admitted alerts. */
   bytes = 0
   readonly #account: AlertAccount
   /** The admitted bytes of each tenant. */
@@ -23,7 +23,8 @@ export class AlertAdmission {
   }
 
   fits(labels: Labels, bytes: number): boolean {
-    return this.bytes + bytes <= this.#account.roomBytes() || this.#fitsReserve(this.#account.tenantOf(labels), bytes)
+    const fitsRoom = this.bytes + bytes <= this.#account.roomBytes()
+    return fitsRoom || this.#fitsReserve(this.#account.tenantOf(labels), bytes)
   }
 
   /** Counts an alert, without checking whether it fits. */

@@ -1,14 +1,18 @@
 // Divides the memory for alerts among the rules of one node. A tenant may take half of what the other tenants leave
-// free. A rule may take half of what its tenant's other rules leave of that, so there is always room for the next rule.
-// Equal shares would be tiny, because most rules have no alerts.
+// free. Within the tenant's limit, a rule may take half of what the other rules leave, so the next rule always has
+// room. Equal shares would be tiny, because most rules have no alerts.
 import { alertLimits } from '../../core/base/limits.ts'
 import { labelValue, type Labels } from '../../core/model/labels.ts'
 
 /** Each character counts twice, because an annotation has two copies while it is re-expanded or waits to be sent. */
 export const bytesPerCharacter = 2
 
-/** An estimate for an alert without annotations. Its labels are also in its key, and in the keys of its two series. */
-export const labelBytesOf = (key: string): number => 1_536 + 4 * key.length
+const fixedBytesPerAlert = 1_536
+/** An alert has its labels, and they are also in its key, and in the keys of its two series. */
+const labelCopies = 4
+
+/** The estimated memory of an alert without annotations. `key` is the `labelsKey` of its labels. */
+export const labelBytesOf = (key: string): number => fixedBytesPerAlert + labelCopies * key.length
 
 export const annotationBytesOf = (annotations: Labels): number =>
   annotations.reduce((bytes, text) => bytes + bytesPerCharacter * text.length, 0)
@@ -42,23 +46,25 @@ export class AlertMemory {
 
   /** Opens the account of one rule. @param tenant '' for none. */
   open(tenant = ''): AlertAccount {
-    let own = 0
+    let ruleBytes = 0
     let isClosed = false
-    const ofTenant = (): number => this.#byTenant.get(tenant) ?? 0
+    const tenantBytes = (): number => this.#byTenant.get(tenant) ?? 0
     const use = (bytes: number): void => {
       if (isClosed) return
-      this.#byTenant.set(tenant, ofTenant() + bytes - own)
-      if (ofTenant() === 0) this.#byTenant.delete(tenant)
-      this.#usedBytes += bytes - own
-      own = bytes
+      this.#byTenant.set(tenant, tenantBytes() + bytes - ruleBytes)
+      if (tenantBytes() === 0) this.#byTenant.delete(tenant)
+      this.#usedBytes += bytes - ruleBytes
+      ruleBytes = bytes
     }
     return {
       totalBytes: this.#totalBytes,
-      usedBytes: () => own,
+      usedBytes: () => ruleBytes,
       roomBytes: () => {
+        const leftByOtherTenants = this.#totalBytes - this.#usedBytes + tenantBytes()
         // The rules without a tenant are not limited to half
-        const tenantRoom = (this.#totalBytes - this.#usedBytes + ofTenant()) / (tenant === '' ? 1 : 2)
-        return Math.max(alertLimits.ruleBytesMin, (tenantRoom - ofTenant() + own) / 2)
+        const tenantRoom = tenant === '' ? leftByOtherTenants : leftByOtherTenants / 2
+        const leftByOtherRules = tenantRoom - tenantBytes() + ruleBytes
+        return Math.max(alertLimits.ruleBytesMin, leftByOtherRules / 2)
       },
       use,
       tenantOf: (labels) => labelValue(labels, this.#tenantLabel()),

@@ -43,8 +43,9 @@ export type Texts = readonly (readonly [name: string, text: string | ParsedTempl
 
 export function compileTexts(alertName: string, pairs: RulePairs): Texts {
   return Array.from({ length: pairs.length / 2 }, (_, i) => {
+    const name = pairs[2 * i]!
     const text = pairs[2 * i + 1]!
-    return [pairs[2 * i]!, isPlain(text) ? text : parseAlertTemplate(alertName, text)]
+    return [name, isPlain(text) ? text : parseAlertTemplate(alertName, text)]
   })
 }
 
@@ -62,62 +63,62 @@ export class AlertTexts {
   /** The most series ("rows") that the queries of one expansion may return. */
   readonly #rowsMax: number
   /** Cached results by query, because most templates run the same queries for every alert. */
-  readonly #results = new Map<string, Promise<ListValue>>()
-  /** The size of `#results`: its rows, plus one for each query. The cache is cleared when this is too large. */
-  #rows = 0
+  readonly #cachedResults = new Map<string, Promise<ListValue>>()
+  /** The size of `#cachedResults`: its rows, plus one for each query. The cache is cleared when this is too large. */
+  #cachedRows = 0
 
   /** @param queryBytesMax the memory for the results of the templates' queries. */
   constructor(alertName: string, vector: QueryVector, evaluation: TextEvaluation, queryBytesMax: number) {
     const { templateLimits: limits = defaultExpandLimits } = evaluation
     // A step is one executed statement or command of a template. The rule's alerts share the limit.
-    const steps = Math.max(alertLimits.stepsMin, alertLimits.stepsMax / vector.labels.length)
+    const stepsPerAlert = Math.max(alertLimits.stepsMin, alertLimits.stepsMax / vector.labels.length)
     this.#templateName = `__alert_${alertName}`
     this.#vector = vector
     this.#evaluation = evaluation
-    this.#limits = { ...limits, stepsMax: Math.min(limits.stepsMax, Math.floor(steps)) }
+    this.#limits = { ...limits, stepsMax: Math.min(limits.stepsMax, Math.floor(stepsPerAlert)) }
     this.#rowsMax = Math.floor(queryBytesMax / rowBytes)
   }
 
   /** Expands `texts` for the element `index` of the vector. Returns `[name, value, name, value, …]`. */
   async expand(texts: Texts, index: number, charactersMax = Infinity): Promise<string[]> {
-    const { timeMs: nowMs, externalLabels, externalUrl, pathPrefix, monotonicMs, pause, expanded } = this.#evaluation
-    const { labels, values, histograms } = this.#vector
+    const { timeMs: nowMs, externalUrl, pathPrefix, monotonicMs, pause, expanded: onExpanded } = this.#evaluation
     const pairs: string[] = []
+    // The data of the templates. It is built only when the first template needs it.
     let data: unknown
     if (index > 0) await pause?.()
+
     for (const [name, text] of texts) {
       let result: Expansion
       if (typeof text === 'string') result = { kind: 'ok', text }
       else if (text.kind === 'failed')
         result = { kind: 'failed', message: `error parsing template ${this.#templateName}: ${text.message}` }
       else {
-        data ??= alertTemplateData(
-          labels[index]!,
-          externalLabels,
-          externalUrl,
-          templateValue(values[index]!, histograms?.[index] ?? null),
-        )
-        // `expandNow` returns null if the template runs a query. Only then is the asynchronous `expand` needed.
+        data ??= this.#templateData(index)
         const limits = { ...this.#limits, outputWanted: charactersMax }
         const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
+        // `expandNow` returns null if the template runs a query. Only then is the asynchronous `expand` needed.
         result =
-          expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
-        // If the group was stopped, throw. Otherwise the cancellation's message would be stored and sent as the text.
-        if (result.kind === 'failed' && this.#evaluation.signal.aborted)
-          throw new PromhiveError('QUERY_CANCELED', result.message)
-        if (result.kind === 'failed')
+          expandNow(text.template, options) ??
+          (await expand(text.template, { ...options, answer: this.#newQueryFunction() }))
+        if (result.kind === 'failed') {
+          // If the group was stopped, throw. Otherwise the cancellation's message would be stored and sent as the text.
+          if (this.#evaluation.signal.aborted) throw new PromhiveError('QUERY_CANCELED', result.message)
           result = { ...result, message: `error executing template ${this.#templateName}: ${result.message}` }
+        }
       }
-      expanded(result.kind === 'ok' ? null : result.message)
-      pairs.push(
-        name,
-        this.shorten(
-          result.kind === 'ok' ? result.text : `<error expanding template: ${result.message}>`,
-          charactersMax,
-        ),
-      )
+
+      onExpanded(result.kind === 'ok' ? null : result.message)
+      const value = result.kind === 'ok' ? result.text : `<error expanding template: ${result.message}>`
+      pairs.push(name, this.shorten(value, charactersMax))
     }
     return pairs
+  }
+
+  #templateData(index: number): unknown {
+    const { externalLabels, externalUrl } = this.#evaluation
+    const { labels, values, histograms } = this.#vector
+    const value = templateValue(values[index]!, histograms?.[index] ?? null)
+    return alertTemplateData(labels[index]!, externalLabels, externalUrl, value)
   }
 
   shorten(text: string, charactersMax: number): string {
@@ -130,12 +131,12 @@ export class AlertTexts {
   }
 
   /** Returns the `query` function for one expansion. An expansion keeps all its results, so their rows are summed. */
-  #answers(): (expr: string) => Promise<ListValue> {
+  #newQueryFunction(): (expr: string) => Promise<ListValue> {
     let rows = 0
     return async (expr) => {
       await this.#evaluation.pause?.()
-      const result = this.#results.get(expr) ?? this.#query(expr)
-      this.#results.set(expr, result)
+      const result = this.#cachedResults.get(expr) ?? this.#query(expr)
+      this.#cachedResults.set(expr, result)
       rows += (await result).items.length
       this.#checkRows(rows)
       return result
@@ -144,16 +145,16 @@ export class AlertTexts {
 
   async #query(expr: string): Promise<ListValue> {
     const { query, timeMs, signal } = this.#evaluation
-    if (++this.#rows > Math.min(this.#rowsMax, alertLimits.cachedRowsMax)) {
-      this.#results.clear()
-      this.#rows = 0
+    this.#cachedRows++
+    if (this.#cachedRows > Math.min(this.#rowsMax, alertLimits.cachedRowsMax)) {
+      this.#cachedResults.clear()
+      this.#cachedRows = 0
     }
     const { labels, values, histograms, lacks } = await query(expr, timeMs, signal)
-    // A text has no place for a warning, so an incomplete result is an error.
-    // `lacks` says which samples could not be read.
+    // `lacks` says which samples could not be read. A text has no place for such a warning, so it becomes an error.
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
     this.#checkRows(labels.length)
-    this.#rows += labels.length
+    this.#cachedRows += labels.length
     return templateSamples(labels, values, histograms)
   }
 

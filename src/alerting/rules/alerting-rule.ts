@@ -56,6 +56,14 @@ export type SentAlert = Readonly<Alert & { hasExpired?: boolean }>
  */
 export const resolvedRetentionMs = 15 * 60_000
 
+/**
+ * A sent alert is valid for this many resend periods, which leaves room for two evaluations or transmissions that fail.
+ * A resend period is the resend delay, or the group's interval if that is longer.
+ */
+const validResendPeriods = 4
+/** An alert with at most this many resend periods left is about to expire. Timely evaluations leave at least two. */
+const expiringResendPeriods = 1.5
+
 /** The surroundings of a rule that its evaluation needs. */
 export type AlertEvaluation = TextEvaluation &
   Readonly<{
@@ -84,6 +92,19 @@ export type AlertEvaluation = TextEvaluation &
  */
 type Omissions = Readonly<{ dropped: number; shortenedTo: number }>
 const noOmissions: Omissions = { dropped: 0, shortenedTo: 0 }
+
+/** An element of a query's result: the labels of its alert, and its position in the result. */
+type ResultElement = Readonly<{ labels: Labels; index: number }>
+
+type DowntimeSettings = Readonly<{
+  intervalMs: number
+  /** After a longer downtime, alerts begin again, except for those that an Alertmanager still has. */
+  toleranceMs: number
+  /** A pending alert with at least this `for` waits at least this long from now. */
+  graceMs: number
+  /** Whether an embedded Alertmanager has kept all firing alerts. */
+  isKept: boolean
+}>
 
 export class AlertingRule {
   readonly options: AlertingRuleOptions
@@ -130,20 +151,18 @@ export class AlertingRule {
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<void> {
     const { timeMs, limit, isSureWhereSeen, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
-    const { found, omissions } = await this.#alertsOf(
-      isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector,
-      evaluation,
-    )
+    const trustedVector = isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector
+    const { found, omissions } = await this.#buildAlerts(trustedVector, evaluation)
     this.omissions = omissions
     // The time by which this evaluation postpones unknown alerts
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
     this.slotMs = timeMs
-    if (found.size + this.active.size === 0 && omissions.dropped === 0) return
+    const hasAlerts = found.size > 0 || this.active.size > 0
+    if (!hasAlerts && omissions.dropped === 0) return
 
     this.#refreshAlerts(found, evaluation)
 
-    // Advance each alert: it is present, unknown or absent.
-    // The alerts that count against the limit
+    // Advance each alert: it is present, unknown or absent. `count` has the alerts that count against the limit.
     let count = omissions.dropped
     for (const [key, alert] of this.active) {
       if (found.has(key)) {
@@ -152,11 +171,11 @@ export class AlertingRule {
       } else if (alert.state !== 'inactive' && (isPartial || isWarmingUp(alert, evaluation))) {
         this.#postpone(alert, elapsedMs, timeMs)
         continue
-      } else if (!this.#keepsFiring(alert, timeMs)) {
-        this.#end(key, alert, timeMs)
+      } else if (!this.#applyKeepFiring(alert, timeMs)) {
+        this.#endAbsent(key, alert, timeMs)
         continue
       }
-      this.#age(alert, timeMs)
+      this.#updateStateByAge(alert, timeMs)
       count++
     }
 
@@ -172,21 +191,20 @@ export class AlertingRule {
   #refreshAlerts(found: ReadonlyMap<string, Alert>, evaluation: AlertEvaluation): void {
     const { timeMs } = evaluation
     for (const [key, alert] of found) {
-      const known = this.active.get(key)
-      if (known !== undefined && known.state !== 'inactive') {
-        // Resend at once if the alert has timed out in the Alertmanagers, or was unknown when it was last sent
-        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity))
-          known.lastSentAtMs = null
+      const existing = this.active.get(key)
+      if (existing !== undefined && existing.state !== 'inactive') {
+        const wasUnknownWhenSent = existing.seenAtMs < (existing.lastSentAtMs ?? -Infinity)
+        if (hasTimedOut(existing, timeMs) || wasUnknownWhenSent) existing.lastSentAtMs = null
 
         const isUnconfirmed =
-          evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
-        Object.assign(known, {
-          seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs,
+          evaluation.mayBeOutdated === true && existing.state === 'firing' && isWarmingUp(existing, evaluation)
+        Object.assign(existing, {
+          seenAtMs: isUnconfirmed ? existing.seenAtMs : timeMs,
           value: alert.value,
           annotations: alert.annotations,
         })
       } else {
-        this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
+        this.active.set(key, existing === undefined ? alert : { ...alert, replaced: existing })
         this.changes++
       }
     }
@@ -195,7 +213,7 @@ export class AlertingRule {
   /**
    * Takes over the alerts of a record. The rule may have alerts already, if two nodes have evaluated it at the same
    * time.
-   * @param slotMs the slot that they are from.
+   * @param slotMs the slot that `alerts` are from.
    */
   load(alerts: readonly Alert[], slotMs: number): void {
     const loaded = new Map(alerts.map((alert) => [labelsKey(alert.labels), alert]))
@@ -204,39 +222,25 @@ export class AlertingRule {
       if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
 
     for (const [key, alert] of loaded) {
-      const known = this.active.get(key)
+      const existing = this.active.get(key)
       // Likewise, a pending alert that only an older record has is not brought back
-      const isNewer =
-        known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
+      const mayBeAdded = alert.state !== 'pending' || slotMs >= this.slotMs
+      const isNewer = existing === undefined ? mayBeAdded : supersedes(alert, existing)
       // A record is written before its alerts are sent, so they may be unsent
       if (isNewer) this.active.set(key, { ...alert, lastSentAtMs: null })
       // The other node may have sent its outdated state to the Alertmanagers
-      else if (known !== undefined && known.state !== alert.state) known.lastSentAtMs = null
+      else if (existing !== undefined && existing.state !== alert.state) existing.lastSentAtMs = null
     }
     this.slotMs = Math.max(this.slotMs, slotMs)
     this.settleMemory()
   }
 
-  /**
-   * Keeps a downtime since the last evaluation from counting towards `for` and `keep_firing_for`.
-   * @param toleranceMs after a longer downtime, alerts begin again, except for those that an Alertmanager still has.
-   * @param graceMs a pending alert with at least this `for` waits at least this long from now.
-   * @param isKept whether an embedded Alertmanager has kept all firing alerts.
-   */
-  skipDowntime(
-    downMs: number,
-    timeMs: number,
-    {
-      intervalMs,
-      toleranceMs,
-      graceMs,
-      isKept,
-    }: Readonly<{ intervalMs: number; toleranceMs: number; graceMs: number; isKept: boolean }>,
-  ): void {
+  /** Keeps a downtime since the last evaluation from counting towards `for` and `keep_firing_for`. */
+  skipDowntime(downMs: number, timeMs: number, { intervalMs, toleranceMs, graceMs, isKept }: DowntimeSettings): void {
     const { forMs } = this.options
     for (const [key, alert] of this.active) {
-      const isLost =
-        alert.state === 'pending' || (alert.state === 'firing' && !isKept && (alert.validUntilMs ?? 0) <= timeMs)
+      const isGoneFromAlertmanagers = !isKept && (alert.validUntilMs ?? 0) <= timeMs
+      const isLost = alert.state === 'pending' || (alert.state === 'firing' && isGoneFromAlertmanagers)
       if (isLost && downMs > toleranceMs) this.active.delete(key)
       // Only whole slots are left out, so a restart between two of them delays nothing
       this.#postpone(alert, downMs - (downMs % intervalMs), timeMs)
@@ -254,7 +258,8 @@ export class AlertingRule {
 
   /** The alerts that a result would begin, by key. */
   async alertsIn(vector: QueryVector, evaluation: AlertEvaluation): Promise<ReadonlyMap<string, Alert>> {
-    return (await this.#alertsOf(vector, evaluation)).found
+    const { found } = await this.#buildAlerts(vector, evaluation)
+    return found
   }
 
   /** Makes `for` and `keep_firing_for` last longer. */
@@ -269,7 +274,7 @@ export class AlertingRule {
    * - inactive: it is forgotten after `resolvedRetentionMs`;
    * - pending: it is forgotten, and the resolved alert that it replaced returns for the rest of its retention.
    */
-  #end(key: string, alert: Alert, timeMs: number): void {
+  #endAbsent(key: string, alert: Alert, timeMs: number): void {
     const resolved = alert.state === 'pending' ? alert.replaced : alert
     if (alert.state !== 'inactive') this.changes++
     if (alert.state === 'firing') Object.assign(alert, { state: 'inactive', resolvedAtMs: timeMs })
@@ -281,7 +286,7 @@ export class AlertingRule {
    * Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload
    * makes `for` longer.
    */
-  #age(alert: Alert, timeMs: number): void {
+  #updateStateByAge(alert: Alert, timeMs: number): void {
     const isDue = timeMs - alert.activeAtMs >= this.options.forMs
     if (alert.state === 'pending' && isDue) {
       alert.state = 'firing'
@@ -298,7 +303,7 @@ export class AlertingRule {
   }
 
   /** Applies `keep_firing_for` to an alert that is absent. Returns whether it still fires. */
-  #keepsFiring(alert: Alert, timeMs: number): boolean {
+  #applyKeepFiring(alert: Alert, timeMs: number): boolean {
     const { keepFiringForMs } = this.options
     if (alert.state !== 'firing' || keepFiringForMs === 0) return false
     if (alert.keepFiringSinceMs === null) this.changes++
@@ -309,51 +314,53 @@ export class AlertingRule {
   }
 
   /** Makes a pending alert of each element of a result, as far as the memory allows. */
-  async #alertsOf(
+  async #buildAlerts(
     vector: QueryVector,
     evaluation: AlertEvaluation,
   ): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
     const { memory } = this
     const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
-    const elements = await this.#elementsOf(vector, texts)
+    const elements = await this.#labelElements(vector, texts)
 
     // Decide which alerts fit: the live ones that remain get memory first, and new ones share the rest
     const survivesAbsence = ({ state }: Alert): boolean =>
       vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
-    const known = [...this.active].filter(
+    const survivors = [...this.active].filter(
       ([key, alert]) => this.#isLive(key) && (elements.has(key) || survivesAbsence(alert)),
     )
     const admission = new AlertAdmission(memory)
-    for (const [key, { labels }] of known) admission.add(labels, this.#leastBytes(key))
+    for (const [key, { labels }] of survivors) admission.add(labels, this.#minimumBytes(key))
     for (const [key, { labels }] of elements) {
       if (this.#isLive(key)) continue
-      if (admission.fits(labels, this.#leastBytes(key))) admission.add(labels, this.#leastBytes(key))
+      if (admission.fits(labels, this.#minimumBytes(key))) admission.add(labels, this.#minimumBytes(key))
       else elements.delete(key)
     }
 
-    const { count, bytes: leastBytes } = admission
+    const { count, bytes: minimumBytes } = admission
     // Reserve the memory before the next await, so that concurrent rules do not count on the same free bytes
-    memory.use(Math.max(memory.usedBytes(), leastBytes))
+    memory.use(Math.max(memory.usedBytes(), minimumBytes))
 
     // Expand the annotations, each within its share of the memory
     const found = new Map<string, Alert>()
     let bytes = 0
     for (const [key, { labels, index }] of elements) {
-      const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, leastBytes))
+      const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, minimumBytes))
       bytes += labelBytesOf(key) + annotationBytesOf(annotations)
       memory.use(Math.max(memory.usedBytes(), bytes))
-      // The alert of a histogram has the value 0
-      const value = (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0
+      const histogram = vector.histograms?.[index] ?? null
+      const value = histogram === null ? vector.values[index]! : 0
       found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
     }
 
-    // Alerts that remain although they are absent get the same limit. Annotations alternate names and texts
-    const charactersMax = this.#charactersMax(count, leastBytes)
-    for (const [key, alert] of known)
-      if (!found.has(key))
-        alert.annotations = alert.annotations.map((text, i) =>
-          i % 2 === 0 ? text : texts.shorten(text, charactersMax),
-        )
+    // Alerts that remain although they are absent get the same limit
+    const charactersMax = this.#charactersMax(count, minimumBytes)
+    for (const [key, alert] of survivors) {
+      if (found.has(key)) continue
+      alert.annotations = alert.annotations.map((text, i) => {
+        const isName = i % 2 === 0
+        return isName ? text : texts.shorten(text, charactersMax)
+      })
+    }
     return {
       found,
       omissions: { dropped: vector.labels.length - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 },
@@ -362,10 +369,10 @@ export class AlertingRule {
 
   /**
    * The labels of the alerts in a result and their positions in it, by key. The admission here only bounds this map for
-   * a huge result. `#alertsOf` makes the final choice, once it is known which live alerts remain.
+   * a huge result. `#buildAlerts` makes the final choice, once it is known which live alerts remain.
    */
-  async #elementsOf(vector: QueryVector, texts: AlertTexts): Promise<Map<string, { labels: Labels; index: number }>> {
-    const elements = new Map<string, { labels: Labels; index: number }>()
+  async #labelElements(vector: QueryVector, texts: AlertTexts): Promise<Map<string, ResultElement>> {
+    const elements = new Map<string, ResultElement>()
     const admission = new AlertAdmission(this.memory)
     for (const [index, seriesLabels] of vector.labels.entries()) {
       const changes = await texts.expand(this.#labelTexts, index)
@@ -379,13 +386,11 @@ export class AlertingRule {
         throw new PromhiveError(
           'PROMQL_EXECUTION',
           'vector contains metrics with the same labelset after applying alert labels',
-          {
-            alert: this.options.name,
-          },
+          { alert: this.options.name },
         )
       }
-      if (!admission.fits(labels, this.#leastBytes(key)) && !this.#isLive(key)) continue
-      admission.add(labels, this.#leastBytes(key))
+      if (!admission.fits(labels, this.#minimumBytes(key)) && !this.#isLive(key)) continue
+      admission.add(labels, this.#minimumBytes(key))
       elements.set(key, { labels, index })
     }
     return elements
@@ -396,7 +401,7 @@ export class AlertingRule {
   }
 
   /** The memory of an alert whose annotations are shortened as far as possible. */
-  #leastBytes(key: string): number {
+  #minimumBytes(key: string): number {
     return labelBytesOf(key) + this.#annotationTexts.length * alertLimits.annotationCharactersMin * bytesPerCharacter
   }
 
@@ -404,17 +409,16 @@ export class AlertingRule {
    * The maximum length of each annotation. It is rounded down to a power of two, so that the texts do not change
    * whenever another rule gains or loses an alert.
    */
-  #charactersMax(alerts: number, leastBytes: number): number {
-    const spare =
-      Math.max(0, this.memory.roomBytes() - leastBytes) /
-      bytesPerCharacter /
-      Math.max(1, alerts * this.#annotationTexts.length)
-    return 2 ** Math.floor(Math.log2(alertLimits.annotationCharactersMin + spare))
+  #charactersMax(alertCount: number, minimumBytes: number): number {
+    const spareBytes = Math.max(0, this.memory.roomBytes() - minimumBytes)
+    const annotationCount = Math.max(1, alertCount * this.#annotationTexts.length)
+    const spareCharacters = spareBytes / bytesPerCharacter / annotationCount
+    return 2 ** Math.floor(Math.log2(alertLimits.annotationCharactersMin + spareCharacters))
   }
 
   /**
-   * Counts the memory of the alerts. If it is short, forgets resolved alerts whose resolution was sent, the oldest
-   * first.
+   * Counts the memory of the alerts. If they need more than the rule may use, forgets resolved alerts whose resolution
+   * was sent, the oldest first.
    */
   settleMemory(): void {
     const bytesOf = (key: string, alert: Alert | undefined): number =>
@@ -422,7 +426,7 @@ export class AlertingRule {
     let bytes = this.active.entries().reduce((sum, [key, alert]) => sum + bytesOf(key, alert), 0)
     for (const [key, alert] of this.active) {
       if (bytes <= this.memory.roomBytes()) break
-      if (alert.resolvedAtMs === null || alert.resolvedAtMs > (alert.lastSentAtMs ?? -Infinity)) continue
+      if (alert.resolvedAtMs === null || hasUnsentResolution(alert)) continue
       bytes -= bytesOf(key, alert)
       this.active.delete(key)
     }
@@ -434,7 +438,9 @@ export class AlertingRule {
     const live = [...this.active.values()].filter(({ state }) => state !== 'inactive')
     // Two values for each alert: 1 for ALERTS, and the start in seconds for ALERTS_FOR_STATE
     const values = new Float64Array(live.length * 2).fill(1)
-    live.forEach(({ activeAtMs }, i) => (values[i * 2 + 1] = Math.floor(activeAtMs / 1000)))
+    live.forEach(({ activeAtMs }, i) => {
+      values[i * 2 + 1] = Math.floor(activeAtMs / 1000)
+    })
     return { labels: live.flatMap(seriesOf), values, histograms: null }
   }
 
@@ -452,37 +458,33 @@ export class AlertingRule {
     nowMs = timeMs,
     extendsUnknown = true,
   ): SentAlert[] {
-    const out: SentAlert[] = []
+    const alerts: SentAlert[] = []
     for (const alert of this.active.values()) {
       if (!needsSending(alert, timeMs, resendDelayMs)) continue
       alert.lastSentAtMs = timeMs
-      // this leaves room for two evaluations or transmissions that fail
-      const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
+      const validUntilMs = Math.max(timeMs, nowMs) + validResendPeriods * Math.max(resendDelayMs, intervalMs)
 
-      // A firing alert that this slot has not confirmed is unknown. If it has timed out or must not be extended, the
-      // rule keeps the validity that external Alertmanagers know, and only the returned copy has the new one
-      const hasExpired =
-        alert.state === 'firing' &&
-        alert.seenAtMs < timeMs &&
-        (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
+      // If an unknown alert has timed out or must not be extended, the rule keeps the validity that external
+      // Alertmanagers know, and only the returned copy has the new one
+      const isUnknown = alert.state === 'firing' && alert.seenAtMs < timeMs
+      const hasExpired = isUnknown && (!extendsUnknown || hasTimedOut(alert, nowMs))
       if (!hasExpired) alert.validUntilMs = validUntilMs
-      out.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
+      alerts.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
     }
-    return out
+    return alerts
   }
 
   /** Returns the firing alerts that Alertmanagers will soon take for resolved, and extends their validity. */
   takeExpiring(nowMs: number, resendDelayMs: number, intervalMs: number): SentAlert[] {
-    const stepMs = Math.max(resendDelayMs, intervalMs)
-    const out: SentAlert[] = []
+    const resendPeriodMs = Math.max(resendDelayMs, intervalMs)
+    const alerts: SentAlert[] = []
     for (const alert of this.active.values()) {
       const leftMs = (alert.validUntilMs ?? nowMs) - nowMs
-      // evaluations that are in time send an alert again when at least two steps are left
-      if (alert.state !== 'firing' || leftMs <= 0 || leftMs > 1.5 * stepMs) continue
-      alert.validUntilMs = nowMs + 4 * stepMs
-      out.push({ ...alert })
+      if (alert.state !== 'firing' || leftMs <= 0 || leftMs > expiringResendPeriods * resendPeriodMs) continue
+      alert.validUntilMs = nowMs + validResendPeriods * resendPeriodMs
+      alerts.push({ ...alert })
     }
-    return out
+    return alerts
   }
 
   /**
@@ -511,6 +513,15 @@ function isWarmingUp({ beganAtMs }: Alert, { keepsBeforeMs, timeMs }: AlertEvalu
   return keepsBeforeMs !== undefined && (beganAtMs < keepsBeforeMs || beganAtMs > timeMs)
 }
 
+/** Whether Alertmanagers have resolved a sent alert by timeout. */
+function hasTimedOut({ validUntilMs }: Alert, timeMs: number): boolean {
+  return (validUntilMs ?? Infinity) <= timeMs
+}
+
+function hasUnsentResolution({ resolvedAtMs, lastSentAtMs }: Alert): boolean {
+  return resolvedAtMs !== null && resolvedAtMs > (lastSentAtMs ?? -Infinity)
+}
+
 export function pendingAlert(labels: Labels, annotations: Labels, value: number, activeAtMs: number): Alert {
   return {
     state: 'pending',
@@ -536,29 +547,31 @@ export function seriesOf({ labels, state }: Alert): Labels[] {
   ]
 }
 
-/** A copy of an alert with its times moved. `beganAtMs` stays, because it identifies the incident. */
+/** `beganAtMs` is not among them, because it identifies the incident. */
+const shiftedFields = [
+  'activeAtMs',
+  'seenAtMs',
+  'firedAtMs',
+  'resolvedAtMs',
+  'lastSentAtMs',
+  'validUntilMs',
+  'keepFiringSinceMs',
+] as const
+
+/** A copy of an alert with its times moved. */
 export function shifted(alert: Alert, byMs: number): Alert {
   const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
-  for (const time of [
-    'activeAtMs',
-    'seenAtMs',
-    'firedAtMs',
-    'resolvedAtMs',
-    'lastSentAtMs',
-    'validUntilMs',
-    'keepFiringSinceMs',
-  ] as const)
-    if (copy[time] !== null) copy[time] += byMs
+  for (const field of shiftedFields) if (copy[field] !== null) copy[field] += byMs
   return copy
 }
 
 /** Of two states that different nodes have for an alert, whether the first is the current one. */
 export function supersedes(alert: Alert, other: Alert): boolean {
-  const resolvedAtMs = (one: Alert): number => (one.replaced ?? one).resolvedAtMs ?? -Infinity
+  const resolvedAtMs = (version: Alert): number => (version.replaced ?? version).resolvedAtMs ?? -Infinity
   // A resolution wins if it is later than the last time that the other node saw the alert
   if (resolvedAtMs(alert) > other.seenAtMs && resolvedAtMs(alert) > resolvedAtMs(other)) return true
   if (resolvedAtMs(other) > alert.seenAtMs) return false
-  // A node that has not heard of the alert begins with a pending one
+  // Otherwise firing wins, because a node that has not heard of the alert begins with a pending one
   if (alert.state !== other.state && [alert.state, other.state].includes('firing')) return alert.state === 'firing'
   return alert.seenAtMs > other.seenAtMs
 }
@@ -566,7 +579,6 @@ export function supersedes(alert: Alert, other: Alert): boolean {
 /** Pending alerts are not sent, resolved ones are sent at once, and firing ones are sent again after the delay. */
 export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {
   if (alert.state === 'pending') return false
-  const lastSentAtMs = alert.lastSentAtMs ?? -Infinity
-  if (alert.resolvedAtMs !== null && alert.resolvedAtMs > lastSentAtMs) return true
-  return lastSentAtMs + resendDelayMs < timeMs
+  if (hasUnsentResolution(alert)) return true
+  return (alert.lastSentAtMs ?? -Infinity) + resendDelayMs < timeMs
 }

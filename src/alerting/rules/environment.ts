@@ -33,7 +33,7 @@ export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: 
 export type EvaluatedRule = Readonly<{
   record: Pick<RecordEntry, 'id' | 'identity'>
   expr: string
-  /** The series without which the expression has no result. Parses it again. */
+  /** Returns the series without which the expression has no result. Each call parses the expression again. */
   need: () => SeriesNeed
   forMs: number
   group: string
@@ -54,7 +54,7 @@ export interface RuleStore {
   readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'repeated' | 'receivedMs'>
   /** Wall time at which this process started, or resumed after a freeze. */
   readonly resumedMs: number
-  /** Resolves when the store has what other nodes have recorded; undefined if it has already. */
+  /** Resolves when the store has received the records of other nodes; undefined if it has them already. */
   whenCurrent(): Promise<void> | undefined
   /** Why this node's clock makes the results of a slot meaningless; null if it does not. */
   clockProblem(slotMs: number): string | null
@@ -71,8 +71,9 @@ export interface RuleStore {
 
 /** What the embedded Alertmanager knows of the alerts of rules. */
 export type StoredAlerts = Readonly<{
+  /** @param rule the name that `NotifyFunction` gets. */
   firing: (rule: string) => readonly StoredAlert[]
-  /** Whether its directory is from a program that did not store alerts. */
+  /** Whether the Alertmanager's data directory is from a program that did not store alerts. */
   lacksAlerts: boolean
 }>
 
@@ -84,10 +85,11 @@ export type RuleEnvironment = Readonly<{
   /** Runs several queries as one. Default: each query runs alone. */
   batch?: BatchFunction
   /**
-   * Limits the estimated work, in series, of a group's batched results that wait to be used. Default: 0, no batches.
+   * A batch runs queries before their rules need the results. This limits the total `cost`, in series, of such results
+   * that one group holds. Default: 0, no batches.
    */
   batchCostMax?: number
-  /** Sets a timer. Default: rules wait for their writes, however long these take. */
+  /** Sets the timer that ends a group's wait for a slow disk. Default: rules wait for their writes without limit. */
   after?: After
   /** Reads the newest sample of each series in a range. */
   selectLast: SelectLastFunction
@@ -127,6 +129,8 @@ export type RuleEnvironment = Readonly<{
   slices?: () => AlertEvaluation['pause']
 }>
 export type RuleSettings = { externalLabels: MapValue; queryOffsetMs: number }
+
+export const isInHive = ({ isMoving }: RuleEnvironment): boolean => isMoving !== undefined
 
 export function ruleSettings(externalLabels: readonly string[], queryOffsetMs: number): RuleSettings {
   return { externalLabels: labelsMap(externalLabels), queryOffsetMs }

@@ -11,19 +11,18 @@ export type Expression = Readonly<{ expr: Expr; text: string }>
 /** Throws PromhiveError PROMQL_PARSE; rules from a checked configuration never do. */
 export function readExpression(text: string, features: PromqlFeatures): Expression {
   const { expr, problems } = parseExpr(text, features)
-  if (expr === null)
-    throw new PromhiveError(
-      'PROMQL_PARSE',
-      `cannot parse rule expression: ${problems[0] === undefined ? 'no expression' : printProblem(text, problems[0])}`,
-      { text },
-    )
+  if (expr === null) {
+    const [problem] = problems
+    const reason = problem === undefined ? 'no expression' : printProblem(text, problem)
+    throw new PromhiveError('PROMQL_PARSE', `cannot parse rule expression: ${reason}`, { text })
+  }
   return { expr, text: printExpr(expr, features.printsUnquotedNames) }
 }
 
 /**
  * Whether an alerting rule with this expression is a heartbeat, which always fires to show that alerting works. Such an
- * expression reads no series, like `vector(1)`, or stops only while a receiver is failing, like the one that `promhive
- * init` writes.
+ * expression reads no series, like `vector(1)`. It may be followed by `unless` and the metric of failing receivers, as
+ * in the rule that `promhive init` writes.
  */
 export function isHeartbeat(expr: Expr): boolean {
   if (expr.kind !== 'binary' || expr.op !== 'unless') return selectorsOf(expr).length === 0

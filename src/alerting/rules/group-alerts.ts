@@ -3,12 +3,12 @@
 //
 // A slot is the scheduled time of an evaluation. A record is a rule's stored state (group-records.ts). An alert is
 // unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule such as
-// `vector(1)`, which shows that alerting works. The environment has `isMoving` only in a hive.
+// `vector(1)`, which shows that alerting works.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import { pathOf } from '../../core/base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
-import type { RuleEnvironment } from './environment.ts'
+import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, type GroupRecords } from './group-records.ts'
 import { writtenMatchers } from './left-series.ts'
 import type { RuleGroup } from './options.ts'
@@ -18,7 +18,7 @@ import type { RuleSamples } from './samples.ts'
 import type { GroupWarmUp } from './group-warm-up.ts'
 import { OlderAlertSearch } from './older-alert-search.ts'
 
-/** A result that leaves all alerts unknown. It has `lacks`, which marks a result as incomplete even if it is empty. */
+/** A result that leaves all alerts unknown. Even an empty list of `lacks` marks a result as incomplete. */
 export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
 /**
@@ -51,19 +51,19 @@ export class GroupAlerts {
   readonly #group: AlertingGroup
   readonly #environment: RuleEnvironment
   /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
-  #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
+  #shardProbe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
 
   /** @param mayHaveRun whether an earlier program may have evaluated the group. */
   constructor(group: AlertingGroup, mayHaveRun: boolean, environment: RuleEnvironment) {
     this.#group = group
     this.#environment = environment
 
-    const searched = {
+    const searchedGroup = {
       ...group,
-      nameOf: (rule: Rule) => this.#nameOf(rule),
+      nameOf: (rule: Rule) => this.#ruleName(rule),
       evaluationOf: (rule: Rule, slotMs: number) => this.#alertEvaluation(rule, slotMs),
     }
-    this.olderSearch = new OlderAlertSearch(searched, mayHaveRun, environment)
+    this.olderSearch = new OlderAlertSearch(searchedGroup, mayHaveRun, environment)
   }
 
   /**
@@ -71,7 +71,7 @@ export class GroupAlerts {
    * not concern them.
    */
   async update(rule: Rule, vector: QueryVector, slotMs: number): Promise<RuleSamples | null> {
-    const { flags, store, isMoving, ownAlertmanager, nowMs } = this.#environment
+    const { flags, store, ownAlertmanager, nowMs } = this.#environment
     const { intervalMs } = this.#group
     const alerting = rule.alerting!
 
@@ -79,11 +79,12 @@ export class GroupAlerts {
     // one, or if nothing was scraped at that time.
     const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
     // The last slot that the alerts have seen. One in the future is from before the clock was set back, and is ignored.
-    const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
-    if (wasDown || slotMs < doneMs) return null
+    const ignoresLastSlot = store === undefined || alerting.slotMs > nowMs() + clockSetMs
+    const appliedSlotMs = ignoresLastSlot ? -Infinity : alerting.slotMs
+    if (wasDown || slotMs < appliedSlotMs) return null
 
     // A slot that the alerts have already seen is not applied twice, but they are still sent and their samples returned
-    if (slotMs > doneMs) {
+    if (slotMs > appliedSlotMs) {
       const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
       // `isKept`: an embedded Alertmanager has kept the firing alerts during the downtime
       const settings = {
@@ -96,7 +97,7 @@ export class GroupAlerts {
     }
 
     // A hive may evaluate a slot late, so its alerts are valid from now on
-    const validFromMs = isMoving === undefined ? slotMs : nowMs()
+    const validFromMs = isInHive(this.#environment) ? nowMs() : slotMs
     // An unknown heartbeat must expire, because its absence is the signal
     const extendsUnknown = !rule.isHeartbeat
     const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, validFromMs, extendsUnknown)
@@ -107,29 +108,30 @@ export class GroupAlerts {
   }
 
   /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */
-  async doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
-    const { store, isMoving, selectLast } = this.#environment
+  async reasonToDistrust(rule: Rule, slotMs: number): Promise<string | null> {
+    const { store, selectLast } = this.#environment
     const problem = store?.clockProblem(slotMs) ?? null
     if (problem !== null) return problem
-    if (!rule.isHeartbeat || isMoving === undefined) return null
+    if (!rule.isHeartbeat || !isInHive(this.#environment)) return null
 
     // A heartbeat must not hide that other alerts cannot fire. Its own query may read no shard, so a selection in
     // each slot tests whether all shards respond. The selected samples do not matter
-    if (this.#probe?.slotMs !== slotMs) {
+    if (this.#shardProbe?.slotMs !== slotMs) {
       const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#group.signal)
-      this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }
+      const canRead = await selection.then(({ lacks }) => lacks === undefined).catch(() => false)
+      this.#shardProbe = { slotMs, canRead }
     }
-    return this.#probe.canRead ? null : 'some samples of the hive cannot be read'
+    return this.#shardProbe.canRead ? null : 'some samples of the hive cannot be read'
   }
 
   /** Takes the place of an evaluation while the group is paused. Its alerts are unknown, and so stay as they are. */
-  async keep(slotMs: number): Promise<void> {
+  async keepWhilePaused(slotMs: number): Promise<void> {
     for (const rule of this.#group.rules) {
       if (rule.alerting === null || this.#group.isStopped()) continue
       try {
         const samples = await this.update(rule, noResult, slotMs)
         if (samples !== null)
-          await rule.written.write(samples, slotMs - this.#group.queryOffsetMs(), this.#environment.appender, 0)
+          await rule.written.write(samples, slotMs - this.#group.queryOffsetMs(), this.#environment.appender)
       } catch (thrown) {
         this.#group.logger.warn(
           { name: rule.options.name, err: messageOf(thrown) },
@@ -142,7 +144,7 @@ export class GroupAlerts {
 
   /**
    * Keeps alerts firing while evaluations are late, because they wait for samples or for the first slot after a start.
-   * Those of a rule that fails for another reason expire, as in Prometheus.
+   * The alerts of a broken rule, which fails for another reason than missing samples, expire as in Prometheus.
    */
   sendExpiring(): void {
     const { flags, nowMs } = this.#environment
@@ -151,19 +153,20 @@ export class GroupAlerts {
     for (const rule of this.#group.rules) {
       // A heartbeat is left to expire if its latest evaluation lacked samples (`lackedMs` is the last such slot)
       const isDoubtfulHeartbeat = rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs
-      // A rule is broken if it has failed for another reason than missing samples
       if (rule.isBroken || isDoubtfulHeartbeat) continue
-      this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? [])
+      const expiring = rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? []
+      this.#send(rule, expiring)
     }
   }
 
   /** Writes the rule's record. */
   save(rule: Rule, slotMs: number): void {
-    // An empty record would keep the next owner from searching for the alerts of an earlier program.
-    if (this.olderSearch.isOverFor(rule) || rule.alerting?.active.size !== 0) this.#group.records.save(rule, slotMs)
+    // An empty record would keep the next node that evaluates the rule from searching for an earlier program's alerts
+    const wouldBeEmpty = rule.alerting?.active.size === 0
+    if (this.olderSearch.isOverFor(rule) || !wouldBeEmpty) this.#group.records.save(rule, slotMs)
   }
 
-  #nameOf(rule: Rule): string {
+  #ruleName(rule: Rule): string {
     return originOf(this.#environment.nameOf?.(this.#group.options) ?? this.#group.key, rule)
   }
 
@@ -171,7 +174,7 @@ export class GroupAlerts {
   #send(rule: Rule, alerts: readonly SentAlert[]): void {
     if (alerts.length === 0) return
     const { notify, store } = this.#environment
-    const send = (): void => notify(rule.query, alerts, this.#nameOf(rule))
+    const send = (): void => notify(rule.query, alerts, this.#ruleName(rule))
     if (store === undefined) send()
     else store.whenDurable(send)
   }

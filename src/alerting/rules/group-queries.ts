@@ -60,13 +60,14 @@ export class GroupQueries {
    * Unless the rule's query has already begun, this waits for earlier writes, and runs a batch if it can form one.
    */
   async prepare(rule: Rule): Promise<number> {
-    if (!this.#hasBegun(rule)) {
+    if (!this.#hasQueryBegun(rule)) {
       await this.#deps.settleWrites()
-      const batch = this.#batchOf(rule)
+      const batch = this.#formBatch(rule)
       if (batch.length > 1) {
         // `take` sets this again from each result. If the batch fails, its rules therefore run alone next.
-        for (const one of batch) one.canBatch = false
-        for (const [i, vector] of (await this.#deps.together(batch)).entries()) this.#batched.set(batch[i]!, vector)
+        for (const member of batch) member.canBatch = false
+        const vectors = await this.#deps.together(batch)
+        for (const [i, vector] of vectors.entries()) this.#batched.set(batch[i]!, vector)
       }
     }
     return this.#batched.get(rule)?.durationMs ?? 0
@@ -76,7 +77,7 @@ export class GroupQueries {
   async take(rule: Rule): Promise<QueryVector> {
     const { alone, places } = this.#deps
     const result = this.#batched.get(rule) ?? this.#concurrent.get(rule) ?? alone(rule)
-    if (places !== null && !this.#hasBegun(rule)) this.#beginOthers(rule, places)
+    if (places !== null && !this.#hasQueryBegun(rule)) this.#beginReadyQueries(rule, places)
     rule.canBatch = false
     try {
       const vector = await result
@@ -85,7 +86,8 @@ export class GroupQueries {
       return vector
     } finally {
       this.#batched.delete(rule)
-      if (this.#concurrent.delete(rule)) places!.giveBack()
+      const heldPlace = this.#concurrent.delete(rule)
+      if (heldPlace) places!.giveBack()
     }
   }
 
@@ -96,30 +98,33 @@ export class GroupQueries {
     )
   }
 
-  #hasBegun(rule: Rule): boolean {
+  #hasQueryBegun(rule: Rule): boolean {
     return this.#batched.has(rule) || this.#concurrent.has(rule)
   }
 
   /** The later rules whose queries can run together with that of `first`. */
   #readyAfter(first: Rule): Rule[] {
     const index = this.#rules.indexOf(first)
-    return this.#rules.filter((rule, i) => i > index && rule.lastDependency < index && !this.#hasBegun(rule))
+    return this.#rules.filter((rule, i) => i > index && rule.lastDependency < index && !this.#hasQueryBegun(rule))
   }
 
-  #batchOf(first: Rule): Rule[] {
-    // What `costMax` leaves after the results that still wait, and after `first`
-    let room = this.#batched.values().reduce((left, { cost }) => left - cost, this.#deps.costMax) - first.cost
+  #formBatch(first: Rule): Rule[] {
     const batch = [first]
-    for (const rule of first.canBatch ? this.#readyAfter(first) : []) {
-      if (!rule.canBatch || rule.cost > room) continue
-      room -= rule.cost
+    if (!first.canBatch) return batch
+
+    let costLeft = this.#deps.costMax
+    for (const waiting of this.#batched.values()) costLeft -= waiting.cost
+    costLeft -= first.cost
+    for (const rule of this.#readyAfter(first)) {
+      if (!rule.canBatch || rule.cost > costLeft) continue
+      costLeft -= rule.cost
       batch.push(rule)
     }
     return batch
   }
 
   /** Starts the queries of later rules that are ready, for as long as the semaphore has places. */
-  #beginOthers(first: Rule, places: EvaluationPlaces): void {
+  #beginReadyQueries(first: Rule, places: EvaluationPlaces): void {
     for (const rule of this.#readyAfter(first)) {
       if (!places.take()) return
       const result = this.#deps.alone(rule)

@@ -4,7 +4,7 @@
 // continue after a restart, a reload or a move to another node. A rule finds its record by its address, which describes
 // the rule and its place in the configuration. A slot is the scheduled time of an evaluation.
 //
-// Of a rule's fields, `written` has the series that it writes now, `left` the hashes of series from a loaded record
+// Of a rule's fields, `written` has the series that it writes now, `leftoverHashes` the series from a loaded record
 // that may need staleness markers, and `lackedMs` the last slot in which it lacked samples. After a recording rule
 // has failed, `incompleteUntilMs` is the time until which queries miss its samples; otherwise it is 0.
 import {
@@ -26,26 +26,30 @@ import { needOf } from './selectors/needs.ts'
  * Time synchronization causes smaller moves.
  */
 export const clockSetMs = 10_000
+/** A record is outdated when it has missed this many refreshes. */
+const outdatedRefreshes = 4
 /** Four default resend delays, after which Alertmanagers let an alert expire. */
 const outdatedMsMin = 240_000
 
 /**
  * A record is written as a whole, so one of this size or more is written less often. A crash may lose its last changes.
  */
-const largeBytes = 256 << 10
-/** The rate to which the writes of such a record are limited. */
+const largeRecordBytes = 256 << 10
+/** The rate to which the writes of a large record are limited. */
 const bytesPerMsMax = 20
 
 /** What a rule has last loaded or written. */
 type Saved = Readonly<{
   entry: RecordEntry
-  /** `changesOf` the rule at that time; null if the rule already differed from the record that it loaded. */
+  /** The rule's `changeCount` at that time; null if the rule already differed from the record that it loaded. */
   changes: number | null
   slotMs: number
 }>
 
 /** A number that changes with everything that must be recorded at once. */
-const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
+const changeCount = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
+
+const hasAlerts = ({ alerting }: Rule): boolean => (alerting?.active.size ?? 0) > 0
 
 /**
  * Whether a record's alerts are too old to be restored, because several refreshes are missing although servers were
@@ -56,7 +60,8 @@ export function isOutdated(
   { uptime }: RuleStore,
   nowMs: number,
 ): boolean {
-  return nowMs - slotMs - uptime.downMs(slotMs, nowMs) > Math.max(4 * refreshMs, outdatedMsMin)
+  const ageMs = nowMs - slotMs - uptime.downMs(slotMs, nowMs)
+  return ageMs > Math.max(outdatedRefreshes * refreshMs, outdatedMsMin)
 }
 
 export class GroupRecords {
@@ -70,7 +75,7 @@ export class GroupRecords {
    * The rules' addresses, and the unique name of the group from which they were made; null before `load`. That name
    * changes if a reload adds a group with the same name, in a file with the same base name.
    */
-  #addresses: Readonly<{ name: string; ofRules: ReadonlyMap<Rule, RuleAddress> }> | null = null
+  #addresses: Readonly<{ name: string; byRule: ReadonlyMap<Rule, RuleAddress> }> | null = null
   #isClosed = false
 
   constructor(group: RuleGroup, rules: readonly Rule[], intervalMs: number, environment: RuleEnvironment) {
@@ -92,10 +97,8 @@ export class GroupRecords {
 
     const name = nameOf?.(this.#group) ?? this.#group.name
     if (name !== this.#addresses?.name) {
-      this.#addresses = {
-        name,
-        ofRules: new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address])),
-      }
+      const byRule = new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address]))
+      this.#addresses = { name, byRule }
       // Under a new name, records must be matched to rules again: some may now belong to the added group
       this.#saved.clear()
     }
@@ -103,43 +106,42 @@ export class GroupRecords {
   }
 
   #load(rule: Rule): void {
-    const address = this.#addresses!.ofRules.get(rule)!
+    const address = this.#addresses!.byRule.get(rule)!
     const saved = this.#saved.get(rule)
-    const entry = this.#environment.store!.records.find(address, this.#idOf(rule))
+    const entry = this.#environment.store!.records.find(address, this.#recordId(rule))
     if (entry === undefined || entry === saved?.entry) return
 
     const record = unpackRecord(entry.body)
     // Discard outdated alerts, both the rule's and the record's, before the two are merged
     if (rule.alerting !== null && this.#isOutdated({ slotMs: rule.alerting.slotMs, refreshMs: this.#refreshMs }))
       rule.alerting.active.clear()
-    this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
+    const hasOutdatedAlerts = record.alerts.length > 0 && this.#isOutdated(record)
+    this.apply(rule, hasOutdatedAlerts ? { ...record, alerts: [] } : record)
     rule.incompleteUntilMs = entry.incompleteUntilMs ?? 0
 
     // The record must be rewritten if the rule had state of its own, or if its place or expression has changed
-    const isSame =
-      changesOf(rule) === 0 &&
-      saved === undefined &&
-      entry.place === address.place &&
-      entry.exprHash === address.exprHash
-    this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : null, slotMs: record.slotMs })
+    const hadOwnState = changeCount(rule) !== 0 || saved !== undefined
+    const hasOtherAddress = entry.place !== address.place || entry.exprHash !== address.exprHash
+    const changes = hadOwnState || hasOtherAddress ? null : changeCount(rule)
+    this.#saved.set(rule, { entry, changes, slotMs: record.slotMs })
   }
 
   /** Merges a record into the rule's state. */
   apply(rule: Rule, { slotMs, lackedMs, alerts, series }: Omit<RuleRecord, 'refreshMs'>): void {
     // A time in the future is from before the clock was set back, and must not hold back evaluations
     const aheadMs = slotMs - this.#environment.nowMs()
-    const byMs = aheadMs > clockSetMs ? -aheadMs : 0
+    const shiftMs = aheadMs > clockSetMs ? -aheadMs : 0
     // Backdate `seenAtMs`: these alerts were seen before the clock was set, so a new result has to confirm them
     const moved = (alert: Alert): Alert => ({
-      ...shifted(alert, byMs),
-      seenAtMs: alert.seenAtMs + byMs - this.#refreshMs,
+      ...shifted(alert, shiftMs),
+      seenAtMs: alert.seenAtMs + shiftMs - this.#refreshMs,
     })
-    rule.alerting?.load(byMs === 0 ? alerts : alerts.map(moved), slotMs + byMs)
+    rule.alerting?.load(shiftMs === 0 ? alerts : alerts.map(moved), slotMs + shiftMs)
 
-    rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
+    rule.lackedMs = Math.max(rule.lackedMs, lackedMs + shiftMs)
     rule.loadedMs = this.#environment.nowMs()
     // These series get staleness markers if the next complete result lacks them
-    if (series.length > 0) rule.left = rule.left.union(new Set(series))
+    if (series.length > 0) rule.leftoverHashes = rule.leftoverHashes.union(new Set(series))
   }
 
   #isOutdated(record: Pick<RuleRecord, 'slotMs' | 'refreshMs'>): boolean {
@@ -149,16 +151,17 @@ export class GroupRecords {
   /** Writes the rule's record if the rule has changed. */
   save(rule: Rule, slotMs: number): void {
     const saved = this.#saved.get(rule)
-    const needsRefresh =
-      saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
+    const hasChanged = saved?.changes !== changeCount(rule)
+    const sinceSavedMs = Math.abs(slotMs - (saved?.slotMs ?? -Infinity))
+    const needsRefresh = saved !== undefined && hasAlerts(rule) && sinceSavedMs >= this.#refreshMs
 
     const bytes = saved?.entry.body.length ?? 0
-    const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
-    const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
+    const pauseMs = bytes < largeRecordBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
+    const isChangeDue = hasChanged && sinceSavedMs >= pauseMs
 
     // Rules that read this rule's series must learn at once whether the series are incomplete
     const concernsReaders = rule.incompleteUntilMs !== (saved?.entry.incompleteUntilMs ?? 0)
-    if ((saved?.changes !== changesOf(rule) && mayWrite) || needsRefresh || concernsReaders) this.#write(rule, slotMs)
+    if (isChangeDue || needsRefresh || concernsReaders) this.#write(rule, slotMs)
     this.#recordIncidents(rule)
   }
 
@@ -186,14 +189,16 @@ export class GroupRecords {
 
   #write(rule: Rule, slotMs: number): void {
     const { store } = this.#environment
-    const address = this.#addresses?.ofRules.get(rule)
+    const address = this.#addresses?.byRule.get(rule)
     if (store === undefined || address === undefined || this.#isClosed) return
-    const { alerting, written, left, lackedMs } = rule
-    const series = Float64Array.from(left.size === 0 ? written.hashes() : left.union(new Set(written.hashes())))
+
+    const { alerting, written, leftoverHashes, lackedMs } = rule
+    const hashes = leftoverHashes.size === 0 ? written.hashes() : leftoverHashes.union(new Set(written.hashes()))
+    const series = Float64Array.from(hashes)
     const alerts = [...(alerting?.active.values() ?? [])]
     const record = { slotMs: alerting?.slotMs ?? slotMs, refreshMs: this.#refreshMs, lackedMs, alerts, series }
-    const entry = store.records.write(address, this.#idOf(rule), record, rule.incompleteUntilMs)
-    this.#saved.set(rule, { entry, changes: changesOf(rule), slotMs })
+    const entry = store.records.write(address, this.#recordId(rule), record, rule.incompleteUntilMs)
+    this.#saved.set(rule, { entry, changes: changeCount(rule), slotMs })
   }
 
   /** Writes the records a last time. Later saves have no effect. */
@@ -202,8 +207,8 @@ export class GroupRecords {
     // A node that was frozen must not replace what the others have recorded since
     for (const rule of this.#saved.keys()) this.#load(rule)
     for (const [rule, { changes, slotMs }] of this.#saved) {
-      const hasNewerSlot = (rule.alerting?.active.size ?? 0) > 0 && rule.alerting!.slotMs !== slotMs
-      if (hasNewerSlot || changes !== changesOf(rule)) this.#write(rule, rule.alerting?.slotMs ?? slotMs)
+      const hasNewerSlot = hasAlerts(rule) && rule.alerting!.slotMs !== slotMs
+      if (hasNewerSlot || changes !== changeCount(rule)) this.#write(rule, rule.alerting?.slotMs ?? slotMs)
     }
     this.#isClosed = true
   }
@@ -225,14 +230,15 @@ export class GroupRecords {
   /** Matches the rules of this group with those of the group that it replaces, by their records: `[new, old]`. */
   pairs(other: GroupRecords): (readonly [Rule, Rule])[] {
     const keyOf = ({ entry }: Saved): string => `${entry.id};${entry.identity}`
-    const before = new Map(Array.from(other.#saved, ([rule, saved]) => [keyOf(saved), rule]))
-    return [...this.#saved].flatMap(([rule, saved]) =>
-      before.has(keyOf(saved)) ? [[rule, before.get(keyOf(saved))!] as const] : [],
-    )
+    const oldRules = new Map(Array.from(other.#saved, ([rule, saved]) => [keyOf(saved), rule]))
+    return [...this.#saved].flatMap(([rule, saved]) => {
+      const oldRule = oldRules.get(keyOf(saved))
+      return oldRule === undefined ? [] : [[rule, oldRule] as const]
+    })
   }
 
   /** The id of the rule's record; null if it has none yet. */
-  #idOf(rule: Rule): number | null {
+  #recordId(rule: Rule): number | null {
     return this.#saved.get(rule)?.entry.id ?? null
   }
 }

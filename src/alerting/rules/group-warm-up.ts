@@ -1,10 +1,8 @@
 // After a downtime, queries lack recent samples for a while, which could end alerts that should keep firing. This file
 // applies that period, the warm-up (warm-up.ts), to the rules of one group.
 //
-// A slot is the scheduled time of an evaluation. A rule's `lackedMs` is the last slot in which it lacked samples.
-//
-// A heartbeat is a rule such as `vector(1)`, which shows that alerting works. A warm-up's `untilMs` is its end, and is
-// Infinity until scraping has resumed.
+// A slot is the scheduled time of an evaluation. A rule's `lackedMs` is the last slot in which it lacked samples. A
+// heartbeat is a rule such as `vector(1)`, which shows that alerting works.
 import type { AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -17,7 +15,7 @@ export class GroupWarmUp {
   readonly #group: Group
   readonly #environment: RuleEnvironment
   /** The end of the last warm-up for which `hasMissed` has decided. */
-  #decidedMs = -Infinity
+  #decidedWarmUpEndMs = -Infinity
 
   constructor(group: Group, environment: RuleEnvironment) {
     this.#group = group
@@ -37,7 +35,8 @@ export class GroupWarmUp {
     const warmUp = this.at(slotMs)
     const offsetMs = this.#group.queryOffsetMs()
     const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
-    const afterGapMs = slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity
+    const isRecovering = slotMs <= this.#recoveredMs(rule)
+    const afterGapMs = isRecovering ? rule.lackedMs + 1 : -Infinity
     const beforeMs = Math.max(resumedMs, afterGapMs)
 
     return {
@@ -46,7 +45,10 @@ export class GroupWarmUp {
     }
   }
 
-  /** Alerts also stay for two intervals after their samples can be read again, until recording rules have caught up. */
+  /**
+   * When a rule that has lacked samples may end alerts again. It waits for two intervals after the samples can be read
+   * again, so that recording rules can catch up.
+   */
   #recoveredMs({ lackedMs }: Rule): number {
     return lackedMs + Math.min(2 * this.#group.intervalMs, warmUpMsMax)
   }
@@ -70,11 +72,16 @@ export class GroupWarmUp {
     const nowMs = this.#environment.nowMs()
     const warmUp = this.at(nowMs)
     let afterDowntimeMs = 0
-    if (warmUp !== null) afterDowntimeMs = warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+    if (warmUp !== null) {
+      const hasScrapingResumed = warmUp.untilMs !== Infinity
+      afterDowntimeMs = hasScrapingResumed ? warmUp.untilMs : nowMs + warmUp.lengthMs
+    }
 
-    const untilMs = rules
-      .filter(({ alerting, health }) => alerting !== null && health !== 'err')
-      .reduce((ms, rule) => Math.max(ms, afterDowntimeMs + queryOffsetMs(), this.#recoveredMs(rule)), 0)
+    let untilMs = 0
+    for (const rule of rules) {
+      if (rule.alerting === null || rule.health === 'err') continue
+      untilMs = Math.max(untilMs, afterDowntimeMs + queryOffsetMs(), this.#recoveredMs(rule))
+    }
     return untilMs > nowMs ? untilMs : 0
   }
 
@@ -87,7 +94,7 @@ export class GroupWarmUp {
     const { selectLast, nowMs } = this.#environment
     const { rules, intervalMs, queryOffsetMs } = this.#group
     const warmUp = this.at(nowMs())
-    if (warmUp === null || warmUp.untilMs === this.#decidedMs) return false
+    if (warmUp === null || warmUp.untilMs === this.#decidedWarmUpEndMs) return false
 
     // From the last slot until now, in the time that the queries read
     const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }
@@ -96,7 +103,7 @@ export class GroupWarmUp {
     const hasRecordingRules = rules.some(({ alerting }) => alerting === null)
     if (range.untilMs < scrapedMs || !hasRecordingRules) return false
 
-    this.#decidedMs = warmUp.untilMs
+    this.#decidedWarmUpEndMs = warmUp.untilMs
     // The gap lasts from the start of the downtime until the new scrapes
     const wasLastSlotInGap = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
     const isNextSlotInTime = range.sinceMs + intervalMs < warmUp.untilMs
@@ -105,6 +112,7 @@ export class GroupWarmUp {
     // After a downtime of a whole interval, the last slot has at most some of its series, for example no rates. After a
     // shorter one, it counts as missed only if nothing has been written since
     if (warmUp.downtime.endMs - warmUp.downtime.startMs >= intervalMs) return true
-    return (await lastWrittenMs(rules, range, selectLast, signal).catch(() => null)) === null
+    const writtenMs = await lastWrittenMs(rules, range, selectLast, signal).catch(() => null)
+    return writtenMs === null
   }
 }

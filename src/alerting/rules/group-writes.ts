@@ -39,7 +39,8 @@ export class GroupWrites {
   }
 
   /**
-   * Starts the queued writes, and waits for all running ones. Usually it gives up waiting when `patienceMs` is used up.
+   * Starts the queued writes, and waits for all running ones. It stops waiting when `patienceMs` is used up, unless
+   * `mustWait` is true.
    */
   async settle(): Promise<void> {
     for (const { rule, run } of this.#queued.splice(0)) {
@@ -47,18 +48,23 @@ export class GroupWrites {
       this.#running.set(done, rule)
     }
     if (this.#running.size === 0) return
-    const all = Promise.all(this.#running.keys())
-    // Wait without a timeout if a rule has too many unsynced results, or if its last samples were refused. These would
-    // probably be refused again, so queries must not see them.
+
+    const allDone = Promise.all(this.#running.keys())
+    // Wait without a timeout if a rule has too many unsynced results, or if its last samples were refused. Its new
+    // samples would probably be refused too, so queries must not see them.
     // `written.unsynced` has one entry for each of the rule's unfinished writes.
     const mustWait = this.#running
       .values()
       .some(({ written }) => written.wasRefused || written.unsynced.size > unsyncedMax)
-    if (this.#after === undefined || mustWait) return void (await all)
+    if (this.#after === undefined || mustWait) {
+      await allDone
+      return
+    }
+
     const startMs = this.#monotonicMs()
     const timeout = Promise.withResolvers<void>()
     const timer = this.#after(Math.max(0, this.patienceMs), timeout.resolve)
-    await Promise.race([all, timeout.promise])
+    await Promise.race([allDone, timeout.promise])
     timer.cancel()
     this.patienceMs -= this.#monotonicMs() - startMs
   }

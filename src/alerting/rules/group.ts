@@ -14,7 +14,7 @@ import { PromhiveError, messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
 import { finishSteps } from '../../core/base/steps.ts'
-import type { RuleEnvironment } from './environment.ts'
+import { isInHive, type RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
 import { endLeftSeries } from './left-series.ts'
@@ -43,7 +43,10 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
  */
 const lateMsMax = 600_000
 
-/** One evaluation of a group. `samples` counts those of its rules. */
+/** The `costMax` that turns batches off. */
+const noBatches = 0
+
+/** One evaluation of a group. `samples` is the number of samples that its rules have produced so far. */
 type Evaluation = Readonly<{
   slotMs: number
   /** The time of the queries and of the written samples: the slot minus the query offset. */
@@ -82,7 +85,7 @@ export class GroupState {
   readonly #alerts: GroupAlerts
   readonly #logger: Logger
   /** Series of removed rules that still need their staleness markers. */
-  #stale: WrittenSeries[] = []
+  #seriesToEnd: WrittenSeries[] = []
   /** How long the last evaluation took. */
   #evaluationMs = 0
   /** When the last evaluation began; 0 before the first. */
@@ -91,7 +94,7 @@ export class GroupState {
   #newestSlotMs = -Infinity
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
-  #stopped = false
+  #isStopped = false
   readonly #abort = new AbortController()
 
   /**
@@ -126,11 +129,11 @@ export class GroupState {
         warmUp: this.#warmUp,
         logger: this.#logger,
         signal: this.#abort.signal,
-        isStopped: () => this.#stopped,
+        isStopped: () => this.#isStopped,
         queryOffsetMs: () => this.#queryOffsetMs(),
         // A template may read the result of any earlier rule
         templateQuery: (expr, timeMs, signal) =>
-          this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
+          this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#queryOrigin())),
       },
       mayHaveRun,
       this.#environment,
@@ -144,14 +147,15 @@ export class GroupState {
     const { metrics, nowMs, monotonicMs, store, pausedUntilMs } = this.#environment
     await store?.whenCurrent()
     const startMs = nowMs()
-    const started = monotonicMs()
+    const startMonotonicMs = monotonicMs()
 
-    this.#followClock(startMs - started)
+    this.#followClock(startMs - startMonotonicMs)
     this.#records.load()
     // Recovers the alerts of an earlier program that wrote no records, such as Prometheus
     if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
     // A paused group runs no queries, and only keeps its alerts as they are
-    if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#alerts.keep(slotMs)
+    const isPaused = (pausedUntilMs?.(this.options) ?? 0) > 0
+    if (isPaused) return this.#alerts.keepWhilePaused(slotMs)
 
     metrics.iterations.labels(this.key).inc()
     this.#newestSlotMs = Math.max(this.#newestSlotMs, slotMs)
@@ -161,7 +165,7 @@ export class GroupState {
       await this.#writeStale(slotMs)
     }
 
-    this.#evaluationMs = monotonicMs() - started
+    this.#evaluationMs = monotonicMs() - startMonotonicMs
     this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
     this.#lastEvaluationMs = startMs
 
@@ -169,9 +173,8 @@ export class GroupState {
     metrics.observeGroup(seconds)
     metrics.groupLastDuration.labels(this.key).set(seconds)
     metrics.groupLastEvaluation.labels(this.key).set(startMs / 1000)
-    metrics.groupLastRuleDurationSum
-      .labels(this.key)
-      .set(this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0) / 1000)
+    const ruleDurationSumMs = this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0)
+    metrics.groupLastRuleDurationSum.labels(this.key).set(ruleDurationSumMs / 1000)
   }
 
   /** Restores alerts from the records. Every evaluation does so too, because another node may have written one. */
@@ -190,17 +193,17 @@ export class GroupState {
    * @param leadMs by how much the wall clock is now ahead of the monotonic one.
    */
   #followClock(leadMs: number): void {
-    const byMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
+    const shiftMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
     this.#clockLeadMs = leadMs
     // Slots that are repeated after a step back, however small, were not missed
-    this.#newestSlotMs += Math.min(byMs, 0)
-    if (Math.abs(byMs) < clockSetMs) return
+    this.#newestSlotMs += Math.min(shiftMs, 0)
+    if (Math.abs(shiftMs) < clockSetMs) return
 
-    this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
+    this.#logger.warn({ seconds: shiftMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
     for (const rule of this.#rules) {
-      rule.lackedMs += byMs
-      rule.loadedMs += byMs
-      rule.alerting?.clockWasSet(byMs)
+      rule.lackedMs += shiftMs
+      rule.loadedMs += shiftMs
+      rule.alerting?.clockWasSet(shiftMs)
     }
   }
 
@@ -213,19 +216,16 @@ export class GroupState {
 
   /** @returns how many samples the rules gave; null if the group was stopped meanwhile. */
   async #evaluateRules(slotMs: number): Promise<number | null> {
-    const { batch, batchCostMax = 0, flags, places, tracer } = this.#environment
+    const { batch, batchCostMax = noBatches, flags, places, tracer } = this.#environment
     const sampleMs = slotMs - this.#queryOffsetMs()
     const queries = new GroupQueries(this.#rules, {
       alone: (rule) => this.#query(rule, sampleMs, this.#beginSpan(rule, evaluation)),
-      together: (rules) =>
-        batch!(
-          rules.map(({ query }) => query),
-          sampleMs,
-          this.#abort.signal,
-          this.#origin(),
-        ),
-      // 0 turns batches off, so that a trace can show each query within the span of its rule
-      costMax: tracer?.isOn === true ? 0 : batchCostMax,
+      together: (rules) => {
+        const exprs = rules.map(({ query }) => query)
+        return batch!(exprs, sampleMs, this.#abort.signal, this.#queryOrigin())
+      },
+      // A trace must show each query within the span of its rule
+      costMax: tracer?.isOn === true ? noBatches : batchCostMax,
       settleWrites: () => this.#writes.settle(),
       // Limits how many queries run concurrently
       places: flags.concurrentEvals ? places : null,
@@ -234,16 +234,17 @@ export class GroupState {
     // One evaluation waits for the disk for at most half an interval
     this.#writes.patienceMs = this.intervalMs / 2
 
-    let done = 0
+    let evaluatedCount = 0
     for (const rule of this.#rules) {
-      const batchedMs = this.#stopped ? 0 : await queries.prepare(rule)
-      if (this.#stopped) break
+      if (this.#isStopped) break
+      const batchedMs = await queries.prepare(rule)
+      if (this.#isStopped) break
       await this.#evaluateRule(rule, evaluation, batchedMs)
-      done++
+      evaluatedCount++
     }
 
     await Promise.all([this.#writes.settle(), queries.close()])
-    return done === this.#rules.length ? evaluation.samples : null
+    return evaluatedCount === this.#rules.length ? evaluation.samples : null
   }
 
   /**
@@ -254,32 +255,34 @@ export class GroupState {
     const { metrics, nowMs, monotonicMs } = this.#environment
     const { slotMs } = evaluation
     const startMs = nowMs()
-    const started = monotonicMs()
+    const startMonotonicMs = monotonicMs()
     metrics.evaluations.labels(this.key).inc()
 
-    const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
+    const result = await this.#evaluateResult(rule, evaluation).catch((thrown: unknown) =>
+      this.#noteFailure(rule, slotMs, thrown),
+    )
     // If samples were unavailable, the rules that read this rule's series must not take the gap for a real absence
     if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
-    // Counts the memory of the rule's alerts again, and forgets resolved ones if it is short
+    // Counts the memory of the rule's alerts again, and forgets resolved ones if they need too much
     rule.alerting?.settleMemory()
-    rule.evaluationMs = batchedMs + monotonicMs() - started
+    rule.evaluationMs = batchedMs + monotonicMs() - startMonotonicMs
     metrics.observeEvaluation(rule.evaluationMs / 1000)
 
-    const end = (): void => {
+    const finish = (): void => {
       rule.lastEvaluationMs = startMs
       this.#alerts.save(rule, slotMs)
       evaluation.spans.get(rule)?.end(rule.health === 'err' ? rule.lastError : null)
     }
-    if (result === undefined) return end()
+    if (result === undefined) return finish()
 
     const { labels, histograms } = result.samples
     evaluation.samples += labels.length
-    const failed = (thrown: unknown): void => {
+    const onWriteFailure = (thrown: unknown): void => {
       evaluation.samples -= labels.length
       this.#noteUnwritten(rule, evaluation)
-      this.#failed(rule, slotMs, thrown)
+      this.#noteFailure(rule, slotMs, thrown)
     }
-    const run = (): Promise<void> => this.#write(rule, result, evaluation).catch(failed).then(end)
+    const run = (): Promise<void> => this.#write(rule, result, evaluation).catch(onWriteFailure).then(finish)
     await this.#writes.add({ rule, hasHistograms: histograms !== null, run })
   }
 
@@ -298,7 +301,7 @@ export class GroupState {
   }
 
   /** The context of the group's queries. `unsynced` lets them see results of its rules that are still being written. */
-  #origin(span: Span | null = null): QueryOrigin {
+  #queryOrigin(span: Span | null = null): QueryOrigin {
     const { file, name } = this.options
     const unsynced = this.#rules
       .filter(({ written }) => written.unsynced.size > 0)
@@ -306,7 +309,7 @@ export class GroupState {
     return { ruleGroup: { file, name }, ...(span !== null && { span }), ...(unsynced.length > 0 && { unsynced }) }
   }
 
-  #failed(rule: Rule, slotMs: number, thrown: unknown): void {
+  #noteFailure(rule: Rule, slotMs: number, thrown: unknown): void {
     const code = thrown instanceof PromhiveError ? thrown.code : null
     rule.health = 'err'
     rule.lastError = messageOf(thrown)
@@ -321,15 +324,15 @@ export class GroupState {
    * Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write
    * in this slot.
    */
-  async #resultOf(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult | undefined> {
+  async #evaluateResult(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult | undefined> {
     const { store, features } = this.#environment
     const { alerting } = rule
     const result = await queries.take(rule)
     const input = incompleteInput(rule, this.options, store?.records.incompleteAt(sampleMs) ?? [], features)
 
-    // A doubt is a reason to distrust a successful query. Its result then counts as empty and incomplete
-    const doubt = alerting === null ? null : await this.#alerts.doubtOf(rule, slotMs)
-    const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
+    // A result that cannot be trusted counts as empty and incomplete
+    const distrustReason = alerting === null ? null : await this.#alerts.reasonToDistrust(rule, slotMs)
+    const vector = distrustReason === null ? result : { ...noResult, lacks: [distrustReason] }
 
     if (alerting === null) {
       // A partial sum would look complete
@@ -340,11 +343,10 @@ export class GroupState {
       return { samples, lacks: undefined, input }
     }
 
-    // With an incomplete input, new alerts begin as usual. `lackedMs` keeps the existing ones from resolving, in the
-    // same way as a warm-up
-    const lacks =
-      vector.lacks ??
-      (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
+    // With an incomplete input, new alerts begin as usual. Setting `lackedMs`, the last slot that lacked samples, keeps
+    // the existing ones from resolving, in the same way as a warm-up
+    let { lacks } = vector
+    if (input !== null) lacks ??= [`the rule that records ${input.metric} cannot read or store samples`]
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
     const samples = await this.#alerts.update(rule, vector, slotMs)
     return samples === null ? undefined : { samples, lacks, input }
@@ -353,79 +355,79 @@ export class GroupState {
   /** Stores a result, and sets the rule's health. After storing an incomplete result, it throws UNAVAILABLE. */
   async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
     const { appender, isMoving, nowMs } = this.#environment
-    // A hive, where `isMoving` is defined, evaluates missed slots late. Another node may have written newer slots by
-    // then, or this one an extra evaluation. So the storage must accept these samples out of order
+    // A hive evaluates missed slots late. By then, another node may have written newer slots, or this node may have run
+    // an extra evaluation. So the storage must accept these samples out of order
     const mayHaveNewer = nowMs() - slotMs >= this.intervalMs || slotMs < this.#newestSlotMs
-    const isLate = isMoving !== undefined && mayHaveNewer
-    const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
+    const lateMs = isInHive(this.#environment) && mayHaveNewer ? lateMsMax : 0
+    const { refused } = await rule.written.write(samples, sampleMs, appender, lateMs)
     // Series that are computed from an incomplete input are incomplete for just as long
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
 
     // While the group moves between nodes, the other node may have written these samples first, which is no failure.
     // `refused` is the storage's reason for refusing samples; '' if it took all.
-    const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
+    const expectsRefusals = isMoving?.(this.options) === true
+    const { message, isFailure } = limitProblems(rule, expectsRefusals ? '' : refused)
     rule.health = isFailure ? 'err' : 'ok'
     rule.lastError = message
     if (isFailure) this.#logger.warn({ name: rule.options.name, err: message }, 'Rule evaluation result discarded')
-    if ((rule.alerting?.omissions.dropped ?? 0) > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
+    const droppedAlerts = rule.alerting?.omissions.dropped ?? 0
+    if (droppedAlerts > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
 
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${lacks.join('; ')}`)
     rule.isBroken = false
-    if (rule.left.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
+    // If this fails, the hashes remain, and the next evaluation tries again
+    if (rule.leftoverHashes.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
   }
 
   /**
-   * Ends the series that an earlier process or owner has left open, and that the rule no longer returns. To be called
+   * Ends the series that an earlier process or node has left open, and that the rule no longer returns. To be called
    * only after a complete result. Rejects as the storage does.
    */
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
     const { selectLast: select, appender } = this.#environment
-    // `rule.left` has the hashes of the series in the loaded record. Those that this node does not write must be ended
-    const left = rule.left.difference(new Set(rule.written.hashes()))
-    // The others need no more tracking, except in a slot from before the record was loaded: the previous owner may have
-    // written such slots too, and its sample would win over a staleness marker of this node
-    if (slotMs > rule.loadedMs) rule.left = left
-    if (left.size === 0 || this.#stopped) return
+    // Of the series in the loaded record, the ones that this node does not write must be ended
+    const leftover = rule.leftoverHashes.difference(new Set(rule.written.hashes()))
+    // The written ones need no more tracking, except in a slot from before the record was loaded: the previous node may
+    // have written such slots too, and its sample would win over a staleness marker of this node
+    if (slotMs > rule.loadedMs) rule.leftoverHashes = leftover
+    if (leftover.size === 0 || this.#isStopped) return
 
     // During a warm-up, a series may be missing only until its target is scraped. Alerting rules need no such check,
     // because they keep writing the series of their earlier alerts meanwhile
     if (rule.alerting === null && this.#warmUp.at(slotMs) !== null) return
 
-    const postponed = await endLeftSeries(rule, left, {
+    const postponed = await endLeftSeries(rule, leftover, {
       sampleMs,
       intervalMs: this.intervalMs,
       select,
       appender,
       signal: this.#abort.signal,
     })
-    rule.left = rule.left.difference(left).union(postponed)
+    rule.leftoverHashes = rule.leftoverHashes.difference(leftover).union(postponed)
   }
 
   /** Runs a rule's query alone. For an alerting rule, a storage that is unavailable gives an incomplete result. */
   async #query(rule: Rule, sampleMs: number, span: Span | null): Promise<QueryVector> {
     // `wholeQuery` may wait until all samples can be read
     const { query, wholeQuery = query } = this.#environment
+    const runQuery = rule.alerting === null ? wholeQuery : query
     try {
-      return await (rule.alerting === null ? wholeQuery : query)(
-        rule.query,
-        sampleMs,
-        this.#abort.signal,
-        this.#origin(span),
-      )
+      return await runQuery(rule.query, sampleMs, this.#abort.signal, this.#queryOrigin(span))
     } catch (thrown) {
-      if (rule.alerting === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+      if (rule.alerting === null || !isUnavailable) throw thrown
       return { labels: [], values: new Float64Array(0), warnings: [], lacks: [thrown.message] }
     }
   }
 
   /**
-   * The load on the group's node; 0 until all rules have been evaluated. It grows more slowly than the cost of a query,
-   * because other nodes read a part of the series.
-   * It is the sum of the square roots of the queries' costs, per second.
+   * The load on the group's node: the sum of the square roots of the queries' costs, per second. The root reflects that
+   * other nodes read a part of the series. 0 until all rules have been evaluated.
    */
   get cost(): number {
     if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
-    return (1000 * this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)) / this.intervalMs
+    const costPerEvaluation = this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)
+    return (1000 * costPerEvaluation) / this.intervalMs
   }
 
   /** Whether the group must run now, because a downtime has left its last slot without samples. */
@@ -447,14 +449,14 @@ export class GroupState {
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
     // Stays true if the selection rejects: the storage then delays the group, and not its own slowness
     this.canCatchUp = true
-    const last = await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal)
+    const writtenMs = await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal)
     this.canCatchUp = false
-    return last === null ? null : last + offsetMs
+    return writtenMs === null ? null : writtenMs + offsetMs
   }
 
   /** Starts no further rule. A rule that is running completes. */
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
   }
 
   /** Brings the records up to date, and returns the memory of the alerts, when the group has ended. */
@@ -470,7 +472,7 @@ export class GroupState {
 
   /** Like `stop`, and also cancels running queries. */
   cancel(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#abort.abort()
   }
 
@@ -478,30 +480,32 @@ export class GroupState {
    * Replaces a group that has stopped, and takes over its open series, with the appender's handles for them. Series of
    * removed rules get staleness markers at the next evaluation.
    */
-  replace(from: GroupState): void {
-    from.close()
-    this.#evaluationMs = from.#evaluationMs
-    this.#lastEvaluationMs = from.#lastEvaluationMs
-    this.#newestSlotMs = from.#newestSlotMs
-    this.#clockLeadMs = from.#clockLeadMs
-    this.#alerts.olderSearch.isPending ||= from.#alerts.olderSearch.isPending
+  replace(previous: GroupState): void {
+    previous.close()
+    this.#evaluationMs = previous.#evaluationMs
+    this.#lastEvaluationMs = previous.#lastEvaluationMs
+    this.#newestSlotMs = previous.#newestSlotMs
+    this.#clockLeadMs = previous.#clockLeadMs
+    this.#alerts.olderSearch.isPending ||= previous.#alerts.olderSearch.isPending
 
     this.#records.load()
-    for (const [rule, old] of this.#records.pairs(from.#records)) rule.written.adopt(old.written)
-    this.#stale = [...from.#stale, ...from.#takeEndedSeries()]
-    from.#stale = []
+    for (const [rule, old] of this.#records.pairs(previous.#records)) rule.written.adopt(old.written)
+    this.#seriesToEnd = [...previous.#seriesToEnd, ...previous.#takeEndedSeries()]
+    previous.#seriesToEnd = []
   }
 
   /** Creates a replacement for this group after a failure. */
   successor(environment: RuleEnvironment): GroupState {
-    const next = new GroupState(this.options, this.intervalMs, false, environment)
+    // `replace` takes over an unfinished search for the alerts of an earlier program
+    const mayHaveRun = false
+    const next = new GroupState(this.options, this.intervalMs, mayHaveRun, environment)
     next.replace(this)
     return next
   }
 
   /** Ends the series of a group that is no longer configured, at the time when it stopped. Never rejects. */
   async writeStaleForAll(stoppedMs: number): Promise<void> {
-    appendAll(this.#stale, this.#takeEndedSeries())
+    appendAll(this.#seriesToEnd, this.#takeEndedSeries())
     await this.#writeStale(stoppedMs)
   }
 
@@ -519,10 +523,10 @@ export class GroupState {
   }
 
   async #writeStale(timeMs: number): Promise<void> {
-    if (this.#stale.length === 0) return
+    if (this.#seriesToEnd.length === 0) return
     try {
-      await writeStale(this.#stale, timeMs - this.#queryOffsetMs(), this.#environment.appender)
-      this.#stale = []
+      await writeStale(this.#seriesToEnd, timeMs - this.#queryOffsetMs(), this.#environment.appender)
+      this.#seriesToEnd = []
     } catch (thrown) {
       this.#logger.warn({ err: messageOf(thrown) }, 'Stale sample appending for previous configuration failed')
     }

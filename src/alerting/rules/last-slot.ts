@@ -16,7 +16,7 @@ export async function lastWrittenMs(
   select: SelectLastFunction,
   signal: AbortSignal,
 ): Promise<number | null> {
-  let last = Infinity
+  let oldestMs = Infinity
   for (const rule of rules.filter(({ alerting }) => alerting === null)) {
     const { times, values, lacks } = await select(
       writtenMatchers(rule, rule.options.name),
@@ -26,12 +26,13 @@ export async function lastWrittenMs(
     )
     // `lacks` says which samples could not be read
     if (times.length === 0 && lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
+
     // A staleness marker is a special NaN, which only its bits tell from others
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
     // The result is the oldest of the last samples, because all series have been written up to it
     times.forEach((timeMs, i) => {
-      if (!isStaleAt(bits, i)) last = Math.min(last, timeMs)
+      if (!isStaleAt(bits, i)) oldestMs = Math.min(oldestMs, timeMs)
     })
   }
-  return last === Infinity ? null : last
+  return oldestMs === Infinity ? null : oldestMs
 }

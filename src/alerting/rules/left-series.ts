@@ -12,6 +12,9 @@ import { hashOf } from './records.ts'
 import type { Rule } from './rule-state.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
 
+/** How far from an evaluation the last sample of a series is searched, and so how late its marker may be written. */
+const searchRangeMs = resolvedRetentionMs
+
 /** An evaluation that has read all samples, and has written its result at `sampleMs`. */
 export type CompleteEvaluation = Readonly<{
   sampleMs: number
@@ -31,10 +34,10 @@ export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'lab
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     const value = labels[i + 1]!
-    // The rule's own values of `__name__`, `__type__`, `__unit__` and an alert's `alertname` are not those that it
-    // writes
-    if (!metadataLabels.has(name) && !(isAlert && (name === 'alertname' || value.includes('{{'))))
-      matchers.push(equals(name, value))
+    // `__name__`, `__type__`, `__unit__` and an alert's `alertname` are overwritten, whatever the rule's labels say
+    const isOverwritten = metadataLabels.has(name) || (isAlert && name === 'alertname')
+    const isTemplate = isAlert && value.includes('{{')
+    if (!isOverwritten && !isTemplate) matchers.push(equals(name, value))
   }
   return matchers
 }
@@ -42,41 +45,43 @@ export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'lab
 /**
  * Dates each marker one interval after the last sample of its series, as if the rule had run without interruption.
  * Rejects if the selection or the appender does.
- * @param left the hashes of the series to end.
+ * @param leftoverHashes the hashes of the series to end.
  * @returns the hashes that must be tried again, because their series could not be read, or have later samples.
  */
 export async function endLeftSeries(
   rule: Rule,
-  left: ReadonlySet<number>,
+  leftoverHashes: ReadonlySet<number>,
   evaluation: CompleteEvaluation,
 ): Promise<Set<number>> {
   const { sampleMs, intervalMs, select, appender, signal } = evaluation
-  const later = new Set<number>()
-  for (const metric of rule.alerting === null ? [rule.options.name] : ['ALERTS', 'ALERTS_FOR_STATE']) {
-    // While this node makes up for missed slots, the last sample may be in a later one
-    const startMs = sampleMs - resolvedRetentionMs
-    const endMs = sampleMs + resolvedRetentionMs
+  const postponed = new Set<number>()
+  const metrics = rule.alerting === null ? [rule.options.name] : ['ALERTS', 'ALERTS_FOR_STATE']
+  for (const metric of metrics) {
+    // The range includes later times, because this node may be catching up on missed evaluations
+    const startMs = sampleMs - searchRangeMs
+    const endMs = sampleMs + searchRangeMs
     const { labels, times, values, lacks } = await select(writtenMatchers(rule, metric), startMs, endMs, signal)
     // Some samples could not be read
-    if (lacks !== undefined) return new Set(left)
+    if (lacks !== undefined) return new Set(leftoverHashes)
+
     // A staleness marker is a special NaN, which only its bits tell from others
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
     // The indexes of the series to end that have no marker yet
-    const open = [...labels.keys()].filter((i) => !isStaleAt(bits, i) && left.has(hashOf(labels[i]!)))
-    for (const [lastMs, indexes] of Map.groupBy(open, (i) => times[i]!)) {
+    const openIndexes = [...labels.keys()].filter((i) => !isStaleAt(bits, i) && leftoverHashes.has(hashOf(labels[i]!)))
+    for (const [lastMs, indexes] of Map.groupBy(openIndexes, (i) => times[i]!)) {
       if (lastMs >= sampleMs) {
-        for (const i of indexes) later.add(hashOf(labels[i]!))
+        for (const i of indexes) postponed.add(hashOf(labels[i]!))
         continue
       }
       const series = indexes.map((i): WrittenSeries => ({ labels: labels[i]!, handle: appender.open(labels[i]!) }))
-      // The last argument lets the storage accept the markers out of order. A successful write releases the handles.
-      await writeStale(series, Math.min(lastMs + intervalMs, sampleMs), appender, resolvedRetentionMs).catch(
-        (thrown: unknown) => {
-          for (const { handle } of series) appender.release(handle)
-          throw thrown
-        },
-      )
+      const markerMs = Math.min(lastMs + intervalMs, sampleMs)
+      const outOfOrderMs = searchRangeMs
+      await writeStale(series, markerMs, appender, outOfOrderMs).catch((thrown: unknown) => {
+        // `writeStale` releases the handles only if it succeeds
+        for (const { handle } of series) appender.release(handle)
+        throw thrown
+      })
     }
   }
-  return later
+  return postponed
 }

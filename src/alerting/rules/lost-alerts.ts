@@ -16,8 +16,8 @@ export function withLostAlerts(winner: RuleRecord, loser: RuleRecord): RuleRecor
     if (alert.state !== 'firing' || hasExpired) return false
 
     // If the winner has the alert as pending or resolved, `supersedes` decides which state is the current one
-    const known = alerts.get(labelsKey(alert.labels))
-    return known === undefined || (known.state !== 'firing' && supersedes(alert, known))
+    const winning = alerts.get(labelsKey(alert.labels))
+    return winning === undefined || (winning.state !== 'firing' && supersedes(alert, winning))
   })
   if (lost.length === 0) return null
 

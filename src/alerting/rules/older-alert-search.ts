@@ -50,12 +50,15 @@ export class OlderAlertSearch {
   async run(): Promise<void> {
     const { key, rules, records, logger, isStopped, nameOf, evaluationOf } = this.#group
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
-    const started = monotonicMs()
+    const startMonotonicMs = monotonicMs()
 
     // The first run excludes recording rules, and rules with a current record
-    if (this.#firstSearchMs === null)
-      for (const rule of rules)
-        if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#finishedRules.add(rule)
+    if (this.#firstSearchMs === null) {
+      for (const rule of rules) {
+        const needsSearch = rule.alerting !== null && (await this.#prepareSearch(rule))
+        if (!needsSearch) this.#finishedRules.add(rule)
+      }
+    }
     this.#firstSearchMs ??= nowMs()
 
     for (const rule of rules) {
@@ -64,9 +67,9 @@ export class OlderAlertSearch {
       const stored = ownAlertmanager?.firing(nameOf(rule)) ?? []
       try {
         const record = await olderRecord(rule, evaluationOf(rule, this.#firstSearchMs), stored, this.#environment)
-        // The time in which the earlier program evaluated the rule must not count as a downtime.
-        // `slotMs` is the earlier program's last evaluation of the rule; −Infinity if none was found.
-        if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
+        // The time up to the earlier program's last evaluation of the rule (`slotMs`) must not count as a downtime
+        const wasEvaluated = record.slotMs > -Infinity
+        if (wasEvaluated) store?.noteEarlierWork(record.slotMs)
         records.apply(rule, record)
         if (record.isComplete) this.#finishedRules.add(rule)
       } catch (thrown) {
@@ -78,22 +81,25 @@ export class OlderAlertSearch {
     }
 
     this.isPending = this.#finishedRules.size < rules.length
-    metrics.groupLastRestoreDuration.labels(key).set((monotonicMs() - started) / 1000)
+    metrics.groupLastRestoreDuration.labels(key).set((monotonicMs() - startMonotonicMs) / 1000)
   }
 
   /**
-   * Whether the rule's record is missing or outdated. It is outdated if the rule has written samples during the last
-   * recorded downtime: an older release has run meanwhile, or the file of records could not be written. In that case,
-   * this also clears the rule's alerts.
+   * Clears the rule's alerts if its record is outdated. That is so if the rule has written samples during the last
+   * recorded downtime: an older release has run meanwhile, or the file of records could not be written.
+   * @returns whether the rule needs a search, because its record is missing or outdated.
    */
-  async #lacksRecord(rule: Rule): Promise<boolean> {
+  async #prepareSearch(rule: Rule): Promise<boolean> {
     const { records, signal } = this.#group
     if (!records.has(rule)) return true
 
     const { store, selectLast, nowMs } = this.#environment
-    // The last downtime, or an empty range if there was none
-    const [startMs, endMs] = store!.unrecorded() ?? [Infinity, 0]
-    if (startMs >= Math.min(endMs, nowMs()) || rule.alerting!.slotMs >= startMs) return false
+    const lastDowntime = store!.unrecorded()
+    if (lastDowntime === null) return false
+    const [startMs, endMs] = lastDowntime
+    const isEmptySoFar = startMs >= Math.min(endMs, nowMs())
+    const isRecordNewer = rule.alerting!.slotMs >= startMs
+    if (isEmptySoFar || isRecordNewer) return false
 
     const selection = selectLast(writtenMatchers(rule, 'ALERTS_FOR_STATE'), startMs, Math.min(endMs, nowMs()), signal)
     const hasRun = await selection.then(({ labels }) => labels.length > 0).catch(() => false)

@@ -64,7 +64,7 @@ export type RuleGroup = Readonly<{
   isLimited?: boolean
   /** Only for a group of a PrometheusRule: its namespace in Kubernetes. */
   namespace?: string
-  /** When that resource was created. */
+  /** When that PrometheusRule was created. */
   createdAt?: string
   /** Only for a group that was saved by API. */
   saved?: RuleGroupStatus['saved']
@@ -96,8 +96,8 @@ export type RuleFlags = Readonly<{
   /** --enable-feature=concurrent-rule-eval */
   concurrentEvals: boolean
   /**
-   * Restore `for` state of groups a reload adds, not only after a start. Off in Prometheus' server, which has no flag
-   * for it.
+   * Whether the `for` state is also restored for groups that a reload adds, and not only after a start. This is off in
+   * Prometheus' server, which has no flag for it.
    */
   restoreNewRuleGroups: boolean
   /** --enable-feature=type-and-unit-labels: recorded series say their type and unit in labels. */

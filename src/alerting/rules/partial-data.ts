@@ -10,7 +10,7 @@ import type { Aggregate, Binary, Expr } from '../../promql/ast.ts'
  * - `atMost`: it would be there, with this value or a smaller one.
  * - `unsure`: it might be missing, or have any value.
  */
-type Known = 'exact' | 'atLeast' | 'atMost' | 'unsure'
+type Certainty = 'exact' | 'atLeast' | 'atMost' | 'unsure'
 
 /** Functions that detect missing series, or combine several series. */
 const unsureFunctions = new Set([
@@ -20,14 +20,19 @@ const unsureFunctions = new Set([
 /** Whether each alert in the current result would also be there with all samples. */
 export function isSureWhereSeen(expr: Expr): boolean {
   if (expr.kind === 'paren') return isSureWhereSeen(expr.expr)
-  // if an element of the left side is missing, `or` returns the matching one of the right side;
-  // both have the same labels only if all labels are compared
-  if (expr.kind === 'binary' && expr.op === 'or' && expr.matching?.on === false && expr.matching.labels.length === 0)
+  // If an element of the left side is missing, `or` returns the matching one of the right side. Both are the same alert
+  // only if all labels are compared.
+  if (expr.kind === 'binary' && expr.op === 'or' && comparesAllLabels(expr))
     return isSureWhereSeen(expr.left) && isSureWhereSeen(expr.right)
-  return knownOf(expr) !== 'unsure'
+  return certaintyOf(expr) !== 'unsure'
 }
 
-function knownOf(expr: Expr): Known {
+/** Whether the operation has no `on`, and ignores no labels. */
+const comparesAllLabels = ({ matching }: Binary): boolean => matching?.on === false && matching.labels.length === 0
+
+const isExact = (expr: Expr): boolean => certaintyOf(expr) === 'exact'
+
+function certaintyOf(expr: Expr): Certainty {
   switch (expr.kind) {
     case 'number':
     case 'string':
@@ -35,46 +40,52 @@ function knownOf(expr: Expr): Known {
     case 'matrix':
       return 'exact'
     case 'paren':
-      return knownOf(expr.expr)
+      return certaintyOf(expr.expr)
     case 'unary':
-      return expr.op === '+' ? knownOf(expr.expr) : negated(knownOf(expr.expr))
+      return expr.op === '+' ? certaintyOf(expr.expr) : negated(certaintyOf(expr.expr))
     case 'subquery':
-      return knownOf(expr.expr) === 'exact' ? 'exact' : 'unsure'
+      return isExact(expr.expr) ? 'exact' : 'unsure'
     case 'call':
-      return !unsureFunctions.has(expr.func) && expr.args.every((arg) => knownOf(arg) === 'exact') ? 'exact' : 'unsure'
+      return !unsureFunctions.has(expr.func) && expr.args.every(isExact) ? 'exact' : 'unsure'
     case 'aggregate':
-      return ofAggregate(expr)
+      return aggregateCertainty(expr)
     case 'binary':
-      return ofBinary(expr)
+      return binaryCertainty(expr)
   }
 }
 
-function negated(known: Known): Known {
-  return known === 'atLeast' ? 'atMost' : known === 'atMost' ? 'atLeast' : known
+function negated(certainty: Certainty): Certainty {
+  if (certainty === 'atLeast') return 'atMost'
+  return certainty === 'atMost' ? 'atLeast' : certainty
 }
 
 /** More series make a maximum or a count larger, and a minimum smaller. */
-function ofAggregate({ op, expr }: Aggregate): Known {
-  const known = knownOf(expr)
-  if (known === 'unsure') return 'unsure'
+function aggregateCertainty({ op, expr }: Aggregate): Certainty {
+  const certainty = certaintyOf(expr)
+  if (certainty === 'unsure') return 'unsure'
   if (op === 'group') return 'exact'
-  if (op === 'count' || (op === 'max' && known !== 'atMost')) return 'atLeast'
-  return op === 'min' && known !== 'atLeast' ? 'atMost' : 'unsure'
+  if (op === 'count' || (op === 'max' && certainty !== 'atMost')) return 'atLeast'
+  return op === 'min' && certainty !== 'atLeast' ? 'atMost' : 'unsure'
 }
 
-function ofBinary({ op, left, right, returnBool, matching }: Binary): Known {
-  const one = knownOf(left)
-  const other = knownOf(right)
-  if (one === 'unsure' || other === 'unsure' || op === 'or' || op === 'unless') return 'unsure'
+function binaryCertainty({ op, left, right, returnBool, matching }: Binary): Certainty {
+  const leftSide = certaintyOf(left)
+  const rightSide = certaintyOf(right)
+  if (leftSide === 'unsure' || rightSide === 'unsure' || op === 'or' || op === 'unless') return 'unsure'
   // A fill value would take the place of a missing series
   if (matching !== null && (matching.fillLeft !== null || matching.fillRight !== null)) return 'unsure'
-  if (op === 'and') return one
-  if (one === 'exact' && other === 'exact') return 'exact'
-  // A comparison stays true with all samples only if they can move its sides only further apart
-  const isMore = one !== 'atMost' && other !== 'atLeast'
-  const isLess = one !== 'atLeast' && other !== 'atMost'
-  const holds = op === '>' || op === '>=' ? isMore : (op === '<' || op === '<=') && isLess
-  if (!holds) return 'unsure'
-  // With `bool`, a 0 may become 1. Without it, the result is taken to be as inexact as the side that is not exact.
-  return returnBool ? 'atLeast' : one === 'exact' ? other : one
+  if (op === 'and') return leftSide
+  if (leftSide === 'exact' && rightSide === 'exact') return 'exact'
+  if (!staysTrue(op, leftSide, rightSide)) return 'unsure'
+  // With `bool`, a 0 may become 1
+  if (returnBool) return 'atLeast'
+  // The result is taken to be as inexact as the side that is not exact
+  return leftSide === 'exact' ? rightSide : leftSide
+}
+
+/** Whether `op` is a comparison that stays true with all samples, because these can only move its sides apart. */
+function staysTrue(op: Binary['op'], left: Certainty, right: Certainty): boolean {
+  if (op === '>' || op === '>=') return left !== 'atMost' && right !== 'atLeast'
+  if (op === '<' || op === '<=') return left !== 'atLeast' && right !== 'atMost'
+  return false
 }

@@ -31,9 +31,15 @@ export type QueryOrigin = (
   | Readonly<{ httpRequest: Readonly<{ clientIP: string; method: string; path: string }> }>
   | Readonly<{ ruleGroup: Readonly<{ file: string; name: string }> }>
 ) &
-  // Not shown: the span that the query belongs to, if it is traced, results of its group that the storage does not have
-  // yet, and the client to whose costs it counts
-  Readonly<{ span?: Span | null; unsynced?: readonly TimedSamples[]; requester?: Requester | undefined }>
+  // These fields are not logged
+  Readonly<{
+    /** The span that the query belongs to, if it is traced. */
+    span?: Span | null
+    /** Results of the query's rule group that the storage does not have yet. */
+    unsynced?: readonly TimedSamples[]
+    /** The client to whose costs the query counts. */
+    requester?: Requester | undefined
+  }>
 
 /**
  * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a

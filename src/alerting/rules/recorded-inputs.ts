@@ -30,7 +30,7 @@ export function afterMissingSample({ incompleteUntilMs }: Rule, sampleMs: number
 }
 
 /** A cache that is filled only while some recording rule is incomplete. */
-const knownSelectors = new WeakMap<Rule, readonly (readonly CompiledMatcher[])[]>()
+const selectorCache = new WeakMap<Rule, readonly (readonly CompiledMatcher[])[]>()
 
 /**
  * Finds the incomplete metric that `rule` reads, or of several the one that stays incomplete longest; null if none.
@@ -44,22 +44,25 @@ export function incompleteInput(
 ): IncompleteInput | null {
   if (incomplete.length === 0) return null
 
-  const selectors = knownSelectors.get(rule) ?? selectorsByName(rule.query, features)
-  knownSelectors.set(rule, selectors)
+  const selectors = selectorCache.get(rule) ?? selectorsByName(rule.query, features)
+  selectorCache.set(rule, selectors)
 
   const ownIdentity = identityOf(group, rule.options)
-  let found: IncompleteInput | null = null
+  let longest: IncompleteInput | null = null
   for (const entry of incomplete) {
     // A rule's identity is its tenant's labels (`owner`), its kind, its name and its labels
     const { owner, name, labels } = parseIdentity(entry)
+    if (entry.identity === ownIdentity) continue
     // A tenant's failing rule must not keep the alerts of other owners from resolving
-    if (entry.identity === ownIdentity || (owner.length > 0 && !labelsEqual(owner, group.owner ?? []))) continue
+    const isOfOtherTenant = owner.length > 0 && !labelsEqual(owner, group.owner ?? [])
+    if (isOfOtherTenant) continue
 
     const untilMs = entry.incompleteUntilMs!
-    if (untilMs > (found?.untilMs ?? 0) && selectors.some((one) => maySelect(one, name, labels)))
-      found = { metric: name, untilMs }
+    const lastsLonger = untilMs > (longest?.untilMs ?? 0)
+    if (lastsLonger && selectors.some((selector) => maySelect(selector, name, labels)))
+      longest = { metric: name, untilMs }
   }
-  return found
+  return longest
 }
 
 /** A selector that names no metric is left out, because it would depend on all recording rules. */

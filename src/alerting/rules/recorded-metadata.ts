@@ -33,11 +33,12 @@ export const plainMetadata: MetadataRule = { given: null, keepsSeries: null, isL
 export function recordedMetadata(rule: MetadataRule, labels: Labels, histogram: Histogram | null): Metadata {
   const given = rule.given ?? noMetadata
   if (rule.keepsSeries === null) return given
-  const stored =
-    rule.keepsSeries && metricName(labels) !== ''
-      ? storedMetadata(labels, histogram !== null, rule.isLabelled)
-      : noMetadata
-  const type = [given.type, stored.type].find((one) => fits(one, histogram !== null)) ?? typeOfSample(histogram)
+
+  const isHistogram = histogram !== null
+  const isStoredSeries = rule.keepsSeries && metricName(labels) !== ''
+  const stored = isStoredSeries ? storedMetadata(labels, isHistogram, rule.isLabelled) : noMetadata
+  const fittingType = [given.type, stored.type].find((candidate) => fitsSample(candidate, isHistogram))
+  const type = fittingType ?? typeOfSample(histogram)
   return { type, unit: given.unit || stored.unit, help: given.help }
 }
 
@@ -49,14 +50,14 @@ function typeOfSample(histogram: Histogram | null): MetricType {
 /**
  * Whether the type fits the sample. Floats fit every known type, because a classic histogram consists of float series.
  */
-function fits(type: MetricType, isHistogram: boolean): boolean {
+function fitsSample(type: MetricType, isHistogram: boolean): boolean {
   return isHistogram ? type === 'histogram' || type === 'gaugehistogram' : type !== 'unknown'
 }
 
 /** The metadata that a selected series shows in its labels or its name. */
 function storedMetadata(labels: Labels, isHistogram: boolean, isLabelled: boolean): Metadata {
-  const labelled = isLabelled ? labelValue(labels, metricTypeLabel) : ''
-  const type = isMetricType(labelled) ? labelled : 'unknown'
+  const typeLabel = isLabelled ? labelValue(labels, metricTypeLabel) : ''
+  const type = isMetricType(typeLabel) ? typeLabel : 'unknown'
   const unit = isLabelled ? labelValue(labels, metricUnitLabel) : ''
   return { type: type === 'unknown' && !isHistogram ? typeByName(metricName(labels)) : type, unit, help: '' }
 }
@@ -71,9 +72,9 @@ function typeByName(name: string): MetricType {
   return name.endsWith('_info') ? 'info' : 'unknown'
 }
 
-const choosing: ReadonlySet<string> = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
-const sorting: ReadonlySet<string> = new Set(['sort', 'sort_desc', 'sort_by_label', 'sort_by_label_desc'])
-const comparing: ReadonlySet<string> = new Set(['==', '!=', '>', '<', '>=', '<='])
+const selectingAggregates: ReadonlySet<string> = new Set(['topk', 'bottomk', 'limitk', 'limit_ratio'])
+const sortFunctions: ReadonlySet<string> = new Set(['sort', 'sort_desc', 'sort_by_label', 'sort_by_label_desc'])
+const comparisons: ReadonlySet<string> = new Set(['==', '!=', '>', '<', '>=', '<='])
 
 /** Whether an expression only selects, filters or sorts series, so that its result has their metadata. */
 export function keepsSeries(expr: Expr): boolean {
@@ -83,24 +84,22 @@ export function keepsSeries(expr: Expr): boolean {
     case 'paren':
       return keepsSeries(expr.expr)
     case 'aggregate':
-      return choosing.has(expr.op) && keepsSeries(expr.expr)
+      return selectingAggregates.has(expr.op) && keepsSeries(expr.expr)
     case 'binary': {
       const { op, left, right } = expr
       if (op === 'and' || op === 'unless') return keepsSeries(left)
       if (op === 'or') return keepsSeries(left) && keepsSeries(right)
-      if (!comparing.has(op) || expr.returnBool) return false
+      if (!comparisons.has(op) || expr.returnBool) return false
       if (valueType(right) === 'scalar') return keepsSeries(left)
       return valueType(left) === 'scalar' && keepsSeries(right)
     }
     case 'call': {
-      const [first, target] = expr.args
-      if (sorting.has(expr.func)) return keepsSeries(first!)
+      const [input, targetLabel] = expr.args
+      if (sortFunctions.has(expr.func)) return keepsSeries(input!)
       if (expr.func !== 'label_replace' && expr.func !== 'label_join') return false
-      return (
-        target?.kind === 'string' &&
-        !['__name__', metricTypeLabel, metricUnitLabel].includes(target.value) &&
-        keepsSeries(first!)
-      )
+      if (targetLabel?.kind !== 'string') return false
+      const changesMetadata = ['__name__', metricTypeLabel, metricUnitLabel].includes(targetLabel.value)
+      return !changesMetadata && keepsSeries(input!)
     }
     default:
       return false

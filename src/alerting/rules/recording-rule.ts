@@ -9,6 +9,9 @@ import { plainMetadata, recordedMetadata, type MetadataRule } from './recorded-m
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../../core/model/label-changes.ts'
 
+/** As the new value of a label, this removes the label. */
+const removed = ''
+
 /**
  * Converts a query's result to the samples of a recording rule: sets the rule's name and labels, and keeps the rest.
  * Labels for type and unit describe the recorded series, not the series that it is calculated from.
@@ -24,32 +27,39 @@ export function recordSamples(
   metadataRule: MetadataRule = plainMetadata,
 ): RuleSamples & Readonly<{ metadata: Metadata | null }> {
   const histograms: readonly (Histogram | null)[] | null = vector.histograms ?? null
-  // The changes to each sample's labels. An empty value removes a label, here the input's type and unit.
-  const own = mergePairs(labels, [metricNameLabel, name, metricTypeLabel, '', metricUnitLabel, ''])
-  const out: Labels[] = []
+  // The changes to each sample's labels, as `[name, value, …]`
+  const ruleChanges = mergePairs(labels, [metricNameLabel, name, metricTypeLabel, removed, metricUnitLabel, removed])
+  // Metadata can differ between samples only if it is derived from the expression
+  const isMetadataDerived = metadataRule.keepsSeries !== null
+
+  const recorded: Labels[] = []
   let metadata: Metadata | null = null
-  let changes = own
+  let changes = ruleChanges
   for (let i = 0; i < vector.labels.length; i++) {
-    // Metadata can differ between samples only if it is derived from the expression (`keepsSeries` is not null)
-    if (metadata === null || metadataRule.keepsSeries !== null) {
+    if (metadata === null || isMetadataDerived) {
       const next = recordedMetadata(metadataRule, vector.labels[i]!, histograms?.[i] ?? null)
+      // With `isLabelled`, the recorded series get labels for their type and unit
       if (metadataRule.isLabelled && (metadata?.type !== next.type || metadata.unit !== next.unit)) {
-        const type = next.type === 'unknown' ? '' : next.type
-        changes = mergePairs(own, [metricTypeLabel, type, metricUnitLabel, next.unit])
+        const type = next.type === 'unknown' ? removed : next.type
+        changes = mergePairs(ruleChanges, [metricTypeLabel, type, metricUnitLabel, next.unit])
       }
       metadata = next
     }
-    out.push(overrideLabels(vector.labels[i]!, changes))
+    recorded.push(overrideLabels(vector.labels[i]!, changes))
   }
-  if (out.length > 1 && new Set(out.map(labelsKey)).size < out.length) {
+
+  const hasDuplicates = recorded.length > 1 && new Set(recorded.map(labelsKey)).size < recorded.length
+  if (hasDuplicates) {
     throw new PromhiveError(
       'PROMQL_EXECUTION',
       'vector contains metrics with the same labelset after applying rule labels',
       { rule: name },
     )
   }
-  if (limit > 0 && out.length > limit) {
-    throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${out.length} series`, { rule: name })
+  if (limit > 0 && recorded.length > limit) {
+    throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${recorded.length} series`, {
+      rule: name,
+    })
   }
-  return { labels: out, values: vector.values, histograms, metadata }
+  return { labels: recorded, values: vector.values, histograms, metadata }
 }

@@ -49,7 +49,7 @@ type Namesakes = {
 
 /** Above this size, a record has no annotations. The next evaluation that returns an alert expands them again. */
 const annotatedBytesMax = 8 << 20
-/** A larger record stays in memory, and is neither stored nor sent. Half of what nodes accept in one request. */
+/** A larger record stays in memory, and is neither stored nor sent. Nodes accept twice this size in one request. */
 const publishedBytesMax = 32 << 20
 
 /** Limits the records of removed rules, which are kept in case a rule returns in another group. */
@@ -63,18 +63,18 @@ export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions)
 }
 
 type Identity = Readonly<{ owner: Labels; name: string; labels: Labels }>
-const knownIdentities = new WeakMap<RuleAddress, Identity>()
+const identityCache = new WeakMap<RuleAddress, Identity>()
 
 export function parseIdentity(address: RuleAddress): Identity {
-  if (!knownIdentities.has(address)) {
+  if (!identityCache.has(address)) {
     const [owner, , name, labels] = JSON.parse(address.identity) as [Labels, string, string, Labels]
-    knownIdentities.set(address, { owner, name, labels })
+    identityCache.set(address, { owner, name, labels })
   }
-  return knownIdentities.get(address)!
+  return identityCache.get(address)!
 }
 
 /** Each reload needs the addresses of all rules, and most groups are unchanged. */
-const knownAddresses = new WeakMap<RuleGroup, Readonly<{ name: string; addresses: readonly RuleAddress[] }>>()
+const addressCache = new WeakMap<RuleGroup, Readonly<{ name: string; addresses: readonly RuleAddress[] }>>()
 
 /** @param name of the group, the same on all nodes. */
 export function addressesOf(group: RuleGroup, name: string): readonly RuleAddress[] {
@@ -83,8 +83,8 @@ export function addressesOf(group: RuleGroup, name: string): readonly RuleAddres
 
 /** Like `addressesOf`, but yields after each rule, so that other work can run in between. */
 export function* addressSteps(group: RuleGroup, name: string): Steps<readonly RuleAddress[]> {
-  const known = knownAddresses.get(group)
-  if (known?.name === name) return known.addresses
+  const cached = addressCache.get(group)
+  if (cached?.name === name) return cached.addresses
 
   const counts = new Map<string, number>()
   const addresses: RuleAddress[] = []
@@ -95,8 +95,13 @@ export function* addressSteps(group: RuleGroup, name: string): Steps<readonly Ru
     addresses.push({ identity, place: `${name};${position}`, exprHash: hashOf([rule.expr]) })
     yield
   }
-  knownAddresses.set(group, { name, addresses })
+  addressCache.set(group, { name, addresses })
   return addresses
+}
+
+/** Positive if `a` is newer. With equal versions, the bytes decide, so that all nodes choose the same entry. */
+function compareVersions(a: RecordEntry, b: RecordEntry): number {
+  return a.version - b.version || Buffer.compare(a.body, b.body)
 }
 
 export class RuleRecords {
@@ -105,7 +110,7 @@ export class RuleRecords {
   /** Entries written while some node wrote no records. They are published once all do. */
   readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
-  readonly #ownFiring = new WeakSet<RecordEntry>()
+  readonly #writtenWithFiring = new WeakSet<RecordEntry>()
   /** Entries of recording rules that have failed to write samples; see `incompleteUntilMs` of `write`. */
   readonly #incomplete = new Set<RecordEntry>()
   /** The records of rules that reloads have removed, the latest first. */
@@ -117,7 +122,7 @@ export class RuleRecords {
 
   /** Sets the rules of all groups, including those of other nodes. */
   configure(rules: readonly RuleAddress[]): void {
-    const usedBefore = this.#used()
+    const usedBefore = this.#usedEntries()
     for (const namesakes of this.#byIdentity.values())
       Object.assign(namesakes, {
         formerPlaces: new Set(namesakes.rules.map(({ place }) => place)),
@@ -130,26 +135,28 @@ export class RuleRecords {
 
   /** Keeps the most recently removed rules' records up to `removedBytesMax`, and deletes the others. */
   #retainRemoved(usedBefore: ReadonlySet<RecordEntry>): void {
-    const used = this.#used()
+    const used = this.#usedEntries()
 
-    // A group writes its records once more when it stops, so each is looked up again. A deleted one gives []
-    const currentEntry = ({ identity, id }: RecordEntry): RecordEntry[] =>
-      [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
-    const removed = new Set([...usedBefore, ...this.#removed].flatMap(currentEntry)).difference(used)
+    // A group writes its records once more when it stops, so each is looked up again. Deleted ones are left out.
+    const currentVersions = (entries: readonly RecordEntry[]): RecordEntry[] =>
+      entries
+        .map(({ identity, id }) => this.#byIdentity.get(identity)?.entries.get(id))
+        .filter((entry) => entry !== undefined)
+    const removed = new Set(currentVersions([...usedBefore, ...this.#removed])).difference(used)
 
     let bytes = 0
     for (const entry of removed) {
       bytes += entry.body.length
       if (bytes > removedBytesMax) this.#delete(entry)
     }
-    this.#removed = [...removed].flatMap(currentEntry)
+    this.#removed = currentVersions([...removed])
   }
 
   /** The records of the configured rules. */
-  #used(): Set<RecordEntry> {
+  #usedEntries(): Set<RecordEntry> {
     const used = new Set<RecordEntry>()
     for (const namesakes of this.#byIdentity.values())
-      for (const id of this.#ids(namesakes).values())
+      for (const id of this.#idsByPlace(namesakes).values())
         if (namesakes.entries.has(id)) used.add(namesakes.entries.get(id)!)
     return used
   }
@@ -175,16 +182,17 @@ export class RuleRecords {
    */
   find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
     const namesakes = this.#namesakes(rule)
-    // NaN is the id of no entry
-    const entry = namesakes.entries.get(id ?? this.#ids(namesakes).get(rule.place) ?? NaN)
-    return entry !== undefined && (this.#unpublished.has(entry) || this.#deps.allWriteRecords()) ? entry : undefined
+    const recordId = id ?? this.#idsByPlace(namesakes).get(rule.place)
+    const entry = recordId === undefined ? undefined : namesakes.entries.get(recordId)
+    if (entry === undefined) return undefined
+    const isUpToDate = this.#unpublished.has(entry) || this.#deps.allWriteRecords()
+    return isUpToDate ? entry : undefined
   }
 
   /** Whether a rule of the current configuration has this record. */
   isContinued(rule: RuleAddress, id: number | null): boolean {
-    return this.#ids(this.#namesakes(rule))
-      .values()
-      .some((one) => one === id)
+    const usedIds = this.#idsByPlace(this.#namesakes(rule)).values()
+    return usedIds.some((usedId) => usedId === id)
   }
 
   /**
@@ -216,7 +224,7 @@ export class RuleRecords {
     }
 
     this.#put(namesakes, entry)
-    if (record.alerts.some(({ state }) => state === 'firing')) this.#ownFiring.add(entry)
+    if (record.alerts.some(({ state }) => state === 'firing')) this.#writtenWithFiring.add(entry)
     if (!this.#deps.allWriteRecords()) this.#unpublished.add(entry)
     else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
     return entry
@@ -226,36 +234,37 @@ export class RuleRecords {
    * To be called when a rule has moved to another node. Drops an unpublished entry, which that node will not update.
    */
   release(rule: RuleAddress, id: number | null): void {
-    const entry = this.#namesakes(rule).entries.get(id ?? NaN)
+    const { entries } = this.#namesakes(rule)
+    const entry = id === null ? undefined : entries.get(id)
     if (entry !== undefined && this.#unpublished.has(entry)) this.#delete(entry)
   }
 
-  /** Takes an entry from the disk or from another node. Returns whether it is newer than the known one. */
+  /** Takes an entry from the disk or from another node. Returns whether it is newer than the stored one. */
   merge(entry: RecordEntry): boolean {
     const namesakes = this.#namesakes(entry)
-    const known = namesakes.entries.get(entry.id)
-    // With equal versions, the bytes decide, so that all nodes choose the same entry
-    if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0)
-      return false
+    const stored = namesakes.entries.get(entry.id)
+    if (stored !== undefined && compareVersions(entry, stored) <= 0) return false
 
     // A new record or a changed address may change which rule gets which record
-    if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
+    if (stored?.place !== entry.place || stored.exprHash !== entry.exprHash) namesakes.ids = null
     this.#put(namesakes, entry)
-    if (known !== undefined && this.#ownFiring.has(known)) this.#keepAlerts(known, entry)
+    if (stored !== undefined && this.#writtenWithFiring.has(stored)) this.#restoreLostAlerts(stored, entry)
     return true
   }
 
-  /** Writes a new version of the winning entry if it lacks firing alerts of this process's own entry. */
-  #keepAlerts(own: RecordEntry, winner: RecordEntry): void {
+  /** Writes a new version of the winning entry if it lacks firing alerts of `loser`, which this process wrote. */
+  #restoreLostAlerts(loser: RecordEntry, winner: RecordEntry): void {
     const { identity, place, exprHash, id, incompleteUntilMs } = winner
-    const record = withLostAlerts(unpackRecord(winner.body), unpackRecord(own.body))
+    const record = withLostAlerts(unpackRecord(winner.body), unpackRecord(loser.body))
     if (record !== null) this.write({ identity, place, exprHash }, id, record, incompleteUntilMs)
   }
 
   /** The entries that belong on the disk and on other nodes. */
   published(): RecordEntry[] {
-    const all = this.#byIdentity.values().flatMap(({ entries }) => entries.values())
-    return all.filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax).toArray()
+    const allEntries = this.#byIdentity.values().flatMap(({ entries }) => entries.values())
+    return allEntries
+      .filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax)
+      .toArray()
   }
 
   /** Publishes the withheld entries once all nodes write records. To be called regularly. */
@@ -270,37 +279,36 @@ export class RuleRecords {
    * deletion markers.
    */
   sweep(beforeMs: number): void {
-    const used = this.#used()
+    const used = this.#usedEntries()
     this.#removed = this.#removed.filter(({ version }) => version >= beforeMs)
     for (const [identity, namesakes] of this.#byIdentity) {
       for (const entry of namesakes.entries.values())
         if (!used.has(entry) && entry.version < beforeMs) this.#delete(entry)
-      if (namesakes.entries.size + namesakes.rules.length === 0) this.#byIdentity.delete(identity)
+      if (namesakes.entries.size === 0 && namesakes.rules.length === 0) this.#byIdentity.delete(identity)
     }
   }
 
   /** The rules and records with this identity. Creates an empty set of them if there is none. */
   #namesakes({ identity }: RuleAddress): Namesakes {
     let namesakes = this.#byIdentity.get(identity)
-    if (namesakes === undefined)
-      this.#byIdentity.set(
-        identity,
-        (namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }),
-      )
+    if (namesakes === undefined) {
+      namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }
+      this.#byIdentity.set(identity, namesakes)
+    }
     return namesakes
   }
 
   #put({ entries }: Namesakes, entry: RecordEntry): void {
-    // Removes the entry that this one replaces from both sets
-    this.#unpublished.delete(entries.get(entry.id) ?? entry)
-    this.#incomplete.delete(entries.get(entry.id) ?? entry)
+    const replaced = entries.get(entry.id) ?? entry
+    this.#unpublished.delete(replaced)
+    this.#incomplete.delete(replaced)
     entries.set(entry.id, entry)
     if (entry.incompleteUntilMs !== undefined) this.#incomplete.add(entry)
   }
 
   /** Nodes that begin a record for the same rule choose the same id. */
   #newId(namesakes: Namesakes, { place, exprHash }: RuleAddress): number {
-    const ids = this.#ids(namesakes)
+    const ids = this.#idsByPlace(namesakes)
     let id = ids.get(place) ?? hashOf([place, String(exprHash)])
     // Skips ids that the records of namesakes have taken
     while (!ids.has(place) && namesakes.entries.has(id)) id--
@@ -312,16 +320,19 @@ export class RuleRecords {
    * Returns the id of each rule's record, by place. Pairs rules and records, the most similar ones first. No record
    * goes to two rules, because one would resolve the other's alerts.
    */
-  #ids(namesakes: Namesakes): Map<string, number> {
+  #idsByPlace(namesakes: Namesakes): Map<string, number> {
     if (namesakes.ids !== null) return namesakes.ids
 
-    const ids = (namesakes.ids = new Map<string, number>())
+    const ids = new Map<string, number>()
+    namesakes.ids = ids
+    // The newest first
     const unpaired = new Set([...namesakes.entries.values()].sort((a, b) => b.version - a.version || a.id - b.id))
     const pairBy = (keyOf: (address: RuleAddress) => unknown): void => {
       if (unpaired.size === 0) return
       const candidates = Map.groupBy(unpaired, keyOf)
       for (const rule of namesakes.rules) {
-        const entry = ids.has(rule.place) ? undefined : candidates.get(keyOf(rule))?.shift()
+        if (ids.has(rule.place)) continue
+        const entry = candidates.get(keyOf(rule))?.shift()
         if (entry === undefined) continue
         ids.set(rule.place, entry.id)
         unpaired.delete(entry)
@@ -335,8 +346,8 @@ export class RuleRecords {
     // In a hive, a record of an unknown place may belong to a rule that only other nodes have
     for (const entry of unpaired)
       if (this.#deps.isShared && !namesakes.formerPlaces.has(entry.place)) unpaired.delete(entry)
-    // The remaining rules take any remaining record, the newest first
-    pairBy(() => '')
+    // With one key for all, the remaining rules take any remaining record
+    pairBy(() => 'any')
     return ids
   }
 }

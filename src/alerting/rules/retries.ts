@@ -13,6 +13,12 @@ type RetryPolicy = Readonly<{
   pauseMs: (attempt: number, waitedMs: number) => number | undefined
 }>
 
+/** Together a little longer than senders hold samples back by default (`batch_send_deadline`). */
+const duplicatePausesMs = [250, 750, 1_000, 2_000, 2_500]
+const failoverPauseMs = 500
+/** Longer than nodes take to notice that another one is down. */
+const failoverWaitMsMax = 20_000
+
 /**
  * Retries after an error about duplicate series, on a server that receives remote write. A sender divides a scrape
  * among requests, so a series with a changed label may arrive seconds before the staleness marker of its predecessor.
@@ -21,15 +27,14 @@ type RetryPolicy = Readonly<{
 export const onDuplicates: RetryPolicy = {
   isTransient: (thrown) => queryFailureOf(thrown) === 'duplicateSeries',
   retriesPartial: false,
-  // Together a little longer than senders hold samples back by default (`batch_send_deadline`)
-  pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],
+  pauseMs: (attempt) => duplicatePausesMs[attempt],
 }
 
-/** Retries during a failover in a hive, for longer than nodes take to notice that another one is down. */
+/** Retries during a failover in a hive. */
 export const onUnavailable: RetryPolicy = {
   isTransient: (thrown) => thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE',
   retriesPartial: false,
-  pauseMs: (_, waitedMs) => (waitedMs > 20_000 ? undefined : 500),
+  pauseMs: (_, waitedMs) => (waitedMs > failoverWaitMsMax ? undefined : failoverPauseMs),
 }
 
 /** Like `onUnavailable`, but also retries after a partial result, which recording rules cannot use. */
@@ -42,12 +47,19 @@ export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Cl
   /** Expressions for which waiting has not helped. Until they succeed, they fail at once. */
   const failing = new Set<string>()
   /** Evaluation times for which a rule has already waited in vain. The group's other rules then do not wait again. */
-  const awaitedTimes = new Set<number>()
+  const exhaustedTimes = new Set<number>()
+  const giveUp = (key: string, timeMs: number): void => {
+    if (failing.size === failingMax) failing.clear()
+    if (exhaustedTimes.size === failingMax) exhaustedTimes.clear()
+    failing.add(key)
+    exhaustedTimes.add(timeMs)
+  }
+
   return async (...request) => {
     const [expr, timeMs, signal, , scope] = request
     // The same expression may fail for one tenant, and succeed for another
     const key = scope === undefined ? expr : JSON.stringify([expr, scope])
-    let failedMs: number | undefined
+    let firstFailureMs: number | undefined
     for (let attempt = 0; ; attempt++) {
       const result = query(...request)
       const hasProblem = await result.then(
@@ -56,13 +68,11 @@ export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Cl
       )
       if (!hasProblem) failing.delete(key)
       if (!hasProblem || failing.has(key) || signal.aborted) return result
-      failedMs ??= clock.monotonicMs()
-      const pauseMs = policy.pauseMs(attempt, clock.monotonicMs() - failedMs)
-      if (pauseMs === undefined || awaitedTimes.has(timeMs)) {
-        if (failing.size === failingMax) failing.clear()
-        if (awaitedTimes.size === failingMax) awaitedTimes.clear()
-        failing.add(key)
-        awaitedTimes.add(timeMs)
+
+      firstFailureMs ??= clock.monotonicMs()
+      const pauseMs = policy.pauseMs(attempt, clock.monotonicMs() - firstFailureMs)
+      if (pauseMs === undefined || exhaustedTimes.has(timeMs)) {
+        giveUp(key, timeMs)
         return result
       }
       await clock.sleep(pauseMs)

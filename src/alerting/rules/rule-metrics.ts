@@ -25,7 +25,10 @@ export class RuleMetrics {
 
   constructor(registry: MetricsRegistry) {
     const byGroup = ['rule_group']
-    const buckets = [0.01, 0.1, 1, 10]
+    const bucketsSeconds = [0.01, 0.1, 1, 10]
+    const ruleQuantiles = [0.5, 0.9, 0.99]
+    const groupQuantiles = [0.01, 0.05, 0.5, 0.9, 0.99]
+
     this.evaluations = registry.counter(
       'prometheus_rule_evaluations_total',
       'The total number of rule evaluations.',
@@ -80,22 +83,22 @@ export class RuleMetrics {
     this.#evaluationSummary = registry.summary(
       'prometheus_rule_evaluation_duration_seconds',
       'The duration for a rule to execute.',
-      [0.5, 0.9, 0.99],
+      ruleQuantiles,
     )
     this.#evaluationHistogram = registry.histogram(
       'prometheus_rule_evaluation_duration_histogram_seconds',
       'The duration for a rule to execute.',
-      buckets,
+      bucketsSeconds,
     )
     this.#groupSummary = registry.summary(
       'prometheus_rule_group_duration_seconds',
       'The duration of rule group evaluations.',
-      [0.01, 0.05, 0.5, 0.9, 0.99],
+      groupQuantiles,
     )
     this.#groupHistogram = registry.histogram(
       'prometheus_rule_group_duration_histogram_seconds',
       'The duration of rule group evaluations.',
-      buckets,
+      bucketsSeconds,
     )
     this.templateExpansions = registry.counter(
       'prometheus_template_text_expansions_total',

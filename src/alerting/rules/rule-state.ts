@@ -49,7 +49,7 @@ export type Rule = {
    * The hashes of series left by an earlier run: the rule's stored record (records.ts) lists them, but this process has
    * written neither a sample nor a staleness marker for them.
    */
-  left: ReadonlySet<number>
+  leftoverHashes: ReadonlySet<number>
   /** When the rule last loaded a record; −Infinity if never. Another node may have written the slots until then. */
   loadedMs: number
   /** Whether the last evaluation failed, for another reason than missing samples. */
@@ -72,8 +72,8 @@ export function* openRules(
   { features, flags, alertMemory }: Readonly<{ features: PromqlFeatures; flags: RuleFlags; alertMemory?: AlertMemory }>,
 ): Steps<readonly Rule[]> {
   const tenant = labelsKey(options.owner ?? [])
-  const lastDependencyOf = dependencyFinder()
-  const counts = new Map<string, number>()
+  const findLastDependency = dependencyFinder()
+  const countsByIdentity = new Map<string, number>()
   const rules: Rule[] = []
 
   for (const [i, rule] of options.rules.entries()) {
@@ -82,9 +82,8 @@ export function* openRules(
       rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
-    // `counts` has the number of rules so far with each name and labels
-    const namesakes = counts.get(identity) ?? 0
-    counts.set(identity, namesakes + 1)
+    const namesakes = countsByIdentity.get(identity) ?? 0
+    countsByIdentity.set(identity, namesakes + 1)
 
     rules.push({
       options: rule,
@@ -96,7 +95,7 @@ export function* openRules(
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       isHeartbeat: alerting !== null && isHeartbeat(expr),
       namesakes,
-      lastDependency: lastDependencyOf({ kind: rule.kind, name: rule.name, expr }, i),
+      lastDependency: findLastDependency({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,
       canBatch: false,
       metadataRule: {
@@ -107,10 +106,10 @@ export function* openRules(
       metadata: null,
       lackedMs: -Infinity,
       incompleteUntilMs: 0,
-      left: noSeries,
+      leftoverHashes: noSeries,
       loadedMs: -Infinity,
       isBroken: false,
-      written: seriesSetOf(options, alerting),
+      written: createSeriesSet(options, alerting),
       health: 'unknown',
       lastError: '',
       evaluationMs: 0,
@@ -131,10 +130,14 @@ const bytesPerHourlySeries = 2_048
  * Creates the set of series that a rule writes, with two hourly quotas: how many new series are exempt from the
  * storage's series limits, and how many the rule may open at all.
  */
-function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
-  if (alerting === null) return new WrittenSeriesSet(isLimited ? 0 : Infinity)
+function createSeriesSet({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
+  if (alerting === null) {
+    const exemptMax = isLimited ? 0 : Infinity
+    return new WrittenSeriesSet(exemptMax)
+  }
 
-  // A rule with stable labels needs no cap: when its alerts flap, it only reopens known series
+  // A rule with stable labels needs no cap: when its alerts flap, it only reopens known series.
+  // `labelWarning` is set if a label contains the alert's value.
   const hasStableLabels = alerting.labelWarning === ''
   const openedMax = hasStableLabels ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
   const exemptMax = alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other']
@@ -148,13 +151,14 @@ function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | 
 export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ message: string; isFailure: boolean }> {
   const { dropped = 0, shortenedTo = 0 } = alerting?.omissions ?? {}
   const isFailure = dropped > 0 || refused !== ''
-  const problems = [
-    dropped > 0 && `${dropped} new alerts are dropped, because the rule has used up its share of the memory limit`,
-    shortenedTo > 0 && `annotations are shortened to ${shortenedTo} characters to fit the memory limit`,
-    refused,
-    isFailure && alerting?.labelWarning,
-  ]
-  return { message: problems.filter(Boolean).join('; '), isFailure }
+
+  const problems: string[] = []
+  if (dropped > 0)
+    problems.push(`${dropped} new alerts are dropped, because the rule has used up its share of the memory limit`)
+  if (shortenedTo > 0) problems.push(`annotations are shortened to ${shortenedTo} characters to fit the memory limit`)
+  if (refused) problems.push(refused)
+  if (isFailure && alerting?.labelWarning) problems.push(alerting.labelWarning)
+  return { message: problems.join('; '), isFailure }
 }
 
 function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
@@ -162,7 +166,7 @@ function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
 }
 
 export function statusOf(rule: Rule): RuleStatus {
-  const shared = {
+  const common = {
     name: rule.options.name,
     query: rule.query,
     labels: rule.shownLabels,
@@ -175,7 +179,7 @@ export function statusOf(rule: Rule): RuleStatus {
   const { alerting } = rule
   // `keepsSeries` is null unless the feature auto-recording-metadata is on
   const showsMetadata = rule.metadata !== null && rule.metadataRule.keepsSeries !== null
-  if (alerting === null) return { kind: 'recording', ...shared, ...(showsMetadata && { metadata: rule.metadata! }) }
+  if (alerting === null) return { kind: 'recording', ...common, ...(showsMetadata && { metadata: rule.metadata! }) }
 
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
@@ -183,10 +187,11 @@ export function statusOf(rule: Rule): RuleStatus {
     const { labels, annotations, state, activeAtMs, keepFiringSinceMs, value } = alert
     alerts.push({ labels, annotations, state, activeAtMs, keepFiringSinceMs: keepFiringSinceMs ?? 0, value })
   }
+  const wasEvaluated = rule.lastEvaluationMs !== 0
   return {
     kind: 'alerting',
-    ...shared,
-    state: rule.lastEvaluationMs === 0 && alerts.length === 0 ? 'unknown' : alerting.state(),
+    ...common,
+    state: wasEvaluated || alerts.length > 0 ? alerting.state() : 'unknown',
     holdMs: alerting.options.forMs,
     keepFiringMs: alerting.options.keepFiringForMs,
     annotations: alerting.options.annotations,

@@ -4,11 +4,14 @@
 // Source: prometheus rules/group.go EvalTimestamp.
 import { labelsHash } from '../../core/base/xxhash64.ts'
 
+const nanosPerMs = 1_000_000n
+
 /** The phase of a group in ms, 0 ≤ phase < intervalMs. */
 export function groupPhaseMs(file: string, name: string, intervalMs: number): number {
   const hash = labelsHash(['file', file, 'name', name])
   // Prometheus takes the remainder in nanoseconds
-  return Number((hash % (BigInt(intervalMs) * 1_000_000n)) / 1_000_000n)
+  const phaseNanos = hash % (BigInt(intervalMs) * nanosPerMs)
+  return Number(phaseNanos / nanosPerMs)
 }
 
 /** The base name of a rule file, which is the same on all nodes of a hive even if their directories differ. */

@@ -55,9 +55,10 @@ export class Uptime {
 
     // The added period starts at the last sign of work or at the other node's report, if these are recent
     const isReportRecent = Math.abs(now.wallMs - reportedMs) <= pauseMsMax
-    const otherMs = isReportRecent ? Math.min(reportedMs, now.wallMs - 1) : Infinity
-    const ownMs = continues ? wallMs : Infinity
-    this.#add([[Math.min(now.wallMs, ownMs, otherMs), now.wallMs]])
+    const reportStartMs = isReportRecent ? Math.min(reportedMs, now.wallMs - 1) : Infinity
+    const lastWorkMs = continues ? wallMs : Infinity
+    const period: Period = [Math.min(now.wallMs, lastWorkMs, reportStartMs), now.wallMs]
+    this.#add([period])
   }
 
   /** Takes an entry that this node has stored. */
@@ -83,7 +84,10 @@ export class Uptime {
    */
   noteEarlierWork(untilMs: number): Downtime | undefined {
     const downtime = this.downtimes().find(({ startMs, endMs }) => startMs < untilMs && untilMs < endMs)
-    if (downtime !== undefined) this.#add(clippedAt([[Math.max(0, downtime.startMs), untilMs]], this.#clock.nowMs()))
+    if (downtime === undefined) return undefined
+    // The downtime before the first start begins at −Infinity, so the period starts no earlier than the epoch
+    const period: Period = [Math.max(0, downtime.startMs), untilMs]
+    this.#add(clippedAt([period], this.#clock.nowMs()))
     return downtime
   }
 
@@ -94,37 +98,47 @@ export class Uptime {
 
   /** The gap before each period, and an open-ended one if this process has seen no work yet. */
   downtimes(): Downtime[] {
-    const starts = [...this.#periods.map(([startMs]) => startMs), ...(this.#lastWork === null ? [Infinity] : [])]
-    return starts.map((endMs, i) => ({ startMs: this.#periods[i - 1]?.[1] ?? -Infinity, endMs }))
+    const downtimes: Downtime[] = []
+    let previousEndMs = -Infinity
+    for (const [startMs, endMs] of this.#periods) {
+      downtimes.push({ startMs: previousEndMs, endMs: startMs })
+      previousEndMs = endMs
+    }
+    if (this.#lastWork === null) downtimes.push({ startMs: previousEndMs, endMs: Infinity })
+    return downtimes
   }
 
   /** The total downtime within a range. */
   downMs(fromMs: number, toMs: number): number {
-    return this.downtimes().reduce(
-      (sum, { startMs, endMs }) => sum + Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs)),
-      0,
-    )
+    const overlapMs = ({ startMs, endMs }: Downtime): number =>
+      Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs))
+    return this.downtimes().reduce((sum, downtime) => sum + overlapMs(downtime), 0)
   }
 
   /** Adds the parts of these periods that lie in the future to `repeated`. */
   #noteRepeated(periods: readonly Period[]): void {
     const nowMs = this.#clock.nowMs()
-    const ahead = periods.filter(([, endMs]) => endMs > nowMs + pauseMsMax)
-    if (ahead.length === 0) return
+    const futurePeriods = periods.filter(([, endMs]) => endMs > nowMs + pauseMsMax)
+    if (futurePeriods.length === 0) return
 
+    const futureParts = futurePeriods
+      .map(([startMs, endMs]): Period => [Math.max(startMs, nowMs), endMs])
+      .filter(([startMs]) => startMs < nowMs + aheadMsMax)
     // The present is always added, so that a warm-up follows: until the next scrape, the samples that queries see are
     // older than the state of the alerts
-    const times = ahead.map(([startMs, endMs]): Period => [Math.max(startMs, nowMs), endMs])
-    this.repeated = union(this.repeated, [
-      [nowMs, nowMs],
-      ...times.filter(([startMs]) => startMs < nowMs + aheadMsMax),
-    ]).slice(-periodsMax)
+    const present: Period = [nowMs, nowMs]
+    this.repeated = union(this.repeated, [present, ...futureParts]).slice(-periodsMax)
   }
 
-  #add(more: readonly Period[]): void {
-    const periods = (this.#periods = union(this.#periods, more))
+  #add(added: readonly Period[]): void {
+    const periods = union(this.#periods, added)
     // Forgets the oldest downtimes by joining the periods around them
-    while (periods.length > periodsMax) periods.splice(0, 2, [periods[0]![0], periods[1]![1]])
+    while (periods.length > periodsMax) {
+      const [firstStartMs] = periods.shift()!
+      const [, secondEndMs] = periods.shift()!
+      periods.unshift([firstStartMs, secondEndMs])
+    }
+    this.#periods = periods
   }
 }
 
@@ -132,12 +146,13 @@ function clippedAt(periods: readonly Period[], timeMs: number): Period[] {
   return periods.filter(([startMs]) => startMs <= timeMs).map(([startMs, endMs]) => [startMs, Math.min(endMs, timeMs)])
 }
 
-function union(some: readonly Period[], others: readonly Period[]): Period[] {
-  const joined: [number, number][] = []
-  for (const [startMs, endMs] of [...some, ...others].sort(([a], [b]) => a - b)) {
+function union(periods: readonly Period[], others: readonly Period[]): Period[] {
+  const byStart = [...periods, ...others].sort(([aStartMs], [bStartMs]) => aStartMs - bStartMs)
+  const joined: { startMs: number; endMs: number }[] = []
+  for (const [startMs, endMs] of byStart) {
     const last = joined.at(-1)
-    if (last !== undefined && startMs <= last[1]) last[1] = Math.max(last[1], endMs)
-    else joined.push([startMs, endMs])
+    if (last !== undefined && startMs <= last.endMs) last.endMs = Math.max(last.endMs, endMs)
+    else joined.push({ startMs, endMs })
   }
-  return joined
+  return joined.map(({ startMs, endMs }) => [startMs, endMs])
 }

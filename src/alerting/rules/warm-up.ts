@@ -17,7 +17,7 @@ export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly nu
 
 /** The longest scrape interval that a warm-up waits for. */
 const intervalMsMax = 60_000
-/** The default timeout of a scrape. */
+/** The margin after the two scrape intervals. It is the default timeout of a scrape. */
 export const warmUpMarginMs = 10_000
 /**
  * The last part of the margin, in which recording groups catch up; they poll every 5 s. The first part lets the second
@@ -34,9 +34,10 @@ export function warmUpAt(
   uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>,
   intervals: () => ScrapeIntervals,
 ): WarmUp | null {
-  let found: WarmUp | null = null
+  let latest: WarmUp | null = null
   // Times that are repeated because the clock was set back count as downtimes
-  for (const downtime of [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))]) {
+  const repeated = uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))
+  for (const downtime of [...uptime.downtimes(), ...repeated]) {
     const { startMs, endMs } = downtime
     // The time before the very first start (−Infinity) is followed by no warm-up
     if (startMs === -Infinity || timeMs <= startMs || timeMs >= endMs + warmUpMsMax) continue
@@ -44,15 +45,16 @@ export function warmUpAt(
     // The scrape intervals of senders are unknown, so they get the longest warm-up
     const expectsSenders = uptime.receivedMs > startMs - sendersExpectedMs
     const lengthMs = expectsSenders ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
-    if (endMs + lengthMs > (found?.untilMs ?? timeMs)) found = { downtime, lengthMs, untilMs: endMs + lengthMs }
+    const untilMs = endMs + lengthMs
+    // It must end after the query's time, and after every warm-up found so far
+    if (untilMs > (latest?.untilMs ?? timeMs)) latest = { downtime, lengthMs, untilMs }
   }
-  return found
+  return latest
 }
 
 /** The global interval, clamped to the range of the jobs' intervals. Jobs above `intervalMsMax` do not count. */
 function usualIntervalMs({ globalMs, ofJobsMs }: ScrapeIntervals): number {
-  const fast = ofJobsMs.filter((ms) => ms <= intervalMsMax)
-  return fast.length === 0
-    ? Math.min(globalMs, intervalMsMax)
-    : Math.min(Math.max(globalMs, smallest(fast)), largest(fast))
+  const countedMs = ofJobsMs.filter((ms) => ms <= intervalMsMax)
+  if (countedMs.length === 0) return Math.min(globalMs, intervalMsMax)
+  return Math.min(Math.max(globalMs, smallest(countedMs)), largest(countedMs))
 }

@@ -34,7 +34,7 @@ export class WrittenSeriesSet {
   changes = 0
   #series = new Map<string, WrittenSeries>()
   /** How many series were opened in the hour that began at `startMs`. */
-  #hour = { startMs: -Infinity, opened: 0 }
+  #quotaHour = { startMs: -Infinity, opened: 0 }
   readonly #exemptMax: number
   readonly #openedMax: number
 
@@ -49,7 +49,7 @@ export class WrittenSeriesSet {
 
   /** Takes over all series of another set, which is empty afterwards. */
   adopt(from: WrittenSeriesSet): void {
-    this.#hour = from.#hour
+    this.#quotaHour = from.#quotaHour
     this.unsynced = from.unsynced
     this.#series = from.#series
     from.#series = new Map()
@@ -57,14 +57,17 @@ export class WrittenSeriesSet {
 
   /** Returns all series, and leaves this set empty. */
   takeAll(): WrittenSeries[] {
-    const all = [...this.#series.values()]
+    const series = [...this.#series.values()]
     this.#series = new Map()
-    return all
+    return series
   }
 
   /** The hashes of the series, by which the rule's stored record (records.ts) identifies them. */
   hashes(): number[] {
-    return Array.from(this.#series.values(), (series) => (series.hash ??= hashOf(series.labels)))
+    return Array.from(this.#series.values(), (series) => {
+      series.hash ??= hashOf(series.labels)
+      return series.hash
+    })
   }
 
   /**
@@ -75,14 +78,17 @@ export class WrittenSeriesSet {
    */
   async write(samples: RuleSamples, timeMs: number, appender: Appender, lateMs = 0): Promise<WriteOutcome> {
     const count = samples.labels.length
+    // What `#series` becomes
     const next = new Map<string, WrittenSeries>()
-    const opened: string[] = []
+    const openedKeys: string[] = []
     const handles = new Uint32Array(count)
     const values = new Float64Array(count)
     const histograms: HistogramSample[] = []
-    let length = 0
+    let floatCount = 0
     let refused = ''
-    if (Math.abs(timeMs - this.#hour.startMs) >= hourMs) this.#hour = { startMs: timeMs, opened: 0 }
+    if (Math.abs(timeMs - this.#quotaHour.startMs) >= hourMs) this.#quotaHour = { startMs: timeMs, opened: 0 }
+
+    // Find or open the series of each sample, and separate floats from histograms
     for (let i = 0; i < count; i++) {
       const histogram = samples.histograms?.[i] ?? null
       const problem = histogram === null ? null : checkHistogram(histogram)
@@ -90,6 +96,7 @@ export class WrittenSeriesSet {
         refused ||= problem
         continue
       }
+
       const labels = samples.labels[i]!
       const key = labelsKey(labels)
       let series = this.#series.get(key)
@@ -100,83 +107,101 @@ export class WrittenSeriesSet {
         series = undefined
       }
       if (series === undefined) {
-        if (this.#hour.opened >= this.#openedMax) {
-          refused ||= `new series are not written, because the rule has made ${this.#hour.opened} within an hour`
+        if (this.#quotaHour.opened >= this.#openedMax) {
+          refused ||= `new series are not written, because the rule has made ${this.#quotaHour.opened} within an hour`
           continue
         }
-        // The second argument exempts the series from the series limits
-        series = { labels, handle: appender.open(labels, this.#hour.opened++ < this.#exemptMax) }
-        opened.push(key)
+        const isExemptFromLimits = this.#quotaHour.opened < this.#exemptMax
+        this.#quotaHour.opened++
+        series = { labels, handle: appender.open(labels, isExemptFromLimits) }
+        openedKeys.push(key)
       }
+
       next.set(key, series)
       if (histogram !== null) histograms.push({ handle: series.handle, timeMs, histogram })
       else {
-        handles[length] = series.handle
-        values[length++] = samples.values[i]!
+        handles[floatCount] = series.handle
+        values[floatCount++] = samples.values[i]!
       }
     }
-    const gone = new Map<string, WrittenSeries>()
-    for (const [key, series] of this.#series) if (!next.has(key)) gone.set(key, series)
-    if (next.size + gone.size === 0) return { refused }
+
+    // The series of the previous write that have no sample now get staleness markers
+    const endedSeries = new Map<string, WrittenSeries>()
+    for (const [key, series] of this.#series) if (!next.has(key)) endedSeries.set(key, series)
+    if (next.size === 0 && endedSeries.size === 0) return { refused }
     this.#series = next
-    this.changes += opened.length + gone.size
+    this.changes += openedKeys.length + endedSeries.size
+
     const markers = {
-      labels: Array.from(gone.values(), ({ labels }) => labels),
-      values: new Float64Array(gone.size).fill(staleNaN),
+      labels: Array.from(endedSeries.values(), ({ labels }) => labels),
+      values: new Float64Array(endedSeries.size).fill(staleNaN),
     }
     const unsynced = [
       { ...samples, timeMs },
       { ...markers, histograms: null, timeMs },
     ]
     this.unsynced.add(unsynced)
+
     // Other rules must not see a new series before the marker of the one that it replaces.
     // So both appends share a transaction, which queries see whole or not at all.
     const transaction = new Transaction()
     // `times: null` gives all samples the time `timeMs`
     const floats = {
-      length,
-      handles: handles.subarray(0, length),
-      values: values.subarray(0, length),
+      length: floatCount,
+      handles: handles.subarray(0, floatCount),
+      values: values.subarray(0, floatCount),
       times: null,
       timeMs,
       lateMs,
     }
-    const [appended, ended] = await Promise.allSettled([
+    const [appended, markersWritten] = await Promise.allSettled([
       next.size === 0
         ? null
         : appender.append({ ...floats, transaction, ...(histograms.length > 0 && { histograms }) }),
-      writeStale([...gone.values()], timeMs, appender, lateMs, transaction),
+      writeStale([...endedSeries.values()], timeMs, appender, lateMs, transaction),
     ])
     transaction.leave()
     this.unsynced.delete(unsynced)
-    // If the markers were not written, keep their series, so that the next write ends them
-    for (const [key, series] of ended.status === 'rejected' ? gone : []) {
-      if (this.#series.has(key)) appender.release(series.handle)
-      else this.#series.set(key, series)
-    }
+
+    if (markersWritten.status === 'rejected') this.#keepUnended(endedSeries, appender)
     if (appended.status === 'rejected') {
       this.wasRefused = true
-      // If a later write has begun, the new series belong to that one
-      for (const key of this.#series === next ? opened : []) {
-        appender.release(next.get(key)!.handle)
-        next.delete(key)
-      }
+      // The new series are closed again, unless a later write has begun and uses them
+      const isLatestWrite = this.#series === next
+      if (isLatestWrite) this.#close(openedKeys, appender)
       throw appended.reason
     }
-    if (ended.status === 'rejected') throw ended.reason
-    if (appended.value !== null) refused ||= refusal(appended.value, length + histograms.length)
+    if (markersWritten.status === 'rejected') throw markersWritten.reason
+
+    if (appended.value !== null) refused ||= refusalReason(appended.value, floatCount + histograms.length)
     this.wasRefused = refused !== ''
     return { refused }
   }
+
+  /** Keeps the series whose markers were not written, so that the next write ends them. */
+  #keepUnended(unended: ReadonlyMap<string, WrittenSeries>, appender: Appender): void {
+    for (const [key, series] of unended) {
+      const wasReopened = this.#series.has(key)
+      if (wasReopened) appender.release(series.handle)
+      else this.#series.set(key, series)
+    }
+  }
+
+  #close(keys: readonly string[], appender: Appender): void {
+    for (const key of keys) {
+      appender.release(this.#series.get(key)!.handle)
+      this.#series.delete(key)
+    }
+  }
 }
 
-/** Why the storage has not taken all `wanted` samples; '' if it has, or if its answer is still pending. */
-function refusal(result: AppendResult, wanted: number): string {
-  if (result.pending || result.appended >= wanted) return ''
-  // The text of the cause may quote series of other tenants
-  if (result.overLimit > 0) return `a series limit has refused ${result.overLimit} of ${wanted} series`
+/** Why the storage has not taken all samples; '' if it has, or if its answer is still pending. */
+function refusalReason(result: AppendResult, sampleCount: number): string {
+  if (result.pending || result.appended >= sampleCount) return ''
+  // The storage's own text for an exceeded limit is not shown, because it may quote series of other tenants
+  if (result.overLimit > 0) return `a series limit has refused ${result.overLimit} of ${sampleCount} series`
   return result.firstError === ''
-    ? `${wanted - result.appended} of ${wanted} samples were not appended`
+    ? `${sampleCount - result.appended} of ${sampleCount} samples were not appended`
     : result.firstError
 }
 

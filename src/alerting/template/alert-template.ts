@@ -13,12 +13,12 @@ import { MapValue, PrintedValue, StructValue, type ListValue } from './value.ts'
  * Prepended to each alert template. As in Prometheus, it is part of the text, so it counts in the columns of error
  * messages.
  */
-const definitions =
+const variableDeclarations =
   '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}'
 
 /** Parses a label or an annotation of the alert `alertName`. Texts without actions need no template: see isPlain. */
 export function parseAlertTemplate(alertName: string, text: string): ParsedTemplate<TemplateEnv> {
-  return parseTemplate(`__alert_${alertName}`, definitions + text, prometheusFunctions)
+  return parseTemplate(`__alert_${alertName}`, variableDeclarations + text, prometheusFunctions)
 }
 
 /** Whether a text expands to itself. */

@@ -46,7 +46,7 @@ export type Operand =
   | NumberConstant
   | Readonly<{ kind: 'string'; from: number; quoted: string; value: string }>
 
-/** An untyped constant, whose type depends on its use. A missing member: the constant cannot have this type. */
+/** An untyped constant, whose type depends on its use. It lacks `int` or `float` if it cannot have that type. */
 export type NumberConstant = Readonly<{
   kind: 'number'
   from: number
@@ -69,19 +69,22 @@ export function printNode(node: Node): string {
       return `{{${printNode(node.pipe)}}}`
     case 'if':
     case 'with':
-    case 'range':
-      return `{{${node.kind} ${printNode(node.pipe)}}}${printNode(node.list)}${node.otherwise === null ? '' : `{{else}}${printNode(node.otherwise)}`}{{end}}`
-    case 'template':
-      return `{{template ${quote(node.name)}${node.pipe === null ? '' : ` ${printNode(node.pipe)}`}}}`
+    case 'range': {
+      const elsePart = node.otherwise === null ? '' : `{{else}}${printNode(node.otherwise)}`
+      return `{{${node.kind} ${printNode(node.pipe)}}}${printNode(node.list)}${elsePart}{{end}}`
+    }
+    case 'template': {
+      const argument = node.pipe === null ? '' : ` ${printNode(node.pipe)}`
+      return `{{template ${quote(node.name)}${argument}}}`
+    }
     case 'break':
     case 'continue':
       return `{{${node.kind}}}`
     case 'pipe': {
-      const declared =
-        node.declared.length === 0
-          ? ''
-          : `${node.declared.map(printNode).join(', ')} ${node.isAssignment ? '=' : ':='} `
-      return declared + node.commands.map(printNode).join(' | ')
+      const commands = node.commands.map(printNode).join(' | ')
+      if (node.declared.length === 0) return commands
+      const operator = node.isAssignment ? '=' : ':='
+      return `${node.declared.map(printNode).join(', ')} ${operator} ${commands}`
     }
     case 'command':
       return node.args.map(printParenthesised).join(' ')
@@ -119,7 +122,11 @@ export function locate(source: TemplateSource, from: number): string {
 
 export function lineOf(text: string, offset: number): number {
   let line = 1
-  for (let at = text.indexOf('\n'); at !== -1 && at < offset; at = text.indexOf('\n', at + 1)) line++
+  let newline = text.indexOf('\n')
+  while (newline !== -1 && newline < offset) {
+    line++
+    newline = text.indexOf('\n', newline + 1)
+  }
   return line
 }
 

@@ -5,7 +5,8 @@
 import { escapeHtml, escapeQuery } from '../../core/base/escapes.ts'
 import { compareText, quote } from '../../core/model/labels.ts'
 import { escapeJs, textOfArguments } from './escape-text.ts'
-import { printValue, sprint, sprintf, sprintln } from './print.ts'
+import { printValue, sprint, sprintln } from './print.ts'
+import { sprintf } from './sprintf.ts'
 import type { TemplateFunction } from './value.ts'
 import {
   FunctionError,
@@ -28,8 +29,8 @@ import {
  * Two Go types of parameters that accept every value. They differ in that a literal `nil` arrives as undefined for the
  * first, and as null for the second.
  */
-const any = 'reflect.Value'
-const empty = 'interface {}'
+const anyValue = 'reflect.Value'
+const anyInterface = 'interface {}'
 
 type Call = (args: readonly unknown[]) => unknown
 
@@ -40,26 +41,29 @@ const variadic = (params: readonly string[], call: Call): TemplateFunction<unkno
   call,
 })
 
+/** The body of a function that execute.ts evaluates itself. */
+const evaluatedElsewhere: Call = () => undefined
+
 export const builtins: ReadonlyMap<string, TemplateFunction<unknown>> = new Map([
-  ['and', variadic([any, any], () => undefined)],
-  ['or', variadic([any, any], () => undefined)],
-  ['call', variadic([any, any], () => undefined)],
-  ['not', fixed([any], ([value]) => !isTrue(value))],
-  ['len', fixed([any], ([value]) => length(value))],
-  ['index', variadic([any, any], ([item, ...indexes]) => indexes.reduce(index, requireItem(item, 'index')))],
-  ['slice', variadic([any, any], ([item, ...indexes]) => slice(item, indexes))],
-  ['html', variadic([empty], (args) => escapeHtml(textOfArguments(args)))],
-  ['js', variadic([empty], (args) => escapeJs(textOfArguments(args)))],
-  ['urlquery', variadic([empty], (args) => escapeQuery(textOfArguments(args)))],
-  ['print', variadic([empty], sprint)],
-  ['println', variadic([empty], sprintln)],
-  ['printf', variadic(['string', empty], ([format, ...args]) => sprintf(format as string, args))],
-  ['eq', variadic([any, any], ([first, ...others]) => equalsAny(first, others))],
-  ['ne', fixed([any, any], ([a, b]) => !equalsAny(a, [b]))],
-  ['lt', fixed([any, any], ([a, b]) => less(a, b))],
-  ['le', fixed([any, any], ([a, b]) => less(a, b) || equalsAny(a, [b]))],
-  ['gt', fixed([any, any], ([a, b]) => !(less(a, b) || equalsAny(a, [b])))],
-  ['ge', fixed([any, any], ([a, b]) => !less(a, b))],
+  ['and', variadic([anyValue, anyValue], evaluatedElsewhere)],
+  ['or', variadic([anyValue, anyValue], evaluatedElsewhere)],
+  ['call', variadic([anyValue, anyValue], evaluatedElsewhere)],
+  ['not', fixed([anyValue], ([value]) => !isTrue(value))],
+  ['len', fixed([anyValue], ([value]) => length(value))],
+  ['index', variadic([anyValue, anyValue], ([item, ...indexes]) => indexes.reduce(index, requireItem(item, 'index')))],
+  ['slice', variadic([anyValue, anyValue], ([item, ...indexes]) => slice(item, indexes))],
+  ['html', variadic([anyInterface], (args) => escapeHtml(textOfArguments(args)))],
+  ['js', variadic([anyInterface], (args) => escapeJs(textOfArguments(args)))],
+  ['urlquery', variadic([anyInterface], (args) => escapeQuery(textOfArguments(args)))],
+  ['print', variadic([anyInterface], sprint)],
+  ['println', variadic([anyInterface], sprintln)],
+  ['printf', variadic(['string', anyInterface], ([format, ...args]) => sprintf(format as string, args))],
+  ['eq', variadic([anyValue, anyValue], ([first, ...others]) => equalsAny(first, others))],
+  ['ne', fixed([anyValue, anyValue], ([a, b]) => !equalsAny(a, [b]))],
+  ['lt', fixed([anyValue, anyValue], ([a, b]) => less(a, b))],
+  ['le', fixed([anyValue, anyValue], ([a, b]) => less(a, b) || equalsAny(a, [b]))],
+  ['gt', fixed([anyValue, anyValue], ([a, b]) => !(less(a, b) || equalsAny(a, [b])))],
+  ['ge', fixed([anyValue, anyValue], ([a, b]) => !less(a, b))],
 ])
 
 function requireItem(item: unknown, verb: string): unknown {
@@ -70,37 +74,37 @@ function requireItem(item: unknown, verb: string): unknown {
 function length(value: unknown): bigint {
   if (value === undefined) throw new FunctionError('reflect: call of reflect.Value.Type on zero Value')
   if (value === null) throw new FunctionError('len of nil pointer')
-  const found = lengthOf(value)
-  if (found === null) throw new FunctionError(`len of type ${typeName(value)}`)
-  return BigInt(found)
+  const size = lengthOf(value)
+  if (size === null) throw new FunctionError(`len of type ${typeName(value)}`)
+  return BigInt(size)
 }
 
 /** Converts an index to a number from 0 to `max`. */
-function position(at: unknown, max: number): number {
-  if (at === null || at === undefined) throw new FunctionError('cannot index slice/array with nil')
-  const whole = integerOf(at)
-  if (whole === null) throw new FunctionError(`cannot index slice/array with type ${typeName(at)}`)
-  if (whole < 0n || whole > BigInt(max)) throw new FunctionError(`index out of range: ${whole}`)
-  return Number(whole)
+function toIndex(key: unknown, max: number): number {
+  if (key === null || key === undefined) throw new FunctionError('cannot index slice/array with nil')
+  const integer = integerOf(key)
+  if (integer === null) throw new FunctionError(`cannot index slice/array with type ${typeName(key)}`)
+  if (integer < 0n || integer > BigInt(max)) throw new FunctionError(`index out of range: ${integer}`)
+  return Number(integer)
 }
 
-function index(item: unknown, at: unknown): unknown {
+function index(item: unknown, key: unknown): unknown {
   if (item === null || item === undefined) throw new FunctionError('index of nil pointer')
   if (item instanceof MapValue) {
-    if (at === null || at === undefined) throw new FunctionError('value is nil; should be of type string')
-    if (at instanceof NamedInteger) return index(item, at.text)
-    if (typeof at !== 'string') throw new FunctionError(`value has type ${typeName(at)}; should be string`)
-    return item.entries.has(at) ? item.entries.get(at) : item.missing
+    if (key === null || key === undefined) throw new FunctionError('value is nil; should be of type string')
+    if (key instanceof NamedInteger) return index(item, key.text)
+    if (typeof key !== 'string') throw new FunctionError(`value has type ${typeName(key)}; should be string`)
+    return item.entries.has(key) ? item.entries.get(key) : item.missing
   }
   if (item instanceof ListValue) {
-    const i = position(at, item.items.length)
+    const i = toIndex(key, item.items.length)
     if (i === item.items.length) throw new FunctionError('reflect: slice index out of range')
     return item.items[i]
   }
   const text = stringOf(item)
   if (text === null) throw new FunctionError(`can't index item of type ${typeName(item)}`)
   const bytes = new TextEncoder().encode(text)
-  const i = position(at, bytes.length)
+  const i = toIndex(key, bytes.length)
   if (i === bytes.length) throw new FunctionError('reflect: string index out of range')
   return BigInt(bytes[i]!)
 }
@@ -112,11 +116,14 @@ function slice(item: unknown, indexes: readonly unknown[]): unknown {
   if (text !== null && indexes.length === 3) throw new FunctionError('cannot 3-index slice a string')
   if (text === null && !(item instanceof ListValue))
     throw new FunctionError(`can't slice item of type ${typeName(item)}`)
+
+  // A string is sliced by bytes. `cap` is the optional third index, which Go uses for the capacity.
   const bytes = text === null ? null : new TextEncoder().encode(text)
   const size = bytes === null ? (item as ListValue).items.length : bytes.length
-  const [from = 0, to = size, cap = size] = indexes.map((at) => position(at, size))
+  const [from = 0, to = size, cap = size] = indexes.map((key) => toIndex(key, size))
   if (from > to) throw new FunctionError(`invalid slice index: ${from} > ${to}`)
   if (to > cap) throw new FunctionError(`invalid slice index: ${to} > ${cap}`)
+
   if (bytes === null) {
     const list = item as ListValue
     return new ListValue(list.items.slice(from, to), list.goType, list.methods)
@@ -125,6 +132,7 @@ function slice(item: unknown, indexes: readonly unknown[]): unknown {
   return item instanceof SafeText ? new SafeText(item.kind, part) : part
 }
 
+/** Null for all other values, such as maps, lists, structs and nil. */
 type BasicKind = 'bool' | 'int' | 'float' | 'string' | null
 
 function basicKind(value: unknown): BasicKind {
@@ -141,39 +149,34 @@ const isNameAndText = (a: unknown, b: unknown): boolean =>
 function equalsAny(first: unknown, others: readonly unknown[]): boolean {
   if (others.length === 0) throw new FunctionError('missing argument for comparison')
   const a = withoutInterface(first)
-  const kind = basicKind(a)
-  for (const other of others) {
-    const b = withoutInterface(other)
-    if (basicKind(b) !== kind) {
-      if (isNameAndText(a, b)) {
-        if (stringOf(a) === stringOf(b)) return true
-        continue
-      }
-      if (a !== undefined && b !== undefined)
-        throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
-      continue
-    }
-    if (
-      kind === 'string'
-        ? stringOf(a) === stringOf(b)
-        : kind === 'int'
-          ? integerOf(a) === integerOf(b)
-          : kind !== null && a === b
-    )
-      return true
-    if (kind === null && sameOther(a, b)) return true
-  }
+  for (const other of others) if (areEqual(a, withoutInterface(other))) return true
   return false
 }
 
+function areEqual(a: unknown, b: unknown): boolean {
+  const kind = basicKind(a)
+  if (basicKind(b) !== kind) {
+    if (isNameAndText(a, b)) return stringOf(a) === stringOf(b)
+    if (a === undefined || b === undefined) return false
+    throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
+  }
+
+  if (kind === null) return areCompositesEqual(a, b)
+  if (kind === 'string') return stringOf(a) === stringOf(b)
+  if (kind === 'int') return integerOf(a) === integerOf(b)
+  return a === b
+}
+
 /** Compares values that are neither strings, numbers nor booleans. */
-function sameOther(a: unknown, b: unknown): boolean {
+function areCompositesEqual(a: unknown, b: unknown): boolean {
   if (a === undefined || b === undefined || a === null || b === null) return a === b
   if (a.constructor !== b.constructor)
     throw new FunctionError(`non-comparable types ${printValue(a)}: ${typeName(a)}, ${typeName(b)}: ${printValue(b)}`)
   if (a instanceof TimeValue && b instanceof TimeValue && !a.pointer && !b.pointer) return a.nanos === b.nanos
-  if (a instanceof LocationValue && b instanceof LocationValue)
-    return a.text === b.text && a.zone(0).seconds === b.zone(0).seconds
+  if (a instanceof LocationValue && b instanceof LocationValue) {
+    const epochMs = 0
+    return a.text === b.text && a.zone(epochMs).seconds === b.zone(epochMs).seconds
+  }
   if (b instanceof StructValue && b.pointer) return a === b
   if (b instanceof MapValue || b instanceof ListValue || b instanceof StructValue) {
     throw new FunctionError(`non-comparable type ${printValue(b)}: ${typeName(b)}`)
@@ -185,9 +188,10 @@ function less(first: unknown, second: unknown): boolean {
   const a = withoutInterface(first)
   const b = withoutInterface(second)
   const kind = basicKind(a)
-  const other = basicKind(b)
-  if (kind === null || other === null) throw new FunctionError('invalid type for comparison')
-  if (kind !== other) throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
+  const otherKind = basicKind(b)
+  if (kind === null || otherKind === null) throw new FunctionError('invalid type for comparison')
+  if (kind !== otherKind)
+    throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
   switch (kind) {
     case 'bool':
       throw new FunctionError('invalid type for comparison')
@@ -201,9 +205,9 @@ function less(first: unknown, second: unknown): boolean {
 }
 
 /** Throws the error of the builtin `call`. It always fails, because the data of templates never includes functions. */
-export function callOf(name: string, fn: unknown): never {
+export function failCall(name: string, fn: unknown): never {
   if (fn === null || fn === undefined) throw new FunctionError('call of nil')
-  throw new FunctionError(
-    `non-function ${name.startsWith('"') ? name : quote(name).slice(1, -1)} of type ${typeName(fn)}`,
-  )
+  // A string literal is shown as written. Any other name is escaped, but not put in quotes.
+  const shownName = name.startsWith('"') ? name : quote(name).slice(1, -1)
+  throw new FunctionError(`non-function ${shownName} of type ${typeName(fn)}`)
 }

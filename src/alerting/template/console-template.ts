@@ -11,7 +11,7 @@ import type { Methods } from './value.ts'
 import { ListValue, MapValue, StructValue } from './value.ts'
 
 /** Prepended to each page, to declare the variables that consoles have. */
-const definitions =
+const variableDeclarations =
   '{{$rawParams := .RawParams }}{{$params := .Params}}{{$path := .Path}}{{$externalLabels := .ExternalLabels}}'
 
 /** A library file, whose definitions can be called by name. */
@@ -27,7 +27,7 @@ export function parseConsole(
   text: string,
   libraries: readonly ConsoleLibrary[],
 ): ParsedTemplate<TemplateEnv> {
-  return parseHtml(name, definitions + text, libraries)
+  return parseHtml(name, variableDeclarations + text, libraries)
 }
 
 /** Like parseConsole, without the variables of a console. */
@@ -55,23 +55,22 @@ export function parseHtml(
 }
 
 /** Go's url.Values. */
-const valuesMethods: Methods<MapValue> = {
-  Get: {
-    params: ['string'],
-    call: (values, [name]) => (values.entries.get(name as string) as ListValue | undefined)?.items[0] ?? '',
-  },
+const urlValuesMethods: Methods<MapValue> = {
+  Get: { params: ['string'], call: (values, [name]) => valuesNamed(values, name as string)[0] ?? '' },
   Has: { params: ['string'], call: (values, [name]) => values.entries.has(name as string) },
-  Encode: {
-    params: [],
-    call: (values) =>
-      sortedKeys(values)
-        .flatMap((name) =>
-          (values.entries.get(name) as ListValue).items.map(
-            (value) => `${escapeQuery(name)}=${escapeQuery(value as string)}`,
-          ),
-        )
-        .join('&'),
-  },
+  Encode: { params: [], call: encodeQuery },
+}
+
+function valuesNamed(values: MapValue, name: string): readonly string[] {
+  const list = values.entries.get(name) as ListValue | undefined
+  return (list?.items ?? []) as readonly string[]
+}
+
+function encodeQuery(values: MapValue): string {
+  const pairs = sortedKeys(values).flatMap((name) =>
+    valuesNamed(values, name).map((value) => `${escapeQuery(name)}=${escapeQuery(value)}`),
+  )
+  return pairs.join('&')
 }
 
 /**
@@ -83,12 +82,13 @@ export function consoleData(
   path: string,
   externalLabels: MapValue,
 ): StructValue {
-  const first = new Map(Array.from(rawParams, ([name, values]) => [name, values[0] ?? '']))
-  const all = new Map(Array.from(rawParams, ([name, values]) => [name, new ListValue(values, '[]string')]))
+  const firstValues = new Map(Array.from(rawParams, ([name, values]) => [name, values[0] ?? '']))
+  const allValues = new Map(Array.from(rawParams, ([name, values]) => [name, new ListValue(values, '[]string')]))
+  const valueOfMissingKey = new ListValue([], '[]string')
   return new StructValue(
     new Map<string, unknown>([
-      ['RawParams', new MapValue(all, 'url.Values', new ListValue([], '[]string'), valuesMethods)],
-      ['Params', new MapValue(first)],
+      ['RawParams', new MapValue(allValues, 'url.Values', valueOfMissingKey, urlValuesMethods)],
+      ['Params', new MapValue(firstValues)],
       ['Path', path],
       ['ExternalLabels', externalLabels],
     ]),

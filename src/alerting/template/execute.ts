@@ -21,7 +21,7 @@ import type {
   Variable,
 } from './ast.ts'
 import { locate, printNode } from './ast.ts'
-import { builtins, callOf } from './builtins.ts'
+import { builtins, failCall } from './builtins.ts'
 import { printValue, sortedKeys } from './print.ts'
 import { durationMethods, timeMethods } from './time.ts'
 import type { FunctionContext, FunctionTable, GoType, Method, TemplateFunction } from './value.ts'
@@ -78,16 +78,18 @@ export type ExecutionLimits = Readonly<{
   resultMax?: number
 }>
 
-/** Remaining steps, for all executions of one expansion. `late` tells whether the time is over. */
-export type Budget = { steps: number; readonly late: () => boolean }
+/** The remaining steps and time, for all executions of one expansion. */
+export type Budget = { steps: number; readonly isOutOfTime: () => boolean }
+/** A power of two. */
+const stepsPerClockRead = 1_024
 
 /** For html/template: the functions that escape the output of each action. Empty for text templates. */
 export type Filters = ReadonlyMap<Statement, readonly ((value: unknown) => unknown)[]>
 
 /** Means that the command gets no value from the pipeline. */
-const missing = Symbol('missing')
-/** The operands of a call without arguments. Other lists of operands begin with the function itself. */
-const onlyItself: readonly Operand[] = []
+const noFinal = Symbol('missing')
+/** The operands of a call without arguments. All other lists of operands begin with the function itself. */
+const noOperands: readonly Operand[] = []
 
 /** How a statement has ended: normally (`end`), or by `break` or `continue`. */
 type Ending = 'end' | 'break' | 'continue'
@@ -106,12 +108,12 @@ export class Execution<E> {
   #body: TemplateBody
   /** The node that is being executed, which error messages name. */
   #node: Node | null = null
-  /** The stack of variables: their names here, and their values at the same indexes of `#values`. */
-  #names: string[] = []
-  #values: unknown[] = []
+  /** The stack of variables: their names here, and their values at the same indexes of `#variableValues`. */
+  #variableNames: string[] = []
+  #variableValues: unknown[] = []
   #depth = 0
   /** Joined at the end, because a string that grew piece by piece takes several times the memory of its text. */
-  #out = { parts: [] as string[], length: 0 }
+  #output = { parts: [] as string[], length: 0 }
 
   constructor(
     bodies: ReadonlyMap<string, TemplateBody>,
@@ -147,7 +149,7 @@ export class Execution<E> {
     } catch (thrown) {
       if (!(thrown instanceof EnoughOutput)) throw thrown
     }
-    return this.#out.parts.join('')
+    return this.#output.parts.join('')
   }
 
   /** Runs a body for a template function, such as `tmpl`. Its errors become errors of that function. */
@@ -157,37 +159,43 @@ export class Execution<E> {
     const saved = {
       body: this.#body,
       node: this.#node,
-      names: this.#names,
-      values: this.#values,
+      names: this.#variableNames,
+      values: this.#variableValues,
       depth: this.#depth,
-      out: this.#out,
+      out: this.#output,
     }
     this.#body = body
-    this.#out = { parts: [], length: 0 }
+    this.#output = { parts: [], length: 0 }
     try {
       this.#enter(body, data)
-      return this.#out.parts.join('')
+      return this.#output.parts.join('')
     } catch (thrown) {
       if (thrown instanceof ExecutionError) throw new FunctionError(thrown.message)
       throw thrown
     } finally {
       this.#body = saved.body
       this.#node = saved.node
-      this.#names = saved.names
-      this.#values = saved.values
+      this.#variableNames = saved.names
+      this.#variableValues = saved.values
       this.#depth = saved.depth
-      this.#out = saved.out
+      this.#output = saved.out
     }
   }
 
   /** Starts a body, which has no variables except `$`. */
   #enter(body: TemplateBody, data: unknown): void {
     this.#body = body
-    this.#names = ['$']
-    this.#values = [data]
-    if (++this.#depth > this.#limits.depthMax) this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
+    this.#variableNames = ['$']
+    this.#variableValues = [data]
+    this.#descend()
     this.#walkList(data, body.root)
     this.#depth--
+  }
+
+  /** Counts one level of nesting. The caller decrements `#depth` when it leaves that level. */
+  #descend(): void {
+    this.#depth++
+    if (this.#depth > this.#limits.depthMax) this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
   }
 
   #failOnName(message: string): never {
@@ -197,31 +205,32 @@ export class Execution<E> {
 
   #fail(message: string): never {
     if (this.#node === null) throw new ExecutionError(`template: ${this.#body.name}: ${message}`)
-    throw new ExecutionError(
-      `template: ${locate(this.#body.source, this.#node.from)}: executing ${quote(this.#body.name)} at <${printNode(this.#node)}>: ${message}`,
-    )
+    const position = locate(this.#body.source, this.#node.from)
+    const activity = `executing ${quote(this.#body.name)} at <${printNode(this.#node)}>`
+    throw new ExecutionError(`template: ${position}: ${activity}: ${message}`)
   }
 
-  /** Counts one step against the budget. The clock is read only every 1,024 steps. */
-  #step(): void {
-    if (--this.#budget.steps < 0) this.#fail('exceeded the number of steps an expansion may take')
-    if ((this.#budget.steps & 1023) === 0 && this.#budget.late()) this.#fail('expansion took too long')
+  #countStep(): void {
+    this.#budget.steps--
+    if (this.#budget.steps < 0) this.#fail('exceeded the number of steps an expansion may take')
+    const readsClock = (this.#budget.steps & (stepsPerClockRead - 1)) === 0
+    if (readsClock && this.#budget.isOutOfTime()) this.#fail('expansion took too long')
   }
 
   #write(text: string): void {
-    if (this.#out.length + text.length > this.#limits.outputMax) {
+    if (this.#output.length + text.length > this.#limits.outputMax) {
       this.isTooLong = true
       this.#fail(`output exceeds ${this.#limits.outputMax} characters`)
     }
-    this.#out.parts.push(text)
-    this.#out.length += text.length
-    if (this.#out.length > (this.#limits.outputWanted ?? Infinity)) throw new EnoughOutput()
+    this.#output.parts.push(text)
+    this.#output.length += text.length
+    if (this.#output.length > (this.#limits.outputWanted ?? Infinity)) throw new EnoughOutput()
   }
 
   // Statements
 
   #walkList(dot: unknown, list: List): Ending {
-    if (++this.#depth > this.#limits.depthMax) this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
+    this.#descend()
     this.#node = list
     for (const statement of list.nodes) {
       const ending = this.#walk(dot, statement)
@@ -236,30 +245,30 @@ export class Execution<E> {
 
   #walk(dot: unknown, statement: Statement): Ending {
     this.#node = statement
-    this.#step()
+    this.#countStep()
     switch (statement.kind) {
       case 'text':
         this.#write(statement.text)
         return 'end'
       case 'action': {
-        const value = this.#pipe(dot, statement.pipe)
+        const value = this.#evalPipe(dot, statement.pipe)
         if (statement.pipe.declared.length === 0) this.#print(statement, value)
         return 'end'
       }
       case 'if':
       case 'with': {
-        const mark = this.#names.length
-        const value = this.#pipe(dot, statement.pipe)
+        const outerHeight = this.#variableNames.length
+        const value = this.#evalPipe(dot, statement.pipe)
         let ending: Ending = 'end'
         if (isTrue(value)) ending = this.#walkList(statement.kind === 'with' ? value : dot, statement.list)
         else if (statement.otherwise !== null) ending = this.#walkList(dot, statement.otherwise)
-        this.#forget(mark)
+        this.#popVariables(outerHeight)
         return ending
       }
       case 'range':
-        return this.#range(dot, statement)
+        return this.#walkRange(dot, statement)
       case 'template':
-        this.#call(dot, statement)
+        this.#walkTemplate(dot, statement)
         return 'end'
       case 'break':
       case 'continue':
@@ -274,7 +283,8 @@ export class Execution<E> {
     try {
       if (filters !== undefined) for (const filter of filters) shown = filter(shown)
       this.#node = statement
-      text = shown === undefined ? '<no value>' : printValue(shown instanceof StructValue ? pointedTo(shown) : shown)
+      if (shown instanceof StructValue) shown = pointedTo(shown)
+      text = shown === undefined ? '<no value>' : printValue(shown)
     } catch (thrown) {
       if (thrown instanceof FunctionError) this.#fail(thrown.message)
       throw thrown
@@ -282,8 +292,7 @@ export class Execution<E> {
     this.#write(text)
   }
 
-  /** Prints a value for messages. */
-  #printed(value: unknown): string {
+  #printForMessage(value: unknown): string {
     try {
       return printValue(value)
     } catch (thrown) {
@@ -292,62 +301,71 @@ export class Execution<E> {
     }
   }
 
-  /** Pops the variables that were declared since the stack had the length `mark`. */
-  #forget(mark: number): void {
-    this.#names.length = mark
-    this.#values.length = mark
+  /** Pops the variables that were declared since the stack had this height. */
+  #popVariables(height: number): void {
+    this.#variableNames.length = height
+    this.#variableValues.length = height
   }
 
-  #range(dot: unknown, statement: RangeStatement): Ending {
-    const mark = this.#names.length
-    const { declared, isAssignment } = statement.pipe
-    const value = this.#pipe(dot, statement.pipe)
-    // The pipeline has pushed the loop's variables, so they are the last ones below this height of the stack
-    const inside = this.#names.length
+  #walkRange(dot: unknown, statement: RangeStatement): Ending {
+    const outerHeight = this.#variableNames.length
+    const value = this.#evalPipe(dot, statement.pipe)
+    const loopHeight = this.#variableNames.length
     /** Returns false to end the loop. */
     const iterate = (key: unknown, element: unknown): boolean => {
-      this.#step()
-      if (declared.length > 0) {
-        if (isAssignment) {
-          if (declared.length > 1) {
-            this.#assign(declared[0]!.name, key)
-            this.#assign(declared[1]!.name, element)
-          } else this.#assign(declared[0]!.name, element)
-        } else {
-          this.#values[inside - 1] = element
-          if (declared.length > 1) this.#values[inside - 2] = key
-        }
-      }
+      this.#countStep()
+      this.#setLoopVariables(statement.pipe, loopHeight, key, element)
       const ending = this.#walkList(element, statement.list)
-      this.#forget(inside)
+      this.#popVariables(loopHeight)
       return ending !== 'break'
     }
-    let empty = false
+
+    let isEmpty = false
     const count = integerOf(value)
     if (count !== null) {
-      if (declared.length > 1) this.#fail(`can't use ${printValue(value)} to iterate over more than one variable`)
-      empty = count <= 0n
+      if (statement.pipe.declared.length > 1)
+        this.#fail(`can't use ${printValue(value)} to iterate over more than one variable`)
+      isEmpty = count <= 0n
       for (let i = 0n; i < count; i++) if (!iterate(undefined, i)) break
     } else if (value instanceof ListValue) {
-      empty = value.items.length === 0
+      isEmpty = value.items.length === 0
       let i = 0n
       // Callers mark items as omitted to shorten the output without changing the length of the list
-      for (const item of value.items) if (!(item instanceof OmittedValue) && !iterate(i++, item)) break
+      for (const item of value.items) {
+        if (item instanceof OmittedValue) continue
+        if (!iterate(i, item)) break
+        i++
+      }
     } else if (value instanceof MapValue) {
-      empty = value.entries.size === 0
+      isEmpty = value.entries.size === 0
       for (const key of sortedKeys(value)) if (!iterate(key, value.entries.get(key))) break
-    } else if (value === undefined) empty = true
-    else this.#fail(`range can't iterate over ${this.#printed(value)}`)
-    const ending = empty && statement.otherwise !== null ? this.#walkList(dot, statement.otherwise) : 'end'
-    this.#forget(mark)
+    } else if (value === undefined) isEmpty = true
+    else this.#fail(`range can't iterate over ${this.#printForMessage(value)}`)
+
+    const ending = isEmpty && statement.otherwise !== null ? this.#walkList(dot, statement.otherwise) : 'end'
+    this.#popVariables(outerHeight)
     return ending
   }
 
-  #call(dot: unknown, statement: Statement & { kind: 'template' }): void {
+  /** A loop has no variables, or `$element`, or `$key, $element`. */
+  #setLoopVariables({ declared, isAssignment }: Pipe, loopHeight: number, key: unknown, element: unknown): void {
+    if (declared.length === 0) return
+    const hasKey = declared.length > 1
+    if (isAssignment) {
+      if (hasKey) this.#assign(declared[0]!.name, key)
+      this.#assign(declared.at(-1)!.name, element)
+    } else {
+      // The pipeline has pushed the variables, so they are the last ones below `loopHeight`
+      if (hasKey) this.#variableValues[loopHeight - 2] = key
+      this.#variableValues[loopHeight - 1] = element
+    }
+  }
+
+  #walkTemplate(dot: unknown, statement: Statement & { kind: 'template' }): void {
     const body = this.#bodies.get(statement.name)
     if (body === undefined) this.#failOnName(`template ${quote(statement.name)} not defined`)
-    const data = statement.pipe === null ? undefined : this.#pipe(dot, statement.pipe)
-    const saved = { body: this.#body, node: this.#node, names: this.#names, values: this.#values }
+    const data = statement.pipe === null ? undefined : this.#evalPipe(dot, statement.pipe)
+    const saved = { body: this.#body, node: this.#node, names: this.#variableNames, values: this.#variableValues }
     if (this.#depth >= this.#limits.depthMax) {
       this.#node = statement
       this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
@@ -355,57 +373,57 @@ export class Execution<E> {
     this.#enter(body, data)
     this.#body = saved.body
     this.#node = saved.node
-    this.#names = saved.names
-    this.#values = saved.values
+    this.#variableNames = saved.names
+    this.#variableValues = saved.values
   }
 
   // Variables
 
   #lookUp(name: string): unknown {
-    const at = this.#names.lastIndexOf(name)
-    if (at === -1) this.#fail(`undefined variable: ${name}`)
-    return this.#values[at]
+    const index = this.#variableNames.lastIndexOf(name)
+    if (index === -1) this.#fail(`undefined variable: ${name}`)
+    return this.#variableValues[index]
   }
 
   #assign(name: string, value: unknown): void {
-    const at = this.#names.lastIndexOf(name)
-    if (at === -1) this.#fail(`undefined variable: ${name}`)
-    this.#values[at] = value
+    const index = this.#variableNames.lastIndexOf(name)
+    if (index === -1) this.#fail(`undefined variable: ${name}`)
+    this.#variableValues[index] = value
   }
 
   // Pipelines
 
-  #pipe(dot: unknown, pipe: Pipe): unknown {
+  #evalPipe(dot: unknown, pipe: Pipe): unknown {
     this.#node = pipe
-    let value: unknown = missing
-    for (const command of pipe.commands) value = withoutInterface(this.#command(dot, command, value))
+    let value: unknown = noFinal
+    for (const command of pipe.commands) value = withoutInterface(this.#evalCommand(dot, command, value))
     for (const { name } of pipe.declared) {
       if (pipe.isAssignment) this.#assign(name, value)
       else {
-        this.#names.push(name)
-        this.#values.push(value)
+        this.#variableNames.push(name)
+        this.#variableValues.push(value)
       }
     }
     return value
   }
 
   /** @param final result of the previous command in the pipeline. */
-  #command(dot: unknown, command: Command, final: unknown): unknown {
-    this.#step()
+  #evalCommand(dot: unknown, command: Command, final: unknown): unknown {
+    this.#countStep()
     const first = command.args[0]
     switch (first.kind) {
       case 'field':
         this.#node = first
-        return this.#fields(dot, dot, first, first.fields, command.args, final)
+        return this.#evalFields(dot, dot, first, first.fields, command.args, final)
       case 'chain':
-        return this.#chain(dot, first, command.args, final)
+        return this.#evalChain(dot, first, command.args, final)
       case 'identifier':
-        return this.#function(dot, first, command, command.args, final)
+        return this.#evalFunction(dot, first, command, command.args, final)
       case 'pipe':
         this.#refuseArguments(command.args, final)
-        return this.#nested(dot, first)
+        return this.#evalNestedPipe(dot, first)
       case 'variable':
-        return this.#variable(dot, first, command.args, final)
+        return this.#evalVariable(dot, first, command.args, final)
     }
     this.#node = first
     this.#refuseArguments(command.args, final)
@@ -418,48 +436,46 @@ export class Execution<E> {
       case 'nil':
         return this.#fail('nil is not a command')
       case 'number':
-        return this.#constant(first)
+        return this.#evalConstant(first)
     }
   }
 
-  #nested(dot: unknown, pipe: Pipe): unknown {
-    if (++this.#depth > this.#limits.depthMax) this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
-    const value = this.#pipe(dot, pipe)
+  #evalNestedPipe(dot: unknown, pipe: Pipe): unknown {
+    this.#descend()
+    const value = this.#evalPipe(dot, pipe)
     this.#depth--
     return value
   }
 
   #refuseArguments(args: readonly Operand[], final: unknown): void {
-    if (args.length > 1 || final !== missing) this.#fail(`can't give argument to non-function ${printNode(args[0]!)}`)
+    if (hasArguments(args, final)) this.#fail(`can't give argument to non-function ${printNode(args[0]!)}`)
   }
 
   /** The value of a number whose type is not given by its use. The type depends on how the number is written. */
-  #constant(node: NumberConstant): unknown {
+  #evalConstant(node: NumberConstant): unknown {
     this.#node = node
     if (node.isComplex) return this.#fail(`complex numbers are not supported: ${node.text}`)
-    const looksFloat = /[.eEpP]/.test(node.text) && !node.text.startsWith("'") && !/^0[xX][^pP]*$/.test(node.text)
-    if (looksFloat && node.float !== undefined) return node.float
+    if (isWrittenAsFloat(node.text) && node.float !== undefined) return node.float
     if (node.int !== undefined) return node.int
     return this.#fail(`${node.text} overflows int`)
   }
 
-  #variable(dot: unknown, node: Variable, args: readonly Operand[], final: unknown): unknown {
+  #evalVariable(dot: unknown, node: Variable, args: readonly Operand[], final: unknown): unknown {
     this.#node = node
     const value = this.#lookUp(node.name)
-    if (node.fields.length > 0) return this.#fields(dot, value, node, node.fields, args, final)
-    if (args.length > 1 || final !== missing)
-      this.#fail(`can't give argument to non-function ${printNode(args[0] ?? node)}`)
+    if (node.fields.length > 0) return this.#evalFields(dot, value, node, node.fields, args, final)
+    if (hasArguments(args, final)) this.#fail(`can't give argument to non-function ${printNode(args[0] ?? node)}`)
     return value
   }
 
-  #chain(dot: unknown, node: Operand & { kind: 'chain' }, args: readonly Operand[], final: unknown): unknown {
+  #evalChain(dot: unknown, node: Operand & { kind: 'chain' }, args: readonly Operand[], final: unknown): unknown {
     this.#node = node
     if (node.operand.kind === 'nil') this.#fail(`indirection through explicit nil in ${printNode(node)}`)
-    const value = this.#argument(dot, 'interface {}', node.operand)
-    return this.#fields(dot, value === null ? undefined : value, node, node.fields, args, final)
+    const value = this.#evalArgument(dot, 'interface {}', node.operand)
+    return this.#evalFields(dot, value === null ? undefined : value, node, node.fields, args, final)
   }
 
-  #fields(
+  #evalFields(
     dot: unknown,
     receiver: unknown,
     node: Node,
@@ -470,15 +486,16 @@ export class Execution<E> {
     let value = receiver
     let type: GoType = typeName(value)
     for (let i = 0; i < fields.length; i++) {
-      const last = i === fields.length - 1
+      // Only the last field gets the arguments
+      const isLast = i === fields.length - 1
       const holder = value
-      value = this.#field(dot, fields[i]!, node, last ? args : onlyItself, last ? final : missing, value, type)
+      value = this.#evalField(dot, fields[i]!, node, isLast ? args : noOperands, isLast ? final : noFinal, value, type)
       type = fieldType(holder, fields[i]!, value)
     }
     return value
   }
 
-  #field(
+  #evalField(
     dot: unknown,
     name: string,
     node: Node,
@@ -494,17 +511,17 @@ export class Execution<E> {
       const bound: TemplateFunction<E> = {
         params: method.params,
         variadic: method.variadic ?? false,
-        call: (given) => method.call(receiver, given),
+        call: (values) => method.call(receiver, values),
       }
       return this.#invoke(dot, bound, { isBuiltin: false }, node, name, args, final)
     }
-    const hasArguments = args.length > 1 || final !== missing
+
     if ((receiver instanceof StructValue || receiver instanceof PrintedValue) && receiver.fields.has(name)) {
-      if (hasArguments) this.#fail(`${name} has arguments but cannot be invoked as function`)
+      if (hasArguments(args, final)) this.#fail(`${name} has arguments but cannot be invoked as function`)
       return receiver.fields.get(name)
     }
     if (receiver instanceof MapValue) {
-      if (hasArguments) this.#fail(`${name} is not a method but has arguments`)
+      if (hasArguments(args, final)) this.#fail(`${name} is not a method but has arguments`)
       return receiver.entries.has(name) ? receiver.entries.get(name) : receiver.missing
     }
     return this.#failOnName(`can't evaluate field ${name} in type ${type}`)
@@ -512,70 +529,77 @@ export class Execution<E> {
 
   // Calls
 
-  #function(
+  #evalFunction(
     dot: unknown,
     node: Operand & { kind: 'identifier' },
-    at: Node,
+    callNode: Node,
     args: readonly Operand[],
     final: unknown,
   ): unknown {
     this.#node = node
-    const own = this.#functions.get(node.name)
-    const found = own ?? builtins.get(node.name)
-    if (found === undefined) return this.#fail(`${quote(node.name)} is not a defined function`)
-    return this.#invoke(dot, found as TemplateFunction<E>, { isBuiltin: own === undefined }, at, node.name, args, final)
+    const custom = this.#functions.get(node.name)
+    const fn = custom ?? builtins.get(node.name)
+    if (fn === undefined) return this.#fail(`${quote(node.name)} is not a defined function`)
+    const isBuiltin = custom === undefined
+    return this.#invoke(dot, fn as TemplateFunction<E>, { isBuiltin }, callNode, node.name, args, final)
   }
 
-  /** @param words the operands of the command: the function, then its arguments. Empty for a call without arguments. */
+  /** @param operands the function, then its arguments. Empty for a call without arguments. */
   #invoke(
     dot: unknown,
     fn: TemplateFunction<E>,
     { isBuiltin }: Readonly<{ isBuiltin: boolean }>,
-    at: Node,
+    callNode: Node,
     name: string,
-    words: readonly Operand[],
+    operands: readonly Operand[],
     final: unknown,
   ): unknown {
-    const args = words.length === 0 ? words : words.slice(1)
+    const args = operands.length === 0 ? operands : operands.slice(1)
     const { params } = fn
-    const count = args.length + (final === missing ? 0 : 1)
-    const fixed = fn.variadic === true ? params.length - 1 : params.length
-    if (fn.variadic === true && count < fixed)
-      this.#fail(`wrong number of args for ${name}: want at least ${fixed} got ${args.length}`)
-    if (fn.variadic !== true && count !== fixed)
-      this.#fail(`wrong number of args for ${name}: want ${fixed} got ${count}`)
-    const rest = params.at(-1) ?? 'interface {}'
+    const count = args.length + (final === noFinal ? 0 : 1)
+    const fixedCount = fn.variadic === true ? params.length - 1 : params.length
+    if (fn.variadic === true && count < fixedCount)
+      this.#fail(`wrong number of args for ${name}: want at least ${fixedCount} got ${args.length}`)
+    if (fn.variadic !== true && count !== fixedCount)
+      this.#fail(`wrong number of args for ${name}: want ${fixedCount} got ${count}`)
+    const lastParam = params.at(-1) ?? 'interface {}'
+
+    // `and` and `or` evaluate their arguments only as far as needed
     if (isBuiltin && (name === 'and' || name === 'or')) {
       let value: unknown
       for (const arg of args) {
-        value = this.#argument(dot, rest, arg)
+        value = this.#evalArgument(dot, lastParam, arg)
         // `or` stops at the first true argument, and `and` at the first false one
         if (isTrue(value) === (name === 'or')) return value
       }
-      return final === missing ? value : this.#convert(final, rest)
+      return final === noFinal ? value : this.#convert(final, lastParam)
     }
-    const given: unknown[] = args.map((arg, i) => this.#argument(dot, i < fixed ? params[i]! : rest, arg))
-    if (final !== missing) given.push(this.#convert(final, count - 1 < fixed ? params[count - 1]! : rest))
+
+    const paramType = (index: number): GoType => (index < fixedCount ? params[index]! : lastParam)
+    const values: unknown[] = args.map((arg, i) => this.#evalArgument(dot, paramType(i), arg))
+    if (final !== noFinal) values.push(this.#convert(final, paramType(args.length)))
+
     let result: unknown
     try {
-      // `callOf` always throws, because the data of templates has no functions
-      if (isBuiltin && name === 'call') callOf(args.length === 0 ? typeName(final) : printNode(args[0]!), given[0])
-      result = fn.call(given, this.#context)
+      // `call` always fails, because the data of templates has no functions
+      if (isBuiltin && name === 'call') failCall(args.length === 0 ? typeName(final) : printNode(args[0]!), values[0])
+      result = fn.call(values, this.#context)
     } catch (thrown) {
       if (!(thrown instanceof FunctionError)) throw thrown
-      this.#node = at
+      this.#node = callNode
       return this.#fail(`error calling ${name}: ${thrown.message}`)
     }
+
     const text = stringOf(result)
     const { resultMax = textMax } = this.#limits
     if (text !== null && text.length > resultMax) {
-      this.#node = at
+      this.#node = callNode
       this.#fail(`error calling ${name}: result of ${text.length} characters is over the limit of ${resultMax}`)
     }
     return result
   }
 
-  #argument(dot: unknown, type: GoType, node: Operand): unknown {
+  #evalArgument(dot: unknown, type: GoType, node: Operand): unknown {
     this.#node = node
     switch (node.kind) {
       case 'dot':
@@ -585,16 +609,18 @@ export class Execution<E> {
         if (canBeNil(type)) return type === 'reflect.Value' ? undefined : null
         return this.#fail(`cannot assign nil to ${type}`)
       case 'field':
-        return this.#convert(this.#fields(dot, dot, node, node.fields, onlyItself, missing), type)
+        return this.#convert(this.#evalFields(dot, dot, node, node.fields, noOperands, noFinal), type)
       case 'variable':
-        return this.#convert(this.#variable(dot, node, onlyItself, missing), type)
+        return this.#convert(this.#evalVariable(dot, node, noOperands, noFinal), type)
       case 'pipe':
-        return this.#convert(this.#nested(dot, node), type)
+        return this.#convert(this.#evalNestedPipe(dot, node), type)
       case 'identifier':
-        return this.#convert(this.#function(dot, node, node, onlyItself, missing), type)
+        return this.#convert(this.#evalFunction(dot, node, node, noOperands, noFinal), type)
       case 'chain':
-        return this.#convert(this.#chain(dot, node, onlyItself, missing), type)
+        return this.#convert(this.#evalChain(dot, node, noOperands, noFinal), type)
     }
+
+    // What remains is a literal
     switch (type) {
       case 'string':
         return node.kind === 'string' ? node.value : this.#fail(`expected string; found ${printNode(node)}`)
@@ -602,9 +628,9 @@ export class Execution<E> {
         return node.kind === 'bool' ? node.value : this.#fail(`expected bool; found ${printNode(node)}`)
       case 'int':
       case 'time.Duration': {
-        const whole = node.kind === 'number' ? node.int : undefined
-        if (whole === undefined) return this.#fail(`expected integer; found ${printNode(node)}`)
-        return type === 'int' ? whole : new DurationValue(whole)
+        const integer = node.kind === 'number' ? node.int : undefined
+        if (integer === undefined) return this.#fail(`expected integer; found ${printNode(node)}`)
+        return type === 'int' ? integer : new DurationValue(integer)
       }
       case 'float64':
         return node.kind === 'number' && node.float !== undefined
@@ -612,7 +638,7 @@ export class Execution<E> {
           : this.#fail(`expected float; found ${printNode(node)}`)
       case 'interface {}':
       case 'reflect.Value':
-        return node.kind === 'number' ? this.#constant(node) : node.value
+        return node.kind === 'number' ? this.#evalConstant(node) : node.value
     }
     return this.#fail(`can't handle ${printNode(node)} for arg of type ${type}`)
   }
@@ -629,6 +655,14 @@ export class Execution<E> {
     if (isAssignable(actual, type) && (value !== null || actual === type)) return value
     return this.#fail(`wrong type for value; expected ${type}; got ${actual}`)
   }
+}
+
+/** Whether a command has arguments after its first operand, or gets one from the pipeline. */
+const hasArguments = (operands: readonly Operand[], final: unknown): boolean => operands.length > 1 || final !== noFinal
+
+/** In a character such as `'e'`, or in a hexadecimal integer, the letter is no exponent. */
+function isWrittenAsFloat(text: string): boolean {
+  return /[.eEpP]/.test(text) && !text.startsWith("'") && !/^0[xX][^pP]*$/.test(text)
 }
 
 /** For printing, a pointer to a struct is the struct itself. */

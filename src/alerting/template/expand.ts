@@ -6,7 +6,7 @@
 // templates ask no questions, and never wait.
 //
 // A body is one named template: a whole text, or a `define` in it. `E` is the environment that the functions get.
-import type { TemplateBody } from './ast.ts'
+import { isEmptyBody, type TemplateBody } from './ast.ts'
 import { builtins } from './builtins.ts'
 import type { Answer, Budget, ExecutionLimits, Filters } from './execute.ts'
 import { Execution, ExecutionError, Unanswered } from './execute.ts'
@@ -32,14 +32,14 @@ export type ParsedTemplate<E> = Readonly<
 /**
  * Parses a text. Never throws.
  * @param name name of the text in messages and for `template`.
- * @param onto existing bodies, which definitions in the text replace.
+ * @param base existing bodies, which definitions in the text replace.
  * @returns the template, or the problem with its message in Go's words: `template: name:line: …`.
  */
 export function parseTemplate<E>(
   name: string,
   text: string,
   functions: FunctionTable<E>,
-  onto: Template<E> | null = null,
+  base: Template<E> | null = null,
 ): ParsedTemplate<E> {
   const { bodies, problems } = parseBodies({ name, text }, (word) => functions.has(word) || builtins.has(word))
   const [first, ...others] = problems
@@ -50,14 +50,15 @@ export function parseTemplate<E>(
       message: `template: ${name}:${first.line}: ${first.message}`,
     }
   }
-  const all = new Map(onto?.bodies)
+
+  const mergedBodies = new Map(base?.bodies)
   for (const body of bodies) {
     // Empty bodies replace nothing. So a text with only definitions does not hide a body with its name,
     // and an empty definition does not hide an earlier one
-    if (all.has(body.name) && body.root.nodes.every((node) => node.kind === 'text' && node.text.trim() === '')) continue
-    all.set(body.name, body)
+    if (mergedBodies.has(body.name) && isEmptyBody(body.root)) continue
+    mergedBodies.set(body.name, body)
   }
-  return { kind: 'ok', template: { name, bodies: all, functions, filters: onto?.filters ?? new Map() } }
+  return { kind: 'ok', template: { name, bodies: mergedBodies, functions, filters: base?.filters ?? new Map() } }
 }
 
 export type ExpandLimits = ExecutionLimits & Readonly<{ questionsMax: number; timeoutMs: number }>
@@ -92,14 +93,15 @@ export type Expansion = Readonly<
 /** Expands without waiting. Returns null if the template asks a question; then `expand` must be used. */
 export function expandNow<E>(template: Template<E>, options: Omit<ExpandOptions<E>, 'answer'>): Expansion | null {
   const limits = options.limits ?? defaultExpandLimits
-  const result = run(template, options, new Map(), limits, budgetOf(options.monotonicMs, limits))
+  const noAnswers = new Map<string, Answer>()
+  const result = run(template, options, noAnswers, limits, newBudget(options.monotonicMs, limits))
   return result.kind === 'unanswered' ? null : result
 }
 
 /** Expands a template. Rejects only because of bugs. */
 export async function expand<E>(template: Template<E>, options: ExpandOptions<E>): Promise<Expansion> {
   const limits = options.limits ?? defaultExpandLimits
-  const budget = budgetOf(options.monotonicMs, limits)
+  const budget = newBudget(options.monotonicMs, limits)
   const answers = new Map<string, Answer>()
   for (;;) {
     const result = run(template, options, answers, limits, budget)
@@ -118,9 +120,9 @@ export async function expand<E>(template: Template<E>, options: ExpandOptions<E>
   }
 }
 
-function budgetOf(monotonicMs: () => number, limits: ExpandLimits): Budget {
-  const deadline = monotonicMs() + limits.timeoutMs
-  return { steps: limits.stepsMax, late: () => monotonicMs() > deadline }
+function newBudget(monotonicMs: () => number, limits: ExpandLimits): Budget {
+  const deadlineMs = monotonicMs() + limits.timeoutMs
+  return { steps: limits.stepsMax, isOutOfTime: () => monotonicMs() > deadlineMs }
 }
 
 function run<E>(
@@ -136,6 +138,7 @@ function run<E>(
       kind: 'failed',
       message: `template: ${template.name}: "${template.name}" is an incomplete or empty template`,
     }
+
   const execution = new Execution(
     template.bodies,
     main,

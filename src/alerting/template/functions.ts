@@ -15,6 +15,8 @@ import {
   timeOf,
   toFloat,
 } from './humanize.ts'
+import { stripDomain, stripPort } from './host-names.ts'
+import { canBackquote } from './print.ts'
 import type { FunctionContext, FunctionTable, GoType, TemplateFunction } from './value.ts'
 import { DurationValue, FunctionError, ListValue, MapValue, SafeText, StructValue, textMax } from './value.ts'
 
@@ -37,9 +39,9 @@ type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unk
 type Call = (args: readonly unknown[], context: FunctionContext<TemplateEnv>) => unknown
 /** Declares a template function with these parameter types. */
 const fixed = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
-const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> =>
+const textFunction = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> =>
   fixed(['string'], ([text]) => change(text as string))
-const onNumber = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
+const numberFunction = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
   fixed(['interface {}'], ([value]) => change(toFloat(value)))
 
 /** `query` passes its expression to `ask` (expand.ts). The caller answers with a result made by `queryResult`. */
@@ -53,31 +55,31 @@ export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, T
   ['args', { params: ['interface {}'], variadic: true, call: (args) => argsMap(args) }],
   [
     'reReplaceAll',
-    fixed(['string', 'string', 'string'], (args) =>
-      replaceAll(args[0] as string, args[1] as string, args[2] as string),
+    fixed(['string', 'string', 'string'], ([pattern, replacement, text]) =>
+      replaceAll(pattern as string, replacement as string, text as string),
     ),
   ],
   ['match', fixed(['string', 'string'], ([pattern, text]) => matches(pattern as string, text as string))],
-  ['safeHtml', onText((text) => new SafeText('HTML', text))],
-  ['title', onText(titleWords)],
-  ['toUpper', onText((text) => mapCase(text, (char) => char.toUpperCase()))],
-  ['toLower', onText((text) => mapCase(text, (char) => char.toLowerCase()))],
-  ['graphLink', onText((expr) => `/graph?g0.expr=${escapeQuery(expr)}&g0.tab=0`)],
-  ['tableLink', onText((expr) => `/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`)],
-  ['stripPort', onText((text) => splitHostPort(text)?.host ?? text)],
-  ['stripDomain', onText(stripDomain)],
-  ['humanize', onNumber(humanize)],
-  ['humanize1024', onNumber(humanize1024)],
-  ['humanizeDuration', onNumber(humanizeDuration)],
-  ['humanizePercentage', onNumber(humanizePercentage)],
-  ['humanizeTimestamp', onNumber(humanizeTimestamp)],
-  ['toTime', onNumber(timeOf)],
-  ['toDuration', onNumber((seconds) => new DurationValue(wholeNanos(seconds * 1e9), { pointer: true }))],
+  ['safeHtml', textFunction((text) => new SafeText('HTML', text))],
+  ['title', textFunction(titleWords)],
+  ['toUpper', textFunction((text) => mapCase(text, (char) => char.toUpperCase()))],
+  ['toLower', textFunction((text) => mapCase(text, (char) => char.toLowerCase()))],
+  ['graphLink', textFunction((expr) => `/graph?g0.expr=${escapeQuery(expr)}&g0.tab=0`)],
+  ['tableLink', textFunction((expr) => `/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`)],
+  ['stripPort', textFunction(stripPort)],
+  ['stripDomain', textFunction(stripDomain)],
+  ['humanize', numberFunction(humanize)],
+  ['humanize1024', numberFunction(humanize1024)],
+  ['humanizeDuration', numberFunction(humanizeDuration)],
+  ['humanizePercentage', numberFunction(humanizePercentage)],
+  ['humanizeTimestamp', numberFunction(humanizeTimestamp)],
+  ['toTime', numberFunction(timeOf)],
+  ['toDuration', numberFunction((seconds) => new DurationValue(wholeNanos(seconds * 1e9), { pointer: true }))],
   ['now', fixed([], (_, { env }) => env.nowMs / 1000)],
   ['pathPrefix', fixed([], (_, { env }) => env.pathPrefix)],
   ['externalURL', fixed([], (_, { env }) => env.externalUrl)],
-  ['parseDuration', onText(parseSeconds)],
-  ['urlQueryEscape', onText(escapeQuery)],
+  ['parseDuration', textFunction(parseSeconds)],
+  ['urlQueryEscape', textFunction(escapeQuery)],
 ])
 
 /** The same functions, and `tmpl`, which only consoles have. */
@@ -92,7 +94,7 @@ export const consoleFunctions: FunctionTable<TemplateEnv> = new Map<string, Temp
   ],
 ])
 
-const sampleInterfaces = new Set(['Value'])
+const sampleInterfaceFields = new Set(['Value'])
 
 export function queryResult(rows: readonly TemplateSample[]): ListValue {
   const items = rows.map(({ labels, value }) => {
@@ -100,7 +102,7 @@ export function queryResult(rows: readonly TemplateSample[]): ListValue {
       ['Labels', new MapValue(labels)],
       ['Value', value],
     ])
-    return new StructValue(fields, 'template.sample', { pointer: true, interfaceFields: sampleInterfaces })
+    return new StructValue(fields, 'template.sample', { pointer: true, interfaceFields: sampleInterfaceFields })
   })
   return new ListValue(items, resultType)
 }
@@ -125,24 +127,29 @@ function labelsOf(sample: unknown): ReadonlyMap<string, unknown> {
 }
 
 function sortByLabel(name: string, result: unknown): ListValue {
-  const of = (sample: unknown): string => (labelsOf(sample).get(name) as string | undefined) ?? ''
+  const labelOf = (sample: unknown): string => (labelsOf(sample).get(name) as string | undefined) ?? ''
   return new ListValue(
-    [...itemsOf(result)].sort((a, b) => compareText(of(a), of(b))),
+    [...itemsOf(result)].sort((a, b) => compareText(labelOf(a), labelOf(b))),
     resultType,
   )
 }
 
 /** The function `args`: a map with the keys `arg0`, `arg1` and so on. A missing key gives nil. */
 function argsMap(args: readonly unknown[]): MapValue {
-  return new MapValue(new Map(args.map((arg, i) => [`arg${i}`, arg ?? null])), 'map[string]interface {}', null)
+  const entries = new Map(args.map((arg, i) => [`arg${i}`, arg ?? null]))
+  const valueOfMissingKey = null
+  return new MapValue(entries, 'map[string]interface {}', valueOfMissingKey)
 }
+
+/** The limit for the worst case of `reReplaceAll`. The actual result is checked against `textMax` afterwards. */
+const replacedLengthMax = textMax * 4
 
 function replaceAll(pattern: string, replacement: string, text: string): string {
   try {
     const regex = compileRegex(pattern)
     // Bounds the result before it is built: the pattern could match at every position
-    const largest = (text.length + 1) * (replacement.length + 1)
-    if (largest > textMax * 4)
+    const largestLength = (text.length + 1) * (replacement.length + 1)
+    if (largestLength > replacedLengthMax)
       throw new FunctionError(
         `text of ${text.length} and replacement of ${replacement.length} characters are too large`,
       )
@@ -155,7 +162,7 @@ function replaceAll(pattern: string, replacement: string, text: string): string 
 
 /** Prints a pattern in back quotes if strconv.CanBackquote allows it, otherwise in double quotes. */
 function printPattern(pattern: string): string {
-  return /[`\x00-\x08\x0a-\x1f\x7f\ufeff]/.test(pattern) ? JSON.stringify(pattern) : `\`${pattern}\``
+  return canBackquote(pattern) ? `\`${pattern}\`` : JSON.stringify(pattern)
 }
 
 function matches(pattern: string, text: string): boolean {
@@ -172,9 +179,10 @@ export function mapCase(text: string, change: (char: string) => string): string 
   if (/^[\x00-\x7f]*$/.test(text)) return change(text)
   let out = ''
   for (const char of text) {
-    const [head = char, ...rest] = change(char)
+    const [mapped = char, ...furtherChars] = change(char)
+    if (furtherChars.length === 0) out += mapped
     // If full case mapping gives several characters, Go uses one: the letter itself or, for İ, the plain letter
-    out += rest.length === 0 ? head : char === 'İ' ? 'i' : char
+    else out += char === 'İ' ? 'i' : char
   }
   return out
 }
@@ -190,8 +198,11 @@ const digraphTitles: Readonly<Record<string, string>> = {
   ǳ: 'ǲ',
   Ǳ: 'ǲ',
 }
-/** A word: letters, digits and underscores, with single dots, colons or apostrophes between them. */
-const word = /[\p{L}\p{M}\p{N}\p{Pc}]+(?:[.'’:·․﹒'．](?=[\p{L}\p{M}\p{N}\p{Pc}])[\p{L}\p{M}\p{N}\p{Pc}]+)*/gu
+/** A letter, digit or underscore. */
+const wordChar = /[\p{L}\p{M}\p{N}\p{Pc}]/u.source
+/** A dot, colon or apostrophe. A single one between two word characters does not end the word. */
+const wordJoiner = /[.'’:·․﹒'．]/u.source
+const wordPattern = new RegExp(`${wordChar}+(?:${wordJoiner}(?=${wordChar})${wordChar}+)*`, 'gu')
 const casedLetter = /[\p{Lu}\p{Ll}\p{Lt}]/u
 
 /**
@@ -199,56 +210,21 @@ const casedLetter = /[\p{Lu}\p{Ll}\p{Lt}]/u
  * NoLower.
  */
 export function titleWords(text: string): string {
-  return text.replace(word, (found) => found.replace(casedLetter, titleLetter))
+  return text.replace(wordPattern, (word) => word.replace(casedLetter, titleLetter))
 }
 
 function titleLetter(letter: string): string {
-  const known = digraphTitles[letter]
-  if (known !== undefined) return known
+  const title = digraphTitles[letter]
+  if (title !== undefined) return title
   const [head = '', ...rest] = letter.toUpperCase()
   // ß → Ss, ﬀ → Ff; but ŉ → ʼN, because its first character is not a letter with case
   return casedLetter.test(head) ? head + rest.join('').toLowerCase() : head + rest.join('')
 }
 
-/** Go's net.SplitHostPort; null if the text is not `host:port`. */
-function splitHostPort(text: string): { host: string; port: string } | null {
-  const bracketed = /^\[([^[\]]*)\]:([^:[\]]*)$/.exec(text)
-  if (bracketed !== null) return { host: bracketed[1]!, port: bracketed[2]! }
-  const plain = /^([^:[\]]*):([^:[\]]*)$/.exec(text)
-  return plain === null ? null : { host: plain[1]!, port: plain[2]! }
-}
-
-function stripDomain(text: string): string {
-  const parts = splitHostPort(text)
-  const host = parts?.host ?? text
-  // An IPv6 address may have a zone with dots in it
-  const zone = host.indexOf('%')
-  if (isIp(host) || (zone > 0 && zone < host.length - 1 && host.includes(':') && isIp(host.slice(0, zone)))) return text
-  const short = host.split('.')[0]!
-  if (parts === null || parts.port === '') return short
-  return `${short.includes(':') ? `[${short}]` : short}:${parts.port}`
-}
-
-function isIp(text: string): boolean {
-  if (/^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!$)|$)){4}$/.test(text)) return true
-  // an IPv6 address may have a zone, such as `%eth0.100`
-  const zone = text.indexOf('%')
-  if (zone >= 0) return zone < text.length - 1 && text.lastIndexOf(':', zone) >= 0 && isIp(text.slice(0, zone))
-  if (!text.includes(':') || !/^[0-9a-fA-F:.]+$/.test(text)) return false
-  const halves = text.split('::')
-  if (halves.length > 2) return false
-  const v4 = /(?:^|:)(\d+\.\d+\.\d+\.\d+)$/.exec(text)
-  if (v4 !== null && !isIp(v4[1]!)) return false
-  const groups = halves.flatMap((half) => (half === '' ? [] : half.split(':')))
-  if (groups.some((group, i) => !/^[0-9a-fA-F]{1,4}$/.test(group) && !(v4 !== null && i === groups.length - 1)))
-    return false
-  const count = groups.length + (v4 === null ? 0 : 1)
-  return halves.length === 2 ? count < 8 : count === 8
-}
-
 function wholeNanos(nanos: number): bigint {
-  // Go's result for numbers that do not fit into an int64
-  return Number.isFinite(nanos) && Math.abs(nanos) < 2 ** 63 ? BigInt(Math.trunc(nanos)) : -(1n << 63n)
+  const fitsInt64 = Number.isFinite(nanos) && Math.abs(nanos) < 2 ** 63
+  // Go converts a number that does not fit to the lowest int64
+  return fitsInt64 ? BigInt(Math.trunc(nanos)) : -(1n << 63n)
 }
 
 function parseSeconds(text: string): number {

@@ -3,15 +3,21 @@
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { escapeHtml, unicodeEscape } from '../../core/base/escapes.ts'
 import { textOfArguments } from './escape-text.ts'
-import { contextAfter, attrContent, decodeCss, textContext } from './html-context.ts'
+import { attrContent } from './html-attributes.ts'
+import { contextAfter, tagStart, textContext } from './html-context.ts'
+import { decodeCss } from './html-decoding.ts'
 import { goJson } from './json.ts'
 import { printValue, stringForm } from './print.ts'
 import type { SafeKind } from './value.ts'
 import { SafeText, TimeValue } from './value.ts'
 
 /** Replaces a value that is not allowed at its position. It is the word that Go uses for this. */
-const filtered = 'ZgotmplZ'
+const unsafeMark = 'ZgotmplZ'
 
+/**
+ * Go's names. `html` and `urlquery` are the functions that templates can also call. `rcdata` is the content of
+ * `<textarea>` and `<title>`, and `nospace` is an attribute value without quotes.
+ */
 export type EscaperName =
   | 'html'
   | 'urlquery'
@@ -36,99 +42,107 @@ export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>>
   html: (value) => escapeHtml(textOfArguments([value])),
   urlquery: (value) =>
     encodeURIComponent(textOfArguments([value]).toWellFormed())
-      .replace(/[!'()*]/g, percent)
+      .replace(/[!'()*]/g, percentEncode)
       .replaceAll('%20', '+'),
-  htmlEscaper: (value) => (kindOf(value) === 'HTML' ? textOf(value) : replace(textOf(value), htmlForms)),
-  rcdataEscaper: (value) => replace(textOf(value), kindOf(value) === 'HTML' ? htmlFormsNoAmp : htmlForms),
+  htmlEscaper: (value) => (safeKind(value) === 'HTML' ? toText(value) : replace(toText(value), htmlEscapes)),
+  rcdataEscaper: (value) => replace(toText(value), safeKind(value) === 'HTML' ? htmlEscapesNoAmp : htmlEscapes),
   attrEscaper: (value) =>
-    kindOf(value) === 'HTML' ? replace(stripTags(textOf(value)), htmlFormsNoAmp) : replace(textOf(value), htmlForms),
+    safeKind(value) === 'HTML'
+      ? replace(stripTags(toText(value)), htmlEscapesNoAmp)
+      : replace(toText(value), htmlEscapes),
   nospaceEscaper(value) {
-    const text = textOf(value)
-    if (text === '') return filtered
-    return replace(
-      kindOf(value) === 'HTML' ? stripTags(text) : text,
-      kindOf(value) === 'HTML' ? nospaceFormsNoAmp : nospaceForms,
-    )
+    const text = toText(value)
+    if (text === '') return unsafeMark
+    return safeKind(value) === 'HTML' ? replace(stripTags(text), nospaceEscapesNoAmp) : replace(text, nospaceEscapes)
   },
   htmlNameFilter(value) {
-    const text = textOf(value)
-    if (kindOf(value) === 'HTMLAttr') return text
+    const text = toText(value)
+    if (safeKind(value) === 'HTMLAttr') return text
     const name = text.toLowerCase()
-    return /^[0-9a-z]+$/.test(name) && attrContent(name) === 'plain' ? name : filtered
+    return /^[0-9a-z]+$/.test(name) && attrContent(name) === 'plain' ? name : unsafeMark
   },
   commentEscaper: () => '',
   srcsetEscaper(value) {
-    const text = textOf(value)
-    if (kindOf(value) === 'Srcset') return text
-    if (kindOf(value) === 'URL') return processUrl(text, { keepReserved: true }).replaceAll(',', '%2c')
-    return text.split(',').map(srcsetElement).join(',')
+    const text = toText(value)
+    if (safeKind(value) === 'Srcset') return text
+    if (safeKind(value) === 'URL') return processUrl(text, { keepReserved: true }).replaceAll(',', '%2c')
+    return text.split(',').map(escapeSrcsetEntry).join(',')
   },
   urlFilter(value) {
-    const text = textOf(value)
-    return kindOf(value) === 'URL' || isSafeUrl(text) ? text : `#${filtered}`
+    const text = toText(value)
+    return safeKind(value) === 'URL' || isSafeUrl(text) ? text : `#${unsafeMark}`
   },
-  urlEscaper: (value) => processUrl(textOf(value), { keepReserved: kindOf(value) === 'URL' }),
-  urlNormalizer: (value) => processUrl(textOf(value), { keepReserved: true }),
+  urlEscaper: (value) => processUrl(toText(value), { keepReserved: safeKind(value) === 'URL' }),
+  urlNormalizer: (value) => processUrl(toText(value), { keepReserved: true }),
   jsValEscaper: jsValue,
-  jsStrEscaper: (value) => replace(textOf(value), kindOf(value) === 'JSStr' ? jsFormsNoBackslash : jsForms),
-  jsTmplLitEscaper: (value) => replace(textOf(value), jsTemplateForms),
+  jsStrEscaper: (value) => replace(toText(value), safeKind(value) === 'JSStr' ? jsEscapesNoBackslash : jsEscapes),
+  jsTmplLitEscaper: (value) => replace(toText(value), jsTemplateEscapes),
   // An empty regular expression is written as `(?:)`, because `//` would begin a comment
-  jsRegexpEscaper: (value) => replace(textOf(value), jsRegexpForms) || '(?:)',
+  jsRegexpEscaper: (value) => replace(toText(value), jsRegexpEscapes) || '(?:)',
   cssEscaper(value) {
-    const text = textOf(value)
-    return text.replace(/[\0\t\n\f\r"&'()+/:;<>\\{}]/g, (char, at: number) => {
+    const text = toText(value)
+    return text.replace(cssSpecialChars, (char, offset: number) => {
       if (char === '\\') return '\\\\'
       // A space ends the escape if the next character could belong to it
-      return `\\${char.charCodeAt(0).toString(16)}${/^(?:$|[0-9a-fA-F\t\n\f\r ])/.test(text.slice(at + 1, at + 2)) ? ' ' : ''}`
+      const next = text[offset + 1]
+      const needsSpace = next === undefined || hexDigitOrSpace.test(next)
+      return `\\${char.charCodeAt(0).toString(16)}${needsSpace ? ' ' : ''}`
     })
   },
   cssValueFilter(value) {
-    if (kindOf(value) === 'CSS') return textOf(value)
-    const decoded = decodeCss(textOf(value))
-    if (/[\0"'()/;@[\\\]`{}<>]|--/.test(decoded)) return filtered
+    if (safeKind(value) === 'CSS') return toText(value)
+    const decoded = decodeCss(toText(value))
+    if (unsafeInCssValue.test(decoded)) return unsafeMark
+    // These two words run scripts in old browsers
     const word = decoded.replace(/[^-\w]/g, '').toLowerCase()
-    return word.includes('expression') || word.includes('mozbinding') ? filtered : decoded
+    return word.includes('expression') || word.includes('mozbinding') ? unsafeMark : decoded
   },
 }
 
-function percent(char: string): string {
+const cssSpecialChars = /[\0\t\n\f\r"&'()+/:;<>\\{}]/g
+const hexDigitOrSpace = /[0-9a-fA-F\t\n\f\r ]/
+const unsafeInCssValue = /[\0"'()/;@[\\\]`{}<>]|--/
+
+function percentEncode(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
 /** The kind of content as which a value is marked safe, for example by `safeHtml`; null for an ordinary value. */
-function kindOf(value: unknown): SafeKind | null {
+function safeKind(value: unknown): SafeKind | null {
   return value instanceof SafeText ? value.kind : null
 }
 
 /** Converts a value to a text. A missing value is an empty text. */
-function textOf(value: unknown): string {
+function toText(value: unknown): string {
   if (value === null || value === undefined) return ''
   return value instanceof SafeText ? value.text : printValue(value)
 }
 
-/** An escaping table: `chars` matches the characters to escape, and `form` gives the replacement of each. */
-type Forms = Readonly<{ chars: RegExp; form: (char: string) => string }>
+/** `chars` matches the characters to escape, and `escape` gives the replacement of each. */
+type Escapes = Readonly<{ chars: RegExp; escape: (char: string) => string }>
 
-/** Builds an escaping table from fixed replacements. Characters that match `others` are replaced by `other`. */
-function forms(
+/** The characters in `table` get its fixed replacements. Those that only match `otherChars` go to `escapeOther`. */
+function compileEscapes(
   table: Readonly<Record<string, string>>,
-  others: RegExp | null = null,
-  other: (char: string) => string = (char) => char,
-): Forms {
+  otherChars: RegExp | null = null,
+  escapeOther: (char: string) => string = (char) => char,
+): Escapes {
   const listed = Object.keys(table)
     .map((char) => `\\u{${char.codePointAt(0)!.toString(16)}}`)
     .join('')
-  const chars = new RegExp(others === null ? `[${listed}]` : `[${listed}]|${others.source}`, 'gu')
-  return { chars, form: (char) => table[char] ?? other(char) }
+  const chars = new RegExp(otherChars === null ? `[${listed}]` : `[${listed}]|${otherChars.source}`, 'gu')
+  return { chars, escape: (char) => table[char] ?? escapeOther(char) }
 }
 
-function replace(text: string, { chars, form }: Forms): string {
-  return text.replace(chars, form)
+function replace(text: string, { chars, escape }: Escapes): string {
+  return text.replace(chars, escape)
 }
+
+// The variants `NoAmp` and `NoBackslash` are for values that are marked safe, whose own escapes must stay as they are
 
 const htmlTable = { '\0': '\ufffd', '"': '&#34;', "'": '&#39;', '+': '&#43;', '<': '&lt;', '>': '&gt;' }
-const htmlForms = forms({ ...htmlTable, '&': '&amp;' })
-const htmlFormsNoAmp = forms(htmlTable)
+const htmlEscapes = compileEscapes({ ...htmlTable, '&': '&amp;' })
+const htmlEscapesNoAmp = compileEscapes(htmlTable)
 const nospaceTable = {
   ...htmlTable,
   '\0': '&#xfffd;',
@@ -143,8 +157,8 @@ const nospaceTable = {
 }
 const nonCharacter = /[\ufdd0-\ufdef\ufff0-\uffff]/
 const asEntity = (char: string): string => `&#x${char.codePointAt(0)!.toString(16)};`
-const nospaceForms = forms({ ...nospaceTable, '&': '&amp;' }, nonCharacter, asEntity)
-const nospaceFormsNoAmp = forms(nospaceTable, nonCharacter, asEntity)
+const nospaceEscapes = compileEscapes({ ...nospaceTable, '&': '&amp;' }, nonCharacter, asEntity)
+const nospaceEscapesNoAmp = compileEscapes(nospaceTable, nonCharacter, asEntity)
 
 const controls = /[\x00-\x1f\u2028\u2029]/
 const jsNoBackslashTable = {
@@ -162,10 +176,14 @@ const jsNoBackslashTable = {
   '>': '\\u003e',
 }
 const jsTable = { ...jsNoBackslashTable, '\\': '\\\\' }
-const jsForms = forms(jsTable, controls, unicodeEscape)
-const jsFormsNoBackslash = forms(jsNoBackslashTable, controls, unicodeEscape)
-const jsTemplateForms = forms({ ...jsTable, $: '\\u0024', '{': '\\u007b', '}': '\\u007d' }, controls, unicodeEscape)
-const jsRegexpForms = forms(
+const jsEscapes = compileEscapes(jsTable, controls, unicodeEscape)
+const jsEscapesNoBackslash = compileEscapes(jsNoBackslashTable, controls, unicodeEscape)
+const jsTemplateEscapes = compileEscapes(
+  { ...jsTable, $: '\\u0024', '{': '\\u007b', '}': '\\u007d' },
+  controls,
+  unicodeEscape,
+)
+const jsRegexpEscapes = compileEscapes(
   {
     '\t': '\\t',
     '\n': '\\n',
@@ -199,20 +217,20 @@ const jsRegexpForms = forms(
 
 /** The text of an HTML fragment, without its tags. */
 function stripTags(html: string): string {
-  if (!/[<]/.test(html)) return html
+  if (!html.includes('<')) return html
   let out = ''
-  let c = textContext
+  let current = textContext
   let sawTag = false
   for (let i = 0; i < html.length;) {
-    const { context, read } = contextAfter(c, html.slice(i))
-    const end = i + read
-    if (c.state === 'text' || c.state === 'rcdata') {
+    const { context, consumed } = contextAfter(current, html.slice(i))
+    const end = i + consumed
+    if (current.state === 'text' || current.state === 'rcdata') {
       // If a tag or comment has begun, the text ends at its `<`
-      const open = context.state === c.state ? -1 : html.lastIndexOf('<', end - 1)
-      out += html.slice(i, open < i ? end : open)
+      const hasLeftText = context.state !== current.state
+      out += html.slice(i, hasLeftText ? tagStart(html, i, end) : end)
     } else sawTag = true
     if (context.state === 'error') break
-    c = context
+    current = context
     i = end
   }
   return sawTag ? out : html
@@ -229,37 +247,43 @@ function isSafeUrl(text: string): boolean {
  * already.
  */
 function processUrl(text: string, { keepReserved }: Readonly<{ keepReserved: boolean }>): string {
-  const kept = keepReserved ? /[!#$&*+,/:;=?@[\]\-._~a-zA-Z0-9]/ : /[-._~a-zA-Z0-9]/
-  if (!/[^-._~a-zA-Z0-9]/.test(text)) return text
+  const isAllUnreserved = !/[^-._~a-zA-Z0-9]/.test(text)
+  if (isAllUnreserved) return text
+
+  const allowed = keepReserved ? /[!#$&*+,/:;=?@[\]\-._~a-zA-Z0-9]/ : /[-._~a-zA-Z0-9]/
+  const isEncodedAt = (offset: number): boolean => /^%[0-9a-fA-F]{2}/.test(text.slice(offset, offset + 3))
   let out = ''
   for (let i = 0; i < text.length; i++) {
     const char = text[i]!
-    if (kept.test(char) || (keepReserved && /^%[0-9a-fA-F]{2}/.test(text.slice(i, i + 3)))) {
+    if (allowed.test(char) || (keepReserved && isEncodedAt(i))) {
       out += char
       continue
     }
-    const whole = String.fromCodePoint(text.codePointAt(i)!)
-    for (const byte of utf8Bytes(whole)) out += `%${byte.toString(16).padStart(2, '0')}`
-    i += whole.length - 1
+    const character = String.fromCodePoint(text.codePointAt(i)!)
+    for (const byte of utf8Bytes(character)) out += `%${byte.toString(16).padStart(2, '0')}`
+    i += character.length - 1
   }
   return out
 }
 
 /** Escapes one entry of a `srcset`: a URL, followed by a size such as `2x`. */
-function srcsetElement(text: string): string {
+function escapeSrcsetEntry(text: string): string {
   const found = /^([\t\n\f\r ]*)([^\t\n\f\r ]*)([\t\n\f\r a-zA-Z0-9]*)$/.exec(text)
-  if (found === null || !isSafeUrl(found[2]!)) return `#${filtered}`
-  return found[1]! + processUrl(found[2]!, { keepReserved: true }) + found[3]!
+  const [, leadingSpace, url, size] = found ?? []
+  if (url === undefined || !isSafeUrl(url)) return `#${unsafeMark}`
+  return leadingSpace! + processUrl(url, { keepReserved: true }) + size!
 }
 
 /** A JavaScript expression for the value: JSON, with spaces around it if it could join a neighbouring word. */
 function jsValue(value: unknown): string {
   if (value instanceof SafeText && value.kind === 'JS') return value.text
   if (value instanceof SafeText && value.kind === 'JSStr') return `"${value.text}"`
-  const json = goJson(
-    typeof value === 'object' && value !== null && !(value instanceof TimeValue) ? (stringForm(value) ?? value) : value,
-  )
-  if (typeof json !== 'string') return ` /* ${json.error} */null `
-  const text = json.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
+
+  // A value with a String method is written as that text. A time has its own form in JSON.
+  const mayUseString = typeof value === 'object' && value !== null && !(value instanceof TimeValue)
+  const stringResult = mayUseString ? stringForm(value) : null
+  const json = goJson(stringResult ?? value)
+  if (json.problem !== null) return ` /* ${json.problem} */null `
+  const text = json.value.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
   return /^[$\w]|[$\w]$/.test(text) ? ` ${text} ` : text
 }

@@ -2,7 +2,7 @@
 // Source: prometheus/common helpers/templates.
 import { utc } from '../../core/base/time-zone.ts'
 import { goFloatProblem, parseGoFloat } from '../../core/model/number-text.ts'
-import { formatFloat } from './float-text.ts'
+import { formatFloat, shortestPrecision } from './float-text.ts'
 import { printTime } from './time.ts'
 import { DurationValue, FunctionError, TimeValue, typeName } from './value.ts'
 
@@ -17,11 +17,17 @@ export function toFloat(value: unknown): number {
   }
   // A duration gives seconds. A pointer to one, as `toDuration` returns it, cannot be converted.
   if (value instanceof DurationValue && !value.pointer) return Number(value.nanos) / 1e9
-  throw new FunctionError(`can't convert ${value === null || value === undefined ? '<nil>' : typeName(value)} to float`)
+  const type = value === null || value === undefined ? '<nil>' : typeName(value)
+  throw new FunctionError(`can't convert ${type} to float`)
 }
 
 /** Formats with four significant digits, like Go's %.4g. */
 const fourDigits = (value: number): string => formatFloat(value, 'g', 4)
+/** The smallest number that is too large for an int64. */
+const int64Limit = 2 ** 63
+const int64Min = -(1n << 63n)
+const int64Max = (1n << 63n) - 1n
+const nanosPerMs = 1_000_000n
 const largePrefixes = ['k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const smallPrefixes = ['m', 'u', 'n', 'p', 'f', 'a', 'z', 'y']
 const binaryPrefixes = ['ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei', 'Zi', 'Yi']
@@ -29,24 +35,25 @@ const binaryPrefixes = ['ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei', 'Zi', 'Yi']
 /** Divides the value until it is below `base`, or until there is no larger prefix. */
 function scaleDown(value: number, base: number, prefixes: readonly string[]): string {
   let prefix = ''
-  let left = value
+  let scaled = value
   for (const next of prefixes) {
-    if (Math.abs(left) < base) break
+    if (Math.abs(scaled) < base) break
     prefix = next
-    left /= base
+    scaled /= base
   }
-  return fourDigits(left) + prefix
+  return fourDigits(scaled) + prefix
 }
 
+/** Multiplies the value until it is at least 1, or until there is no smaller prefix. */
 function scaleUp(value: number): string {
   let prefix = ''
-  let left = value
+  let scaled = value
   for (const next of smallPrefixes) {
-    if (Math.abs(left) >= 1) break
+    if (Math.abs(scaled) >= 1) break
     prefix = next
-    left *= 1000
+    scaled *= 1000
   }
-  return fourDigits(left) + prefix
+  return fourDigits(scaled) + prefix
 }
 
 export function humanize(value: number): string {
@@ -68,10 +75,11 @@ export function humanizeDuration(value: number): string {
   if (!Number.isFinite(value)) return fourDigits(value)
   if (value === 0) return `${fourDigits(value)}s`
   if (Math.abs(value) < 1) return `${scaleUp(value)}s`
+
   const sign = value < 0 ? '-' : ''
-  const size = Math.abs(value)
-  // Go's result for numbers that do not fit into an int64
-  const whole = size < 2 ** 63 ? BigInt(Math.trunc(size)) : -(1n << 63n)
+  const magnitude = Math.abs(value)
+  // Go converts a number that does not fit into an int64 to the lowest one
+  const whole = magnitude < int64Limit ? BigInt(Math.trunc(magnitude)) : int64Min
   const seconds = whole % 60n
   const minutes = (whole / 60n) % 60n
   const hours = (whole / 3600n) % 24n
@@ -79,20 +87,20 @@ export function humanizeDuration(value: number): string {
   if (days !== 0n) return `${sign}${days}d ${hours}h ${minutes}m ${seconds}s`
   if (hours !== 0n) return `${sign}${hours}h ${minutes}m ${seconds}s`
   if (minutes !== 0n) return `${sign}${minutes}m ${seconds}s`
-  return `${sign}${fourDigits(size)}s`
+  return `${sign}${fourDigits(magnitude)}s`
 }
 
 /** @param value seconds since the epoch. As in Go, the result is truncated to milliseconds. */
 export function timeOf(value: number): TimeValue {
   if (!Number.isFinite(value)) throw new FunctionError('value is NaN or Inf')
   const nanos = value * 1e9
-  if (nanos > 2 ** 63 || nanos < -(2 ** 63)) {
-    throw new FunctionError(
-      `${formatFloat(value, 'g', -1)} cannot be represented as a nanoseconds timestamp since it overflows int64`,
-    )
+  if (Math.abs(nanos) > int64Limit) {
+    const printed = formatFloat(value, 'g', shortestPrecision)
+    throw new FunctionError(`${printed} cannot be represented as a nanoseconds timestamp since it overflows int64`)
   }
-  const whole = nanos >= 2 ** 63 ? (1n << 63n) - 1n : BigInt(Math.trunc(nanos))
-  return new TimeValue((whole / 1_000_000n) * 1_000_000n, utc, { pointer: true })
+  const wholeNanos = nanos >= int64Limit ? int64Max : BigInt(Math.trunc(nanos))
+  const wholeMs = wholeNanos / nanosPerMs
+  return new TimeValue(wholeMs * nanosPerMs, utc, { pointer: true })
 }
 
 export function humanizeTimestamp(value: number): string {

@@ -49,6 +49,19 @@ const keywords = new Set([
 const alphaNumeric = /[\p{L}\p{Nd}_]/u
 const spaces = new Set([' ', '\t', '\r', '\n'])
 const isSpace = (char: string | undefined): boolean => char !== undefined && spaces.has(char)
+const isDigit = (char: string | undefined): boolean => char !== undefined && char >= '0' && char <= '9'
+
+// A trim mark, as in `{{- ` and ` -}}`, removes the white space outside of the braces
+const bracesLength = '{{'.length
+const bracesWithTrimMarkLength = '{{- '.length
+
+const hexNumber = /0[xX][0-9a-fA-F_]*(?:\.[0-9a-fA-F_]*)?(?:[pP][+-]?[0-9_]*)?/
+const octalNumber = /0[oO][0-7_]*(?:\.[0-7_]*)?/
+const binaryNumber = /0[bB][01_]*(?:\.[01_]*)?/
+const decimalNumber = /[0-9_]*(?:\.[0-9_]*)?(?:[eE][+-]?[0-9_]*)?/
+const unsignedNumber = [hexNumber, octalNumber, binaryNumber, decimalNumber].map(({ source }) => source).join('|')
+/** What looks like a number, possibly an imaginary one. literals.ts checks whether it is valid. */
+const numberShape = new RegExp(`[+-]?(?:${unsignedNumber})i?`, 'y')
 
 export function lex(input: string): Token[] {
   return new Lexer(input).run()
@@ -63,25 +76,28 @@ class Lexer {
   /** Line of `#start`. */
   #line = 1
   /** Position of the first newline that has not been counted. */
-  #newline: number
+  #nextNewlineOffset: number
   /** The number of open parentheses in the current action, which is the text between `{{` and `}}`. */
-  #depth = 0
+  #openParens = 0
 
   constructor(input: string) {
     this.#input = input
-    this.#newline = nextNewline(input, 0)
+    this.#nextNewlineOffset = nextNewline(input, 0)
   }
 
   run(): Token[] {
-    while (this.#text()) if (!this.#action()) return this.#tokens
+    while (this.#lexText()) {
+      const isValid = this.#lexAction()
+      if (!isValid) break
+    }
     return this.#tokens
   }
 
   /** Counts the newlines before `offset`. Offsets only grow, so each newline is counted once. */
   #countLines(offset: number): void {
-    while (this.#newline < offset) {
+    while (this.#nextNewlineOffset < offset) {
       this.#line++
-      this.#newline = nextNewline(this.#input, this.#newline + 1)
+      this.#nextNewlineOffset = nextNewline(this.#input, this.#nextNewlineOffset + 1)
     }
   }
 
@@ -93,11 +109,11 @@ class Lexer {
       text: this.#input.slice(this.#start, this.#position),
       line: this.#line,
     })
-    this.#skip()
+    this.#discard()
   }
 
-  /** Skips the text up to the current position. */
-  #skip(): void {
+  /** Drops the text up to the current position, without making a token of it. */
+  #discard(): void {
     this.#countLines(this.#position)
     this.#start = this.#position
   }
@@ -107,7 +123,7 @@ class Lexer {
     return false
   }
 
-  #at(text: string, offset = this.#position): boolean {
+  #isAt(text: string, offset = this.#position): boolean {
     return this.#input.startsWith(text, offset)
   }
 
@@ -118,8 +134,8 @@ class Lexer {
   }
 
   /** Whether ` -}}` follows. */
-  #atTrimmedRight(offset = this.#position): boolean {
-    return isSpace(this.#input[offset]) && this.#at('-}}', offset + 1)
+  #isAtTrimmingEnd(offset = this.#position): boolean {
+    return isSpace(this.#input[offset]) && this.#isAt('-}}', offset + 1)
   }
 
   #skipSpaces(): void {
@@ -127,75 +143,77 @@ class Lexer {
   }
 
   /** Reads text up to `{{` or the end. Returns false at the end or after an error. */
-  #text(): boolean {
+  #lexText(): boolean {
     for (;;) {
-      const found = this.#input.indexOf('{{', this.#position)
-      if (found === -1) {
+      const open = this.#input.indexOf('{{', this.#position)
+      if (open === -1) {
         this.#position = this.#input.length
         if (this.#position > this.#start) this.#emit('text')
         this.#tokens.push({ kind: 'eof', from: this.#position, text: 'EOF', line: this.#line })
         return false
       }
-      // `{{- ` removes the white space before it
-      const trim = this.#input[found + 2] === '-' && isSpace(this.#input[found + 3])
-      let end = found
-      if (trim) while (end > this.#start && isSpace(this.#input[end - 1])) end--
+
+      const trimsBefore = this.#isAt('{{-', open) && isSpace(this.#input[open + '{{-'.length])
+      let end = open
+      if (trimsBefore) while (end > this.#start && isSpace(this.#input[end - 1])) end--
       this.#position = end
       if (end > this.#start) this.#emit('text')
-      this.#position = found
-      this.#skip()
-      // The position after `{{` or `{{- `, where a comment may begin
-      const comment = found + (trim ? 4 : 2)
-      if (!this.#at('/*', comment)) {
-        this.#position = found + 2
+      this.#position = open
+      this.#discard()
+
+      const contentStart = open + (trimsBefore ? bracesWithTrimMarkLength : bracesLength)
+      if (!this.#isAt('/*', contentStart)) {
+        this.#position = open + bracesLength
         this.#emit('{{')
-        this.#position = comment
-        this.#skip()
+        this.#position = contentStart
+        this.#discard()
         return true
       }
-      this.#position = comment
-      this.#skip()
-      const close = this.#input.indexOf('*/', comment + 2)
+
+      // A comment gives no tokens, and the text continues after it
+      this.#position = contentStart
+      this.#discard()
+      const close = this.#input.indexOf('*/', contentStart + '/*'.length)
       if (close === -1) return this.#fail('unclosed comment')
-      this.#position = close + 2
-      const trimmed = this.#atTrimmedRight()
-      if (!trimmed && !this.#at('}}')) return this.#fail('comment ends before closing delimiter')
-      this.#position += trimmed ? 4 : 2
-      if (trimmed) this.#skipSpaces()
-      this.#skip()
+      this.#position = close + '*/'.length
+      const trimsAfter = this.#isAtTrimmingEnd()
+      if (!trimsAfter && !this.#isAt('}}')) return this.#fail('comment ends before closing delimiter')
+      this.#position += trimsAfter ? bracesWithTrimMarkLength : bracesLength
+      if (trimsAfter) this.#skipSpaces()
+      this.#discard()
     }
   }
 
   /** Reads an action with its right delimiter. Returns false after an error. */
-  #action(): boolean {
-    this.#depth = 0
+  #lexAction(): boolean {
+    this.#openParens = 0
     for (;;) {
-      const trimmed = this.#atTrimmedRight()
-      if (trimmed || this.#at('}}')) {
-        if (this.#depth > 0) return this.#fail('unclosed left paren')
-        if (trimmed) {
-          this.#position += 2
-          this.#skip()
+      const trimsAfter = this.#isAtTrimmingEnd()
+      if (trimsAfter || this.#isAt('}}')) {
+        if (this.#openParens > 0) return this.#fail('unclosed left paren')
+        if (trimsAfter) {
+          this.#position += ' -'.length
+          this.#discard()
         }
-        this.#position += 2
+        this.#position += bracesLength
         this.#emit('}}')
-        if (trimmed) {
+        if (trimsAfter) {
           this.#skipSpaces()
-          this.#skip()
+          this.#discard()
         }
         return true
       }
-      if (!this.#word()) return false
+      if (!this.#lexToken()) return false
     }
   }
 
   /** Reads one token within an action. Returns false after an error. */
-  #word(): boolean {
+  #lexToken(): boolean {
     const char = this.#peek()
     if (char === undefined) return this.#fail('unclosed action')
     if (isSpace(char)) {
       // The last space may belong to ` -}}`
-      while (isSpace(this.#input[this.#position]) && !this.#atTrimmedRight()) this.#position++
+      while (isSpace(this.#input[this.#position]) && !this.#isAtTrimmingEnd()) this.#position++
       this.#emit('space')
       return true
     }
@@ -212,19 +230,20 @@ class Lexer {
         this.#emit(':=')
         return true
       case '(':
-        this.#depth++
+        this.#openParens++
         this.#position++
         this.#emit('(')
         return true
       case ')':
-        if (--this.#depth < 0) return this.#fail('unexpected right paren')
+        this.#openParens--
+        if (this.#openParens < 0) return this.#fail('unexpected right paren')
         this.#position++
         this.#emit(')')
         return true
       case '"':
-        return this.#quoted('"', 'string', 'unterminated quoted string')
+        return this.#lexQuoted('"', 'string', 'unterminated quoted string')
       case "'":
-        return this.#quoted("'", 'charConstant', 'unterminated character constant')
+        return this.#lexQuoted("'", 'charConstant', 'unterminated character constant')
       case '`': {
         const close = this.#input.indexOf('`', this.#position + 1)
         if (close === -1) return this.#fail('unterminated raw quoted string')
@@ -234,19 +253,18 @@ class Lexer {
       }
       case '$':
         this.#position++
-        return this.#name('variable')
+        return this.#lexName('variable')
       case '.':
-        if (next === undefined || next < '0' || next > '9') {
-          this.#position++
-          if (!this.#atTerminator()) return this.#name('field')
-          this.#emit('dot')
-          return true
-        }
-        return this.#number()
+        if (isDigit(next)) return this.#lexNumber()
+        this.#position++
+        if (!this.#isAtTerminator()) return this.#lexName('field')
+        this.#emit('dot')
+        return true
     }
-    if (char === '+' || char === '-' || (char >= '0' && char <= '9')) return this.#number()
-    if (alphaNumeric.test(char)) return this.#name('identifier')
-    if (char > ' ' && char <= '~') {
+    if (char === '+' || char === '-' || isDigit(char)) return this.#lexNumber()
+    if (alphaNumeric.test(char)) return this.#lexName('identifier')
+    const isPrintableAscii = char > ' ' && char <= '~'
+    if (isPrintableAscii) {
       this.#position++
       this.#emit('char')
       return true
@@ -254,12 +272,13 @@ class Lexer {
     return this.#fail(`unrecognized character in action: ${describe(char)}`)
   }
 
-  #quoted(quote: string, kind: TokenKind, unterminated: string): boolean {
+  #lexQuoted(quote: string, kind: TokenKind, unterminated: string): boolean {
     for (let i = this.#position + 1; i < this.#input.length; i++) {
       const char = this.#input[i]
       if (char === '\n') break
       if (char === '\\') {
-        if (this.#input[++i] === '\n') break
+        i++
+        if (this.#input[i] === '\n') break
       } else if (char === quote) {
         this.#position = i + 1
         this.#emit(kind)
@@ -269,11 +288,11 @@ class Lexer {
     return this.#fail(unterminated)
   }
 
-  /** Reads `$name`, `.name` or a plain word. The first character has been read. */
-  #name(kind: 'variable' | 'field' | 'identifier'): boolean {
+  /** Reads `$name`, `.name` or a plain word. A leading `$` or `.` has been read. */
+  #lexName(kind: 'variable' | 'field' | 'identifier'): boolean {
     for (let char = this.#peek(); char !== undefined && alphaNumeric.test(char); char = this.#peek())
       this.#position += char.length
-    if (!this.#atTerminator()) return this.#fail(`bad character ${describe(this.#peek()!)}`)
+    if (!this.#isAtTerminator()) return this.#fail(`bad character ${describe(this.#peek()!)}`)
     const word = this.#input.slice(this.#start, this.#position)
     if (kind !== 'identifier') this.#emit(kind)
     else if (keywords.has(word)) this.#emit('keyword')
@@ -281,33 +300,31 @@ class Lexer {
     return true
   }
 
-  #atTerminator(): boolean {
+  #isAtTerminator(): boolean {
     const char = this.#peek()
-    return char === undefined || isSpace(char) || '.,|:()'.includes(char) || this.#at('}}')
+    return char === undefined || isSpace(char) || '.,|:()'.includes(char) || this.#isAt('}}')
   }
 
-  #number(): boolean {
-    const bad = (): false =>
+  #lexNumber(): boolean {
+    const failSyntax = (): false =>
       this.#fail(`bad number syntax: ${quoteForMessage(this.#input.slice(this.#start, this.#position))}`)
-    if (!this.#scanNumber()) return bad()
+    if (!this.#scanNumber()) return failSyntax()
     // A sign directly after a number begins the imaginary part of a complex one, such as `1+2i`
     const sign = this.#peek()
     if (sign !== '+' && sign !== '-') {
       this.#emit('number')
       return true
     }
-    if (!this.#scanNumber() || this.#input[this.#position - 1] !== 'i') return bad()
+    if (!this.#scanNumber() || this.#input[this.#position - 1] !== 'i') return failSyntax()
     this.#emit('complex')
     return true
   }
 
   /** Advances over a hexadecimal, octal, binary or decimal number. Returns false if a letter or digit follows it. */
   #scanNumber(): boolean {
-    const shape =
-      /[+-]?(?:0[xX][0-9a-fA-F_]*(?:\.[0-9a-fA-F_]*)?(?:[pP][+-]?[0-9_]*)?|0[oO][0-7_]*(?:\.[0-7_]*)?|0[bB][01_]*(?:\.[01_]*)?|[0-9_]*(?:\.[0-9_]*)?(?:[eE][+-]?[0-9_]*)?)i?/y
-    shape.lastIndex = this.#position
-    shape.exec(this.#input)
-    this.#position = shape.lastIndex
+    numberShape.lastIndex = this.#position
+    numberShape.exec(this.#input)
+    this.#position = numberShape.lastIndex
     const next = this.#peek()
     if (next === undefined || !alphaNumeric.test(next)) return true
     this.#position += next.length
@@ -316,15 +333,16 @@ class Lexer {
 }
 
 function nextNewline(text: string, from: number): number {
-  const at = text.indexOf('\n', from)
-  return at === -1 ? Infinity : at
+  const offset = text.indexOf('\n', from)
+  return offset === -1 ? Infinity : offset
 }
 
 /** Formats a character like Go's %#U: `U+0026 '&'`. */
 function describe(char: string): string {
   const code = char.codePointAt(0)!
   const hex = `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
-  return /[\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(char) ? `${hex} '${char}'` : hex
+  const isPrintable = /[\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(char)
+  return isPrintable ? `${hex} '${char}'` : hex
 }
 
 function quoteForMessage(text: string): string {

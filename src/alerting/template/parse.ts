@@ -40,57 +40,61 @@ const templateLimits = {
 } as const
 
 /**
- * @param functions whether a function with this name exists.
+ * @param isFunction whether a function with this name exists.
  * @returns the bodies that the text defines, beginning with the text itself under `source.name`; or a problem and no
  * bodies.
  */
 export function parseBodies(
   source: TemplateSource,
-  functions: (name: string) => boolean,
+  isFunction: (name: string) => boolean,
 ): { bodies: TemplateBody[]; problems: TemplateProblem[] } {
   if (source.text.length > templateLimits.textMax) {
     const message = `template of ${source.text.length} characters is over the limit of ${templateLimits.textMax}`
     return { bodies: [], problems: [{ message, offset: 0, line: 1, column: 1 }] }
   }
-  const parser = new Parser(source, functions)
+  const parser = new Parser(source, isFunction)
   try {
     return { bodies: parser.parse(), problems: [] }
   } catch (thrown) {
-    if (thrown instanceof Stop) return { bodies: [], problems: [parser.problem(thrown.message)] }
+    if (thrown instanceof ParseError) return { bodies: [], problems: [parser.problem(thrown.message)] }
     throw thrown
   }
 }
 
 /** Ends the parsing at the first problem. Caught within this file. */
-class Stop extends Error {}
+class ParseError extends Error {}
 
 /** An `{{end}}` or `{{else}}`, which ends a list of statements. */
 type Ending = Readonly<{ kind: 'end' | 'else'; from: number; text: string }>
 
+/** Operands that cannot take the result of a previous command. */
+const nonExecutableKinds: ReadonlySet<Operand['kind']> = new Set(['bool', 'dot', 'nil', 'number', 'string'])
+/** A longer token is shortened in messages. */
+const shownTokenLength = 10
+
 class Parser {
   readonly #source: TemplateSource
-  readonly #functions: (name: string) => boolean
+  readonly #isFunction: (name: string) => boolean
   readonly #tokens: Token[]
   readonly #bodies = new Map<string, TemplateBody>()
-  /** The index of the next token. */
-  #next = 0
+  #nextIndex = 0
   /** The last token that was looked at. Messages name its line. */
-  #furthest = 0
-  /** The line on which the current action began; 0 outside of an action. */
-  #actionLine = 0
+  #furthestIndex = 0
+  /** The line on which the current action began; null outside of an action. */
+  #actionLine: number | null = null
   #rangeDepth = 0
   #nesting = 0
   /** The variables that are in scope. */
   #variables: string[] = ['$']
 
-  constructor(source: TemplateSource, functions: (name: string) => boolean) {
+  constructor(source: TemplateSource, isFunction: (name: string) => boolean) {
     this.#source = source
-    this.#functions = functions
+    this.#isFunction = isFunction
     this.#tokens = lex(source.text)
   }
 
   problem(message: string): TemplateProblem {
-    const token = this.#tokens[this.#furthest]!
+    const token = this.#tokens[this.#furthestIndex]!
     const lineStart = token.from === 0 ? 0 : this.#source.text.lastIndexOf('\n', token.from - 1) + 1
     return { message, offset: token.from, line: token.line, column: token.from - lineStart + 1 }
   }
@@ -100,157 +104,159 @@ class Parser {
     const nodes: Statement[] = []
     while (this.#peek().kind !== 'eof') {
       if (this.#peek().kind === '{{') {
-        const mark = this.#next
+        const actionIndex = this.#nextIndex
         this.#take()
-        const word = this.#takeWord()
-        if (word.kind === 'keyword' && word.text === 'define') {
-          this.#definition()
+        if (isKeyword(this.#takeNonSpace(), 'define')) {
+          this.#parseDefinition()
           continue
         }
-        this.#next = mark
+        this.#nextIndex = actionIndex
       }
-      const node = this.#textOrAction()
-      if (isEnding(node)) this.#stop(`unexpected ${node.text}`)
+      const node = this.#parseTextOrAction()
+      if (isEnding(node)) this.#fail(`unexpected ${node.text}`)
       nodes.push(node)
     }
-    this.#add(this.#source.name, { kind: 'list', from, nodes })
+
+    this.#addBody(this.#source.name, { kind: 'list', from, nodes })
     const main = this.#bodies.get(this.#source.name)!
-    return [main, ...[...this.#bodies.values()].filter((body) => body !== main)]
+    const definitions = [...this.#bodies.values()].filter((body) => body !== main)
+    return [main, ...definitions]
   }
 
-  #stop(message: string): never {
-    throw new Stop(message)
+  #fail(message: string): never {
+    throw new ParseError(message)
   }
 
   #take(): Token {
-    this.#furthest = Math.max(this.#furthest, this.#next)
-    const token = this.#tokens[this.#next]!
+    this.#furthestIndex = Math.max(this.#furthestIndex, this.#nextIndex)
+    const token = this.#tokens[this.#nextIndex]!
     // The last token, eof or error, can be read repeatedly
-    if (this.#next < this.#tokens.length - 1) this.#next++
+    if (this.#nextIndex < this.#tokens.length - 1) this.#nextIndex++
     return token
   }
 
   #peek(): Token {
-    this.#furthest = Math.max(this.#furthest, this.#next)
-    return this.#tokens[this.#next]!
+    this.#furthestIndex = Math.max(this.#furthestIndex, this.#nextIndex)
+    return this.#tokens[this.#nextIndex]!
   }
 
   #skipSpace(): void {
     while (this.#peek().kind === 'space') this.#take()
   }
 
-  /** Takes the next token that is not a space. */
-  #takeWord(): Token {
+  #takeNonSpace(): Token {
     this.#skipSpace()
     return this.#take()
   }
 
-  #peekWord(): Token {
+  #peekNonSpace(): Token {
     this.#skipSpace()
     return this.#peek()
   }
 
   #unexpected(token: Token, context: string): never {
-    if (token.kind !== 'error') this.#stop(`unexpected ${describe(token)} in ${context}`)
-    if (this.#actionLine === 0 || this.#actionLine === token.line) this.#stop(token.text)
-    const where = `${token.text.endsWith(' action') ? '' : ' in action'} started at ${this.#source.name}:${this.#actionLine}`
-    this.#stop(token.text + where)
+    if (token.kind !== 'error') this.#fail(`unexpected ${describe(token)} in ${context}`)
+    // The text of an error token is the lexer's message
+    if (this.#actionLine === null || this.#actionLine === token.line) this.#fail(token.text)
+    const message = token.text.endsWith(' action') ? token.text : `${token.text} in action`
+    this.#fail(`${message} started at ${this.#source.name}:${this.#actionLine}`)
   }
 
   #expect(kind: Token['kind'], context: string): Token {
-    const token = this.#takeWord()
+    const token = this.#takeNonSpace()
     if (token.kind !== kind) this.#unexpected(token, context)
     return token
   }
 
   #nest<T>(parse: () => T): T {
-    if (++this.#nesting > templateLimits.nestingMax) this.#stop(`nested deeper than ${templateLimits.nestingMax}`)
+    this.#nesting++
+    if (this.#nesting > templateLimits.nestingMax) this.#fail(`nested deeper than ${templateLimits.nestingMax}`)
     const result = parse()
     this.#nesting--
     return result
   }
 
-  #add(name: string, root: List): void {
-    const known = this.#bodies.get(name)
-    if (known !== undefined && !isEmptyBody(known.root)) {
-      if (!isEmptyBody(root)) this.#stop(`template: multiple definition of template ${quote(name)}`)
+  #addBody(name: string, root: List): void {
+    const existing = this.#bodies.get(name)
+    if (existing !== undefined && !isEmptyBody(existing.root)) {
+      if (!isEmptyBody(root)) this.#fail(`template: multiple definition of template ${quote(name)}`)
       return
     }
     this.#bodies.set(name, { name, source: this.#source, root })
   }
 
   /** Parses a body with its own variables: `define` and `block`. */
-  #body(name: string, context: string): void {
-    const outer = this.#variables
-    const outerRange = this.#rangeDepth
+  #parseBody(name: string, context: string): void {
+    const outerVariables = this.#variables
+    const outerRangeDepth = this.#rangeDepth
     this.#variables = ['$']
     this.#rangeDepth = 0
-    const { list, ending } = this.#nest(() => this.#list())
-    if (ending.kind !== 'end') this.#stop(`unexpected ${ending.text} in ${context}`)
-    this.#add(name, list)
-    this.#variables = outer
-    this.#rangeDepth = outerRange
+    const { list, ending } = this.#nest(() => this.#parseList())
+    if (ending.kind !== 'end') this.#fail(`unexpected ${ending.text} in ${context}`)
+    this.#addBody(name, list)
+    this.#variables = outerVariables
+    this.#rangeDepth = outerRangeDepth
   }
 
-  #definition(): void {
-    const token = this.#takeWord()
-    const name = this.#nameIn(token, 'define clause')
+  #parseDefinition(): void {
+    const token = this.#takeNonSpace()
+    const name = this.#templateName(token, 'define clause')
     this.#expect('}}', 'define clause')
-    this.#body(name, 'define clause')
+    this.#parseBody(name, 'define clause')
   }
 
-  #nameIn(token: Token, context: string): string {
+  #templateName(token: Token, context: string): string {
     if (token.kind !== 'string' && token.kind !== 'rawString') this.#unexpected(token, context)
-    return unquote(token.text) ?? this.#stop('invalid syntax')
+    return unquote(token.text) ?? this.#fail('invalid syntax')
   }
 
   /** Parses statements up to `end` or `else`. */
-  #list(): { list: List; ending: Ending } {
-    const from = this.#peekWord().from
+  #parseList(): { list: List; ending: Ending } {
+    const from = this.#peekNonSpace().from
     const nodes: Statement[] = []
-    while (this.#peekWord().kind !== 'eof') {
-      const node = this.#textOrAction()
+    while (this.#peekNonSpace().kind !== 'eof') {
+      const node = this.#parseTextOrAction()
       if (isEnding(node)) return { list: { kind: 'list', from, nodes }, ending: node }
       nodes.push(node)
     }
-    return this.#stop('unexpected EOF')
+    return this.#fail('unexpected EOF')
   }
 
-  #textOrAction(): Statement | Ending {
-    const token = this.#takeWord()
+  #parseTextOrAction(): Statement | Ending {
+    const token = this.#takeNonSpace()
     if (token.kind === 'text') return { kind: 'text', from: token.from, text: token.text }
     if (token.kind !== '{{') this.#unexpected(token, 'input')
     this.#actionLine = token.line
-    const node = this.#action()
-    this.#actionLine = 0
+    const node = this.#parseAction()
+    this.#actionLine = null
     return node
   }
 
-  #action(): Statement | Ending {
-    const token = this.#peekWord()
+  #parseAction(): Statement | Ending {
+    const token = this.#peekNonSpace()
     if (token.kind !== 'keyword' || token.text === 'nil' || token.text === 'define') {
-      return { kind: 'action', from: token.from, pipe: this.#pipe('command', '}}') }
+      return { kind: 'action', from: token.from, pipe: this.#parsePipe('command', '}}') }
     }
     this.#take()
     switch (token.text) {
       case 'block': {
-        const word = this.#takeWord()
-        const name = this.#nameIn(word, 'block clause')
-        const pipe = this.#pipe('block clause', '}}')
-        this.#body(name, 'block clause')
+        const word = this.#takeNonSpace()
+        const name = this.#templateName(word, 'block clause')
+        const pipe = this.#parsePipe('block clause', '}}')
+        this.#parseBody(name, 'block clause')
         return { kind: 'template', from: word.from, name, pipe }
       }
       case 'break':
       case 'continue': {
-        const after = this.#takeWord()
+        const after = this.#takeNonSpace()
         if (after.kind !== '}}') this.#unexpected(after, `{{${token.text}}}`)
-        if (this.#rangeDepth === 0) this.#stop(`{{${token.text}}} outside {{range}}`)
+        if (this.#rangeDepth === 0) this.#fail(`{{${token.text}}} outside {{range}}`)
         return { kind: token.text, from: token.from }
       }
       case 'else': {
-        const after = this.#peekWord()
+        const after = this.#peekNonSpace()
         // In `else if` and `else with`, the second keyword belongs to the next control structure
-        if (after.kind === 'keyword' && (after.text === 'if' || after.text === 'with'))
+        if (isKeyword(after, 'if') || isKeyword(after, 'with'))
           return { kind: 'else', from: after.from, text: '{{else}}' }
         return { kind: 'else', from: this.#expect('}}', 'else').from, text: '{{else}}' }
       }
@@ -259,72 +265,86 @@ class Parser {
       case 'if':
       case 'range':
       case 'with':
-        return this.#control(token.text)
+        return this.#parseControl(token.text)
+      // The only remaining keyword is `template`
       default: {
-        const word = this.#takeWord()
-        const name = this.#nameIn(word, 'template clause')
-        if (this.#peekWord().kind !== '}}')
-          return { kind: 'template', from: word.from, name, pipe: this.#pipe('template clause', '}}') }
+        const word = this.#takeNonSpace()
+        const name = this.#templateName(word, 'template clause')
+        if (this.#peekNonSpace().kind !== '}}')
+          return { kind: 'template', from: word.from, name, pipe: this.#parsePipe('template clause', '}}') }
         this.#take()
         return { kind: 'template', from: word.from, name, pipe: null }
       }
     }
   }
 
-  #control(kind: 'if' | 'range' | 'with'): Statement {
+  #parseControl(kind: 'if' | 'range' | 'with'): Statement {
     return this.#nest(() => {
       // Variables that are declared from here on go out of scope at the `end`
-      const mark = this.#variables.length
-      const pipe = this.#pipe(kind, '}}')
+      const outerVariableCount = this.#variables.length
+      const pipe = this.#parsePipe(kind, '}}')
       if (kind === 'range') this.#rangeDepth++
-      const { list, ending } = this.#list()
+      const { list, ending } = this.#parseList()
       if (kind === 'range') this.#rangeDepth--
+
       let otherwise: List | null = null
       if (ending.kind === 'else') {
         const word = this.#peek()
-        if (kind !== 'range' && word.kind === 'keyword' && word.text === kind) {
+        // `else if` and `else with` are a nested structure that shares the `end`
+        if (kind !== 'range' && isKeyword(word, kind)) {
           this.#take()
-          otherwise = { kind: 'list', from: ending.from, nodes: [this.#control(kind)] }
+          otherwise = { kind: 'list', from: ending.from, nodes: [this.#parseControl(kind)] }
         } else {
-          const rest = this.#list()
-          if (rest.ending.kind !== 'end') this.#stop(`expected end; found ${rest.ending.text}`)
-          otherwise = rest.list
+          const elsePart = this.#parseList()
+          if (elsePart.ending.kind !== 'end') this.#fail(`expected end; found ${elsePart.ending.text}`)
+          otherwise = elsePart.list
         }
       }
-      this.#variables.length = mark
+      this.#variables.length = outerVariableCount
       return { kind, from: pipe.from, pipe, list, otherwise }
     })
   }
 
-  #pipe(context: string, end: '}}' | ')'): Pipe {
-    const from = this.#peekWord().from
+  /** Parses declarations such as `$a, $b :=`. If a variable turns out to be an operand, the parser goes back to it. */
+  #parseDeclarations(context: string): Pick<Pipe, 'declared' | 'isAssignment'> {
     const declared: Variable[] = []
-    let isAssignment = false
-    // Reads declarations such as `$a, $b :=`. If a variable turns out to be an operand, the parser goes back to it.
-    while (this.#peekWord().kind === 'variable') {
-      const mark = this.#next
+    while (this.#peekNonSpace().kind === 'variable') {
+      const variableIndex = this.#nextIndex
       const variable = this.#take()
-      const next = this.#peekWord()
+      const next = this.#peekNonSpace()
       const declare = (): void => {
         this.#take()
         declared.push({ kind: 'variable', from: variable.from, name: variable.text, fields: [] })
         this.#variables.push(variable.text)
       }
+
       if (next.kind === '=' || next.kind === ':=') {
-        isAssignment = next.kind === '='
         declare()
-      } else if (next.kind === 'char' && next.text === ',') {
-        declare()
-        if (context !== 'range' || declared.length >= 2) this.#stop(`too many declarations in ${context}`)
-        const after = this.#peekWord().kind
-        if (after !== 'variable' && after !== '}}' && after !== ')') this.#stop('range can only initialize variables')
-        continue
-      } else this.#next = mark
-      break
+        return { declared, isAssignment: next.kind === '=' }
+      }
+      const isComma = next.kind === 'char' && next.text === ','
+      if (!isComma) {
+        this.#nextIndex = variableIndex
+        break
+      }
+
+      // Only `range` can declare a second variable
+      declare()
+      if (context !== 'range' || declared.length > 1) this.#fail(`too many declarations in ${context}`)
+      const after = this.#peekNonSpace().kind
+      if (after !== 'variable' && after !== '}}' && after !== ')') this.#fail('range can only initialize variables')
     }
+    return { declared, isAssignment: false }
+  }
+
+  /** @param end the token that closes the pipeline. */
+  #parsePipe(context: string, end: '}}' | ')'): Pipe {
+    const from = this.#peekNonSpace().from
+    const { declared, isAssignment } = this.#parseDeclarations(context)
+
     const commands: Command[] = []
     for (;;) {
-      const token = this.#peekWord()
+      const token = this.#peekNonSpace()
       if (token.kind === end) {
         this.#take()
         break
@@ -333,24 +353,23 @@ class Parser {
         this.#take()
         this.#unexpected(token, context)
       }
-      commands.push(this.#command())
+      commands.push(this.#parseCommand())
     }
-    if (commands.length === 0) this.#stop(`missing value for ${context}`)
+
+    if (commands.length === 0) this.#fail(`missing value for ${context}`)
     for (let i = 1; i < commands.length; i++) {
-      const first = commands[i]!.args[0].kind
-      if (first === 'bool' || first === 'dot' || first === 'nil' || first === 'number' || first === 'string') {
-        this.#stop(`non executable command in pipeline stage ${i + 1}`)
-      }
+      const [first] = commands[i]!.args
+      if (nonExecutableKinds.has(first.kind)) this.#fail(`non executable command in pipeline stage ${i + 1}`)
     }
     return { kind: 'pipe', from, declared, isAssignment, commands }
   }
 
-  #command(): Command {
-    const from = this.#peekWord().from
+  #parseCommand(): Command {
+    const from = this.#peekNonSpace().from
     const args: Operand[] = []
     for (;;) {
       this.#skipSpace()
-      const operand = this.#operand()
+      const operand = this.#parseOperand()
       if (operand !== null) args.push(operand)
       const token = this.#peek()
       if (token.kind === 'space') {
@@ -362,12 +381,13 @@ class Parser {
       break
     }
     const [first, ...rest] = args
-    if (first === undefined) this.#stop('empty command')
+    if (first === undefined) this.#fail('empty command')
     return { kind: 'command', from, args: [first, ...rest] }
   }
 
-  #operand(): Operand | null {
-    const term = this.#term()
+  /** Parses a term and the fields after it, such as `$a.B.C`. Null if no term follows. */
+  #parseOperand(): Operand | null {
+    const term = this.#parseTerm()
     if (term === null || this.#peek().kind !== 'field') return term
     const from = this.#peek().from
     const fields: string[] = []
@@ -378,27 +398,27 @@ class Parser {
       case 'variable':
         return { kind: 'variable', from, name: term.name, fields: [...term.fields, ...fields] }
       case 'bool':
-        return this.#stop(`unexpected . after term "${term.value}"`)
+        return this.#fail(`unexpected . after term "${term.value}"`)
       case 'dot':
-        return this.#stop('unexpected . after term "."')
+        return this.#fail('unexpected . after term "."')
       case 'nil':
-        return this.#stop('unexpected . after term "nil"')
+        return this.#fail('unexpected . after term "nil"')
       case 'number':
-        return this.#stop(`unexpected . after term ${quote(term.text)}`)
+        return this.#fail(`unexpected . after term ${quote(term.text)}`)
       case 'string':
-        return this.#stop(`unexpected . after term ${quote(term.quoted)}`)
+        return this.#fail(`unexpected . after term ${quote(term.quoted)}`)
       default:
         return { kind: 'chain', from, operand: term, fields }
     }
   }
 
-  #term(): Operand | null {
-    const token = this.#peekWord()
+  #parseTerm(): Operand | null {
+    const token = this.#peekNonSpace()
     const from = token.from
     switch (token.kind) {
       case 'identifier':
         this.#take()
-        if (!this.#functions(token.text)) this.#stop(`function ${quote(token.text)} not defined`)
+        if (!this.#isFunction(token.text)) this.#fail(`function ${quote(token.text)} not defined`)
         return { kind: 'identifier', from, name: token.text }
       case 'dot':
         this.#take()
@@ -409,7 +429,7 @@ class Parser {
         return { kind: 'nil', from }
       case 'variable':
         this.#take()
-        if (!this.#variables.includes(token.text)) this.#stop(`undefined variable ${quote(token.text)}`)
+        if (!this.#variables.includes(token.text)) this.#fail(`undefined variable ${quote(token.text)}`)
         return { kind: 'variable', from, name: token.text, fields: [] }
       case 'field':
         this.#take()
@@ -422,15 +442,15 @@ class Parser {
       case 'number': {
         this.#take()
         const { value, problem }: Result<NumberConstant> = readNumber(token.text, from, token.kind)
-        return problem === null ? value : this.#stop(problem)
+        return problem === null ? value : this.#fail(problem)
       }
       case '(':
         this.#take()
-        return this.#nest(() => this.#pipe('parenthesized pipeline', ')'))
+        return this.#nest(() => this.#parsePipe('parenthesized pipeline', ')'))
       case 'string':
       case 'rawString':
         this.#take()
-        return { kind: 'string', from, quoted: token.text, value: unquote(token.text) ?? this.#stop('invalid syntax') }
+        return { kind: 'string', from, quoted: token.text, value: unquote(token.text) ?? this.#fail('invalid syntax') }
       default:
         return null
     }
@@ -440,6 +460,8 @@ class Parser {
 function isEnding(node: Statement | Ending): node is Ending {
   return node.kind === 'end' || node.kind === 'else'
 }
+
+const isKeyword = (token: Token, word: string): boolean => token.kind === 'keyword' && token.text === word
 
 function startsOperand(token: Token): boolean {
   switch (token.kind) {
@@ -456,7 +478,7 @@ function startsOperand(token: Token): boolean {
     case '(':
       return true
     default:
-      return token.kind === 'keyword' && token.text === 'nil'
+      return isKeyword(token, 'nil')
   }
 }
 
@@ -464,6 +486,6 @@ function startsOperand(token: Token): boolean {
 function describe(token: Token): string {
   if (token.kind === 'eof') return 'EOF'
   if (token.kind === 'keyword' || token.kind === 'dot') return `<${token.text}>`
-  if (utf8Length(token.text) <= 10) return quote(token.text)
-  return `${quote(Array.from(token.text).slice(0, 10).join(''))}...`
+  if (utf8Length(token.text) <= shownTokenLength) return quote(token.text)
+  return `${quote(Array.from(token.text).slice(0, shownTokenLength).join(''))}...`
 }

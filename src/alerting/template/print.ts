@@ -1,8 +1,9 @@
-// Go's fmt.Sprint, Sprintln and Sprintf for template values.
+// Prints template values like Go's package fmt: Sprint, Sprintln, and single placeholders for sprintf.ts.
 // A verb is the letter of a placeholder, such as the `d` of `%5d`. Values stand for Go's (value.ts): a bigint is an
 // integer, a number is a float64, and null and undefined print as nil.
 import { compareText, quote } from '../../core/model/labels.ts'
-import { formatFloat } from './float-text.ts'
+import { formatFloat, shortestPrecision } from './float-text.ts'
+import { isUnicodeScalar } from './literals.ts'
 import { printDuration, printGoTime, printTime } from './time.ts'
 import type { Methods } from './value.ts'
 import {
@@ -20,21 +21,25 @@ import {
   typeName,
 } from './value.ts'
 
-/** As in Go, a larger width or precision is refused. */
-const widthMax = 1_000_000
+/** Parts of a value that are nested deeper are printed as `...`. */
+const depthMax = 50
+/** The precision of `%e`, `%f` and `%#g` if none is given. */
+const defaultPrecision = 6
 /** What is printed as the address of any pointer. */
 const addressOfEverything = '0xc000000000'
 
 /** `%v`. */
 export function printValue(value: unknown): string {
-  return typeof value === 'string' ? value : printVerb(value, plain, 'v', 0)
+  return typeof value === 'string' ? value : printVerb(value, noFlags, 'v')
 }
+
+const isString = (value: unknown): boolean => stringOf(value) !== null
 
 /** fmt.Sprint: puts a space between two operands if neither is a string. */
 export function sprint(args: readonly unknown[]): string {
   let out = ''
   args.forEach((arg, i) => {
-    if (i > 0 && stringOf(arg) === null && stringOf(args[i - 1]) === null) out += ' '
+    if (i > 0 && !isString(arg) && !isString(args[i - 1])) out += ' '
     out += printValue(arg)
   })
   return out
@@ -47,7 +52,7 @@ export function sprintln(args: readonly unknown[]): string {
 /**
  * The flags `+`, `-`, `#`, space and `0` of a placeholder, and its width and precision, which are null if not given.
  */
-type Flags = Readonly<{
+export type Flags = Readonly<{
   plus: boolean
   minus: boolean
   sharp: boolean
@@ -56,7 +61,7 @@ type Flags = Readonly<{
   width: number | null
   precision: number | null
 }>
-const plain: Flags = {
+const noFlags: Flags = {
   plus: false,
   minus: false,
   sharp: false,
@@ -66,134 +71,27 @@ const plain: Flags = {
   precision: null,
 }
 
-/** fmt.Sprintf. Errors are part of the text, as in Go: `%!d(string=x)`, `%!d(MISSING)`, `%!(EXTRA …)`. */
-export function sprintf(format: string, args: readonly unknown[]): string {
-  let out = ''
-  // The index of the next argument
-  let next = 0
-  // Whether the format has chosen an argument by its index, as in `%[2]d`. Unused arguments are then no error.
-  let reordered = false
-  for (let i = 0; i < format.length;) {
-    const percent = format.indexOf('%', i)
-    if (percent === -1) {
-      out += format.slice(i)
-      break
-    }
-    out += format.slice(i, percent)
-    i = percent + 1
-    const read = (sticky: RegExp): readonly string[] | null => {
-      sticky.lastIndex = i
-      const found = sticky.exec(format)
-      if (found !== null) i = sticky.lastIndex
-      return found
-    }
-    const signs = read(/[-+# 0]*/y)![0]!
-    let minus = signs.includes('-')
-    let badIndex = false
-    // Whether an index in brackets has just been read
-    let afterIndex = false
-    const readIndex = (): void => {
-      const found = read(/\[([^\]]*)\]/y)
-      if (found === null) {
-        if (format[i] === '[') {
-          badIndex = true
-          reordered = true
-          i++
-        }
-        return
-      }
-      reordered = true
-      afterIndex = true
-      const index = /^\d+$/.test(found[1]!) ? Number(found[1]) : 0
-      if (index < 1 || index > args.length) badIndex = true
-      else next = index - 1
-    }
-    readIndex()
-    let width: number | null = null
-    let precision: number | null = null
-    const fromArgument = (): number | null => {
-      const value = args[next++]
-      return typeof value === 'bigint' && value >= -widthMax && value <= widthMax ? Number(value) : null
-    }
-    if (format[i] === '*') {
-      i++
-      width = fromArgument()
-      if (width === null) out += '%!(BADWIDTH)'
-      else if (width < 0) {
-        minus = true
-        width = -width
-      }
-      afterIndex = false
-    } else {
-      const digits = read(/\d+/y)
-      if (digits !== null) {
-        width = Number(digits[0])
-        if (width > widthMax) {
-          out += '%!(BADWIDTH)'
-          width = null
-        }
-        if (afterIndex) badIndex = true // "%[3]2d"
-      }
-    }
-    if (format[i] === '.') {
-      i++
-      if (afterIndex) badIndex = true // "%[3].2d"
-      readIndex()
-      if (format[i] === '*') {
-        i++
-        precision = fromArgument()
-        if (precision !== null && precision < 0) precision = null
-        if (precision === null) out += '%!(BADPREC)'
-        afterIndex = false
-      } else {
-        precision = Number(read(/\d*/y)![0])
-        if (precision > widthMax) {
-          out += '%!(BADPREC)'
-          precision = null
-        }
-      }
-    }
-    if (!afterIndex) readIndex()
-    if (i >= format.length) {
-      out += '%!(NOVERB)'
-      break
-    }
-    const verb = String.fromCodePoint(format.codePointAt(i)!)
-    i += verb.length
-    if (verb === '%') out += '%'
-    else if (badIndex) out += `%!${verb}(BADINDEX)`
-    else if (next >= args.length) out += `%!${verb}(MISSING)`
-    else {
-      const plus = signs.includes('+')
-      const sharp = signs.includes('#')
-      const space = signs.includes(' ')
-      const zero = signs.includes('0')
-      out += printVerb(args[next++], { plus, minus, sharp, space, zero: zero && !minus, width, precision }, verb, 0)
-    }
-  }
-  if (!reordered && next < args.length) {
-    const extra = args
-      .slice(next)
-      .map((arg) => (arg === null || arg === undefined ? '<nil>' : `${typeName(arg)}=${printValue(arg)}`))
-    out += `%!(EXTRA ${extra.join(', ')})`
-  }
-  return out
-}
-
 /** Number of values printed in one call, which is limited because a value may include itself many times. */
-let printed = 0
-const printedMax = 200_000
+let printedParts = 0
+const printedPartsMax = 200_000
 
-function printVerb(value: unknown, flags: Flags, verb: string, depth: number): string {
-  if (depth === 0) printed = 0
-  if (++printed > printedMax) throw new FunctionError(`value of more than ${printedMax} parts is too large to print`)
+/** `%#v` prints a value in the syntax of Go. */
+const isGoSyntax = (flags: Flags, verb: string): boolean => flags.sharp && verb === 'v'
+
+/** Prints a value for one placeholder. `depth` is the number of lists, maps and structs around the value. */
+export function printVerb(value: unknown, flags: Flags, verb: string, depth = 0): string {
+  if (depth === 0) printedParts = 0
+  printedParts++
+  if (printedParts > printedPartsMax)
+    throw new FunctionError(`value of more than ${printedPartsMax} parts is too large to print`)
+
   if (value === null || value === undefined)
-    return verb === 'v' || verb === 'T' ? pad('<nil>', flags) : bad(value, verb)
+    return verb === 'v' || verb === 'T' ? pad('<nil>', flags) : badVerb(value, verb)
   if (verb === 'T') return pad(typeName(value), flags)
-  if (depth > 50) return '...'
+  if (depth > depthMax) return '...'
   switch (typeof value) {
     case 'boolean':
-      return verb === 'v' || verb === 't' ? pad(String(value), flags) : bad(value, verb)
+      return verb === 'v' || verb === 't' ? pad(String(value), flags) : badVerb(value, verb)
     case 'bigint':
       return printInteger(value, flags, verb)
     case 'number':
@@ -201,33 +99,41 @@ function printVerb(value: unknown, flags: Flags, verb: string, depth: number): s
     case 'string':
       return printText(value, flags, verb)
   }
+
   if (value instanceof BytesValue && 'sxXq'.includes(verb)) return printText(value.text, flags, verb)
-  if (value instanceof TimeValue && flags.sharp && verb === 'v') return pad(printGoTime(value), flags)
-  const text = flags.sharp && verb === 'v' ? null : stringForm(value)
+  if (value instanceof TimeValue && isGoSyntax(flags, verb)) return pad(printGoTime(value), flags)
+  const text = isGoSyntax(flags, verb) ? null : stringForm(value)
   if (text !== null && 'vsxXq'.includes(verb)) return printText(text, flags, verb)
   if (value instanceof SafeText) return printText(value.text, flags, verb)
   if (value instanceof DurationValue) return printInteger(value.nanos, flags, verb)
   if (value instanceof NamedInteger) return printInteger(value.value, flags, verb)
-  if (verb === 'p') return bad(value, verb)
-  const inner = (item: unknown): string => printVerb(item, flags, verb, depth + 1)
-  if (value instanceof ListValue) return `[${value.items.map(inner).join(' ')}]`
+  if (verb === 'p') return badVerb(value, verb)
+  return printComposite(value, flags, verb, depth)
+}
+
+/** Prints a list, a map or a struct. The placeholder applies to each of its parts. */
+function printComposite(value: unknown, flags: Flags, verb: string, depth: number): string {
+  const printInner = (item: unknown): string => printVerb(item, flags, verb, depth + 1)
+  if (value instanceof ListValue) return `[${value.items.map(printInner).join(' ')}]`
+
   if (value instanceof MapValue) {
-    const open = flags.sharp && verb === 'v' ? `${value.goType}{` : 'map['
-    const separator = flags.sharp && verb === 'v' ? ', ' : ' '
-    return `${open}${sortedKeys(value)
-      .map((key) => `${inner(key)}:${inner(value.entries.get(key))}`)
-      .join(separator)}${open.endsWith('{') ? '}' : ']'}`
+    const entries = sortedKeys(value).map((key) => `${printInner(key)}:${printInner(value.entries.get(key))}`)
+    return isGoSyntax(flags, verb) ? `${value.goType}{${entries.join(', ')}}` : `map[${entries.join(' ')}]`
   }
+
   if (value instanceof StructValue) {
     // Go prints the address of an inner pointer. There are no addresses here, so all pointers get the same
-    if (value.pointer && depth > 0) return verb === 'v' ? addressOfEverything : bad(value, verb)
-    const named = flags.plus || flags.sharp
+    if (value.pointer && depth > 0) return verb === 'v' ? addressOfEverything : badVerb(value, verb)
+    const showsNames = verb === 'v' && (flags.plus || flags.sharp)
     const fields = [...value.fields].map(([name, field]) =>
-      named && verb === 'v' ? `${name}:${inner(field)}` : inner(field),
+      showsNames ? `${name}:${printInner(field)}` : printInner(field),
     )
-    return `${value.pointer ? '&' : ''}${flags.sharp && verb === 'v' ? value.goType : ''}{${fields.join(flags.sharp ? ', ' : ' ')}}`
+    const ampersand = value.pointer ? '&' : ''
+    const type = isGoSyntax(flags, verb) ? value.goType : ''
+    const separator = flags.sharp ? ', ' : ' '
+    return `${ampersand}${type}{${fields.join(separator)}}`
   }
-  return bad(value, verb)
+  return badVerb(value, verb)
 }
 
 /** The result of Go's String method for types that have one. */
@@ -236,53 +142,63 @@ export function stringForm(value: object): string | null {
   if (value instanceof DurationValue) return printDuration(value.nanos)
   if (value instanceof PrintedValue) return value.text
   if (value instanceof MapValue || value instanceof ListValue || value instanceof StructValue) {
-    const method = Object.hasOwn(value.methods, 'String')
-      ? (value.methods as Methods<typeof value>)['String']
-      : undefined
+    const methods = value.methods as Methods<typeof value>
+    const method = Object.hasOwn(methods, 'String') ? methods['String'] : undefined
     return method === undefined ? null : (method.call(value, []) as string)
   }
   return null
 }
 
 /** Go's text for a verb that does not fit the value: `%!d(string=x)`. */
-function bad(value: unknown, verb: string): string {
+function badVerb(value: unknown, verb: string): string {
   if (value === null || value === undefined) return `%!${verb}(<nil>)`
-  return `%!${verb}(${typeName(value)}=${printVerb(value, plain, 'v', 0)})`
+  return `%!${verb}(${typeName(value)}=${printVerb(value, noFlags, 'v')})`
 }
 
-function pad(text: string, flags: Flags, zeros = false): string {
+/** Fills a text up to the placeholder's width. */
+function pad(text: string, flags: Flags, withZeros = false): string {
   if (flags.width === null) return text
-  const missing = flags.width - Array.from(text).length
-  if (missing <= 0) return text
-  if (flags.minus) return text + ' '.repeat(missing)
-  return (zeros ? '0' : ' ').repeat(missing) + text
+  const padLength = flags.width - Array.from(text).length
+  if (padLength <= 0) return text
+  if (flags.minus) return text + ' '.repeat(padLength)
+  return (withZeros ? '0' : ' ').repeat(padLength) + text
 }
 
-/** The verbs that print digits, with the prefix for `#`. `O` always has it. */
-const bases: Readonly<Record<string, readonly [base: number, prefix: string]>> = {
-  v: [10, ''],
-  d: [10, ''],
-  b: [2, '0b'],
-  o: [8, '0'],
-  O: [8, '0o'],
-  x: [16, '0x'],
-  X: [16, '0X'],
+/** The verbs that print digits. The prefix is printed with the flag `#`, and always for the verb `O`. */
+const notations: Readonly<Record<string, Readonly<{ base: number; prefix: string }>>> = {
+  v: { base: 10, prefix: '' },
+  d: { base: 10, prefix: '' },
+  b: { base: 2, prefix: '0b' },
+  o: { base: 8, prefix: '0' },
+  O: { base: 8, prefix: '0o' },
+  x: { base: 16, prefix: '0x' },
+  X: { base: 16, prefix: '0X' },
+}
+
+/** What stands before a number that is not negative. In `%+v`, the `+` asks for field names, and not for a sign. */
+function positiveSign(flags: Flags, verb: string): string {
+  if (flags.plus && verb !== 'v') return '+'
+  return flags.space ? ' ' : ''
 }
 
 function printInteger(value: bigint, flags: Flags, verb: string): string {
-  const size = value < 0n ? -value : value
+  const magnitude = value < 0n ? -value : value
   if (verb === 'c') return pad(characterOf(value), flags)
   if (verb === 'q') return pad(quoteCharacter(characterOf(value)), flags)
   if (verb === 'U') {
-    const hex = size.toString(16).toUpperCase()
+    const hex = magnitude.toString(16).toUpperCase()
     const code = `U+${hex.padStart(Math.max(4, flags.precision ?? 0), '0')}`
     return pad(flags.sharp ? `${code} '${characterOf(value)}'` : code, flags)
   }
-  const [base, marked] = bases[verb] ?? [0, '']
-  if (base === 0) return bad(value, verb)
-  const prefix = flags.sharp || verb === 'O' ? marked : ''
-  let digits = verb === 'X' ? size.toString(base).toUpperCase() : size.toString(base)
-  const sign = value < 0n ? '-' : flags.plus && verb !== 'v' ? '+' : flags.space ? ' ' : ''
+
+  const notation = notations[verb]
+  if (notation === undefined) return badVerb(value, verb)
+  const sign = value < 0n ? '-' : positiveSign(flags, verb)
+  const prefix = flags.sharp || verb === 'O' ? notation.prefix : ''
+  let digits = magnitude.toString(notation.base)
+  if (verb === 'X') digits = digits.toUpperCase()
+
+  // The precision is the least number of digits
   if (flags.precision !== null)
     digits = flags.precision === 0 && value === 0n ? '' : digits.padStart(flags.precision, '0')
   else if (flags.zero && flags.width !== null) digits = digits.padStart(flags.width - sign.length - prefix.length, '0')
@@ -290,9 +206,8 @@ function printInteger(value: bigint, flags: Flags, verb: string): string {
 }
 
 function characterOf(value: bigint): string {
-  return value < 0n || value > 0x10ffffn || (value >= 0xd800n && value < 0xe000n)
-    ? '\ufffd'
-    : String.fromCodePoint(Number(value))
+  const code = Number(value)
+  return code >= 0 && isUnicodeScalar(code) ? String.fromCodePoint(code) : '\ufffd'
 }
 
 function quoteCharacter(char: string): string {
@@ -302,23 +217,34 @@ function quoteCharacter(char: string): string {
 }
 
 function printFloat(value: number, flags: Flags, verb: string): string {
-  if (!'vefgEFG'.includes(verb)) return bad(value, verb)
-  if (verb === 'v' && flags.plus) return printFloat(value, { ...flags, plus: false }, verb) // %+v asks for field names
-  const format = verb === 'v' ? 'g' : (verb.toLowerCase() as 'e' | 'f' | 'g')
-  const keepsZeros = flags.sharp && format === 'g' && verb !== 'v'
-  const shortest = formatFloat(value, 'g', -1)
-  // `%#g` pads to six digits with zeros, but prints a longer number whole. A precision of −1 gives the shortest form.
-  const isLong = keepsZeros && flags.precision === null && shortest.replace(/[^0-9]/g, '').length > 6
-  let text = isLong
-    ? shortest
-    : formatFloat(value, format, flags.precision ?? (format === 'g' && !keepsZeros ? -1 : 6), keepsZeros)
+  if (!'vefgEFG'.includes(verb)) return badVerb(value, verb)
+  let text = formatForVerb(value, flags, verb)
   if (verb === 'E' || verb === 'G') text = text.replace('e', 'E')
-  const negative = text.startsWith('-')
+
   let digits = text.replace(/^[+-]/, '')
-  const sign = negative ? '-' : flags.plus ? '+' : flags.space ? ' ' : digits === 'Inf' ? '+' : ''
+  let sign = text.startsWith('-') ? '-' : positiveSign(flags, verb)
+  if (sign === '' && digits === 'Inf') sign = '+'
   if (flags.zero && flags.width !== null && Number.isFinite(value))
     digits = digits.padStart(flags.width - sign.length, '0')
   return pad(sign + digits, flags)
+}
+
+/** The float in the notation and with the precision of the placeholder, but without padding. */
+function formatForVerb(value: number, { sharp, precision }: Flags, verb: string): string {
+  const format = verb === 'v' ? 'g' : (verb.toLowerCase() as 'e' | 'f' | 'g')
+  const keepsZeros = sharp && format === 'g' && verb !== 'v'
+  if (precision !== null) return formatFloat(value, format, precision, keepsZeros)
+  if (format !== 'g') return formatFloat(value, format, defaultPrecision)
+
+  // `%#g` pads to six digits with zeros, but prints a longer number whole
+  const shortest = formatFloat(value, 'g', shortestPrecision)
+  const isPadded = keepsZeros && shortest.replace(/[^0-9]/g, '').length <= defaultPrecision
+  return isPadded ? formatFloat(value, 'g', defaultPrecision, keepsZeros) : shortest
+}
+
+/** Go's strconv.CanBackquote: whether the text has no back quote, byte order mark or control character except tabs. */
+export function canBackquote(text: string): boolean {
+  return !/[`\x00-\x08\x0a-\x1f\x7f\ufeff]/.test(text)
 }
 
 function printText(value: string, flags: Flags, verb: string): string {
@@ -331,7 +257,7 @@ function printText(value: string, flags: Flags, verb: string): string {
     case 's':
       return pad(text, flags, flags.zero)
     case 'q': {
-      if (flags.sharp && !/[`\x00-\x08\x0a-\x1f\x7f\ufeff]/.test(text)) return pad(`\`${text}\``, flags)
+      if (flags.sharp && canBackquote(text)) return pad(`\`${text}\``, flags)
       const quoted = quote(text)
       return pad(flags.plus ? quoted.replace(/[^\x00-\x7f]/gu, escapeUnicode) : quoted, flags)
     }
@@ -340,13 +266,13 @@ function printText(value: string, flags: Flags, verb: string): string {
       let bytes = new TextEncoder().encode(text)
       if (flags.precision !== null) bytes = bytes.subarray(0, flags.precision)
       const prefix = flags.sharp && bytes.length > 0 ? '0x' : ''
-      const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(
-        flags.space ? (flags.sharp ? ' 0x' : ' ') : '',
-      )
+      // With the flag ` `, each byte stands alone, and has its own prefix
+      const separator = flags.space ? ` ${prefix}` : ''
+      const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
       return pad(verb === 'X' ? (prefix + hex).toUpperCase() : prefix + hex, flags, flags.zero)
     }
     default:
-      return bad(value, verb)
+      return badVerb(value, verb)
   }
 }
 

@@ -8,8 +8,16 @@ import { quote } from '../../core/model/labels.ts'
 import type { Methods } from './value.ts'
 import { BytesValue, DurationValue, FunctionError, LocationValue, NamedInteger, TimeValue } from './value.ts'
 
+const microsecondNanos = 1_000n
+const millisecondNanos = 1_000_000n
 const secondNanos = 1_000_000_000n
+const daySeconds = 86_400n
+const dayNanos = daySeconds * secondNanos
 const dayMs = 86_400_000
+/** 1 January 1970 was a Thursday. */
+const epochWeekday = 4
+/** `AddDate` refuses a larger year in its result, and more added days. */
+const addDateLimits = { year: 200_000, days: 1e8 }
 export const months = [
   'January',
   'February',
@@ -43,26 +51,30 @@ export type CalendarTime = Readonly<{
   yearDay: number
 }>
 
-function floorDivide(value: bigint, by: bigint): bigint {
-  const quotient = value / by
-  return value % by < 0n ? quotient - 1n : quotient
+function floorDivide(value: bigint, divisor: bigint): bigint {
+  const quotient = value / divisor
+  return value % divisor < 0n ? quotient - 1n : quotient
 }
+
+/** Unlike `%`, this is never negative. */
+const modulo = (value: number, divisor: number): number => ((value % divisor) + divisor) % divisor
+const abs = (nanos: bigint): bigint => (nanos < 0n ? -nanos : nanos)
 
 /** The date in the Gregorian calendar, also for earlier times, in UTC. */
 export function calendarOf(nanos: bigint): CalendarTime {
   const seconds = floorDivide(nanos, secondNanos)
-  const days = Number(floorDivide(seconds, 86_400n))
-  const ofDay = Number(seconds - BigInt(days) * 86_400n)
+  const days = Number(floorDivide(seconds, daySeconds))
+  const secondOfDay = Number(seconds - BigInt(days) * daySeconds)
   const { year, month, day } = calendarDay(days)
   return {
     year,
     month,
     day,
-    hour: Math.floor(ofDay / 3600),
-    minute: Math.floor(ofDay / 60) % 60,
-    second: ofDay % 60,
+    hour: Math.floor(secondOfDay / 3600),
+    minute: Math.floor(secondOfDay / 60) % 60,
+    second: secondOfDay % 60,
     nanos: Number(nanos - seconds * secondNanos),
-    weekday: (((days + 4) % 7) + 7) % 7,
+    weekday: modulo(days + epochWeekday, 7),
     yearDay: days - daysOf(year, 1, 1) + 1,
   }
 }
@@ -81,17 +93,22 @@ export function printGoTime({ nanos, zone }: TimeValue): string {
   const { year, month, day, hour, minute, second, nanos: fraction } = calendarOf(localNanos(nanos, zone))
   const { text: name } = new LocationValue(zone)
   const location = zone === utc || name === 'Local' ? `time.${name}` : `time.Location(${quote(name)})`
-  return `time.Date(${[year, `time.${months[month - 1]!}`, day, hour, minute, second, fraction, location].join(', ')})`
+  const args = [year, `time.${months[month - 1]!}`, day, hour, minute, second, fraction, location]
+  return `time.Date(${args.join(', ')})`
 }
 
 /** The runtime does not say whether an offset is summer time, so it is compared with those of January and July. */
 function isSummerTime({ nanos, zone }: TimeValue): boolean {
   const { year } = calendarOf(nanos)
-  return [1, 7].some((month) => offsetSeconds(nanos, zone) > zone(daysOf(year, month, 1) * dayMs).seconds)
+  const january = 1
+  const july = 7
+  const offsetIn = (month: number): number => zone(daysOf(year, month, 1) * dayMs).seconds
+  const offset = offsetSeconds(nanos, zone)
+  return offset > offsetIn(january) || offset > offsetIn(july)
 }
 
 function offsetSeconds(nanos: bigint, zone: TimeZone): number {
-  return zone === utc ? 0 : zone(Number(floorDivide(nanos, 1_000_000n))).seconds
+  return zone === utc ? 0 : zone(Number(floorDivide(nanos, millisecondNanos))).seconds
 }
 
 /** The local time of a zone, in nanoseconds. */
@@ -101,39 +118,55 @@ function localNanos(nanos: bigint, zone: TimeZone): bigint {
 
 /** Formats an offset such as `+0530`. `word` is the layout: -07, -0700, -07:00, each also with seconds. */
 function printOffset(seconds: number, word: string): string {
-  const size = Math.abs(seconds)
+  const magnitude = Math.abs(seconds)
   const colon = word.includes(':') ? ':' : ''
-  const digits = word.replace(/[^0-9]/g, '').length
-  const parts = [size / 3600, (size / 60) % 60, size % 60].slice(0, digits / 2).map((part) => two(Math.floor(part)))
+  const partCount = word.replace(/[^0-9]/g, '').length / 2
+  const hoursMinutesSeconds = [magnitude / 3600, (magnitude / 60) % 60, magnitude % 60]
+  const parts = hoursMinutesSeconds.slice(0, partCount).map((part) => twoDigits(Math.floor(part)))
   return `${seconds < 0 ? '-' : '+'}${parts.join(colon)}`
 }
 
 /** Matches the elements of a layout, the longer ones first. */
-export const layoutWord =
-  /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g
+export const layoutWord = new RegExp(
+  [
+    // The year, and names
+    '2006|January|Jan|Monday|Mon|MST',
+    // Numbers with a fixed width. `_2006` is an underscore and the year.
+    '__2|002|01|02|03|04|05|06|15|_2(?!006)',
+    // Offsets from UTC
+    'Z070000|Z07:00:00|Z0700|Z07:00|Z07',
+    '-070000|-07:00:00|-0700|-07:00|-07',
+    'PM|pm',
+    // Fractions of a second
+    '[.,]0+(?![0-9])|[.,]9+(?![0-9])',
+    // Numbers without padding
+    '1|2|3|4|5',
+  ].join('|'),
+  'g',
+)
 
-const two = (value: number): string => String(value).padStart(2, '0')
+const twoDigits = (value: number): string => String(value).padStart(2, '0')
 /** Prints each element of a layout. The keys are from Go's reference time, Mon Jan 2 15:04:05 MST 2006. */
 const printers: Readonly<Record<string, (time: CalendarTime) => string>> = {
   '2006': ({ year }) => (year < 0 ? '-' : '') + String(Math.abs(year)).padStart(4, '0'),
-  '06': ({ year }) => two(((year % 100) + 100) % 100),
+  '06': ({ year }) => twoDigits(modulo(year, 100)),
   January: ({ month }) => months[month - 1]!,
   Jan: ({ month }) => months[month - 1]!.slice(0, 3),
   Monday: ({ weekday }) => weekdays[weekday]!,
   Mon: ({ weekday }) => weekdays[weekday]!.slice(0, 3),
-  '01': ({ month }) => two(month),
+  '01': ({ month }) => twoDigits(month),
   '1': ({ month }) => String(month),
-  '02': ({ day }) => two(day),
+  '02': ({ day }) => twoDigits(day),
   _2: ({ day }) => String(day).padStart(2, ' '),
   '2': ({ day }) => String(day),
   __2: ({ yearDay }) => String(yearDay).padStart(3, ' '),
   '002': ({ yearDay }) => String(yearDay).padStart(3, '0'),
-  '15': ({ hour }) => two(hour),
-  '03': ({ hour }) => two(hour % 12 || 12),
+  '15': ({ hour }) => twoDigits(hour),
+  '03': ({ hour }) => twoDigits(hour % 12 || 12),
   '3': ({ hour }) => String(hour % 12 || 12),
-  '04': ({ minute }) => two(minute),
+  '04': ({ minute }) => twoDigits(minute),
   '4': ({ minute }) => String(minute),
-  '05': ({ second }) => two(second),
+  '05': ({ second }) => twoDigits(second),
   '5': ({ second }) => String(second),
   PM: ({ hour }) => (hour >= 12 ? 'PM' : 'AM'),
   pm: ({ hour }) => (hour >= 12 ? 'pm' : 'am'),
@@ -141,55 +174,65 @@ const printers: Readonly<Record<string, (time: CalendarTime) => string>> = {
 
 /** Time.Format with Go's reference layout. */
 export function formatTime(nanos: bigint, layout: string, zone: TimeZone = utc): string {
-  const clock = zone(Number(floorDivide(nanos, 1_000_000n)))
-  const time = calendarOf(nanos + BigInt(clock.seconds) * secondNanos)
+  const zoneInfo = zone(Number(floorDivide(nanos, millisecondNanos)))
+  const time = calendarOf(nanos + BigInt(zoneInfo.seconds) * secondNanos)
   return layout.replace(layoutWord, (word: string, offset: number) => {
     // In "Janet", Jan is not a month: Go checks the next letter
-    if ((word === 'Jan' || word === 'Mon') && /^[a-z]/.test(layout.slice(offset + 3))) return word
-    if (word === 'MST') return clock.name === '' ? printOffset(clock.seconds, '-0700') : clock.name
+    if ((word === 'Jan' || word === 'Mon') && /^[a-z]/.test(layout.slice(offset + word.length))) return word
+    if (word === 'MST') return zoneInfo.name === '' ? printOffset(zoneInfo.seconds, '-0700') : zoneInfo.name
     const print = printers[word]
     if (print !== undefined) return print(time)
-    if (word.startsWith('Z')) return clock.seconds === 0 ? 'Z' : printOffset(clock.seconds, word)
-    if (word.startsWith('-')) return printOffset(clock.seconds, word)
-    // What remains is a fraction of a second: `.000` keeps zeros at the end, and `.999` drops them
-    const digits = String(time.nanos)
-      .padStart(9, '0')
-      .slice(0, word.length - 1)
-    if (word[1] === '0') return word[0]! + digits.padEnd(word.length - 1, '0')
-    const trimmed = digits.replace(/0+$/, '')
-    return trimmed === '' ? '' : word[0]! + trimmed
+    if (word.startsWith('Z')) return zoneInfo.seconds === 0 ? 'Z' : printOffset(zoneInfo.seconds, word)
+    if (word.startsWith('-')) return printOffset(zoneInfo.seconds, word)
+    return printFraction(time.nanos, word)
   })
+}
+
+/** Prints a fraction of a second. The layout `.000` keeps zeros at the end, and `.999` drops them. */
+function printFraction(nanos: number, word: string): string {
+  const separator = word.charAt(0)
+  const layoutDigits = word.slice(1)
+  const digits = String(nanos).padStart(9, '0').slice(0, layoutDigits.length)
+  if (layoutDigits.startsWith('0')) return separator + digits.padEnd(layoutDigits.length, '0')
+  const trimmed = digits.replace(/0+$/, '')
+  return trimmed === '' ? '' : separator + trimmed
 }
 
 /** Duration.String: `1h2m3.5s`, `1.5µs`, `0s`. */
 export function printDuration(nanos: bigint): string {
   if (nanos === 0n) return '0s'
   const sign = nanos < 0n ? '-' : ''
-  const size = nanos < 0n ? -nanos : nanos
-  const fraction = (unit: bigint, digits: number): string => {
-    const rest = (size % unit).toString().padStart(digits, '0').replace(/0+$/, '')
-    return rest === '' ? '' : `.${rest}`
+  const magnitude = abs(nanos)
+  // The point and the decimals of the duration in a unit, without zeros at the end
+  const fraction = (unit: bigint): string => {
+    const places = String(unit).length - 1
+    const decimals = (magnitude % unit).toString().padStart(places, '0').replace(/0+$/, '')
+    return decimals === '' ? '' : `.${decimals}`
   }
-  if (size < 1_000n) return `${sign}${size}ns`
-  if (size < 1_000_000n) return `${sign}${size / 1_000n}${fraction(1_000n, 3)}µs`
-  if (size < secondNanos) return `${sign}${size / 1_000_000n}${fraction(1_000_000n, 6)}ms`
-  const seconds = size / secondNanos
+  if (magnitude < microsecondNanos) return `${sign}${magnitude}ns`
+  if (magnitude < millisecondNanos) return `${sign}${magnitude / microsecondNanos}${fraction(microsecondNanos)}µs`
+  if (magnitude < secondNanos) return `${sign}${magnitude / millisecondNanos}${fraction(millisecondNanos)}ms`
+
+  const seconds = magnitude / secondNanos
   const minutes = seconds / 60n
   const hours = minutes / 60n
-  const head = hours > 0n ? `${hours}h${minutes % 60n}m` : minutes > 0n ? `${minutes}m` : ''
-  return `${sign}${head}${seconds % 60n}${fraction(secondNanos, 9)}s`
+  const hoursText = hours > 0n ? `${hours}h` : ''
+  const minutesText = minutes > 0n ? `${minutes % 60n}m` : ''
+  return `${sign}${hoursText}${minutesText}${seconds % 60n}${fraction(secondNanos)}s`
 }
 
-function timeIn(value: unknown): bigint {
+function nanosArgument(value: unknown): bigint {
   if (value instanceof TimeValue) return value.nanos
   throw new FunctionError('not a time')
 }
-function zoneIn(value: unknown): TimeZone {
+function zoneArgument(value: unknown): TimeZone {
   if (value instanceof LocationValue) return value.zone
   throw new FunctionError('time: missing Location in call to Time.In')
 }
+const unitArgument = (value: unknown): bigint => (value as DurationValue).nanos
+
 /** Makes a method that returns one part of the local time as an integer. */
-const int = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint) => {
+const integerPart = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint) => {
   return (time) => BigInt(pick(calendarOf(localNanos(time.nanos, time.zone))))
 }
 const monthOf = ({ month }: CalendarTime): NamedInteger => new NamedInteger('time.Month', months[month - 1]!, month)
@@ -198,74 +241,79 @@ const weekdayOf = ({ weekday }: CalendarTime): NamedInteger =>
 const noParams: readonly string[] = []
 
 export const timeMethods: Methods<TimeValue> = {
-  Year: { params: noParams, call: int((t) => t.year) },
-  Day: { params: noParams, call: int((t) => t.day) },
-  Hour: { params: noParams, call: int((t) => t.hour) },
-  Minute: { params: noParams, call: int((t) => t.minute) },
-  Second: { params: noParams, call: int((t) => t.second) },
-  Nanosecond: { params: noParams, call: int((t) => t.nanos) },
-  YearDay: { params: noParams, call: int((t) => t.yearDay) },
-  Month: { params: noParams, call: (t) => monthOf(calendarOf(localNanos(t.nanos, t.zone))) },
-  Weekday: { params: noParams, call: (t) => weekdayOf(calendarOf(localNanos(t.nanos, t.zone))) },
-  Unix: { params: noParams, call: (t) => floorDivide(t.nanos, secondNanos) },
-  UnixMilli: { params: noParams, call: (t) => floorDivide(t.nanos, 1_000_000n) },
-  UnixMicro: { params: noParams, call: (t) => floorDivide(t.nanos, 1_000n) },
-  UnixNano: { params: noParams, call: (t) => t.nanos },
-  UTC: { params: noParams, call: (t) => new TimeValue(t.nanos) },
-  Local: { params: noParams, call: (t) => new TimeValue(t.nanos, localZone()) },
-  String: { params: noParams, call: (t) => printTime(t.nanos, t.zone) },
-  In: { params: ['*time.Location'], call: (t, [location]) => new TimeValue(t.nanos, zoneIn(location)) },
-  Location: { params: noParams, call: (t) => new LocationValue(t.zone) },
+  Year: { params: noParams, call: integerPart((time) => time.year) },
+  Day: { params: noParams, call: integerPart((time) => time.day) },
+  Hour: { params: noParams, call: integerPart((time) => time.hour) },
+  Minute: { params: noParams, call: integerPart((time) => time.minute) },
+  Second: { params: noParams, call: integerPart((time) => time.second) },
+  Nanosecond: { params: noParams, call: integerPart((time) => time.nanos) },
+  YearDay: { params: noParams, call: integerPart((time) => time.yearDay) },
+  Month: { params: noParams, call: (time) => monthOf(calendarOf(localNanos(time.nanos, time.zone))) },
+  Weekday: { params: noParams, call: (time) => weekdayOf(calendarOf(localNanos(time.nanos, time.zone))) },
+  Unix: { params: noParams, call: (time) => floorDivide(time.nanos, secondNanos) },
+  UnixMilli: { params: noParams, call: (time) => floorDivide(time.nanos, millisecondNanos) },
+  UnixMicro: { params: noParams, call: (time) => floorDivide(time.nanos, microsecondNanos) },
+  UnixNano: { params: noParams, call: (time) => time.nanos },
+  UTC: { params: noParams, call: (time) => new TimeValue(time.nanos) },
+  Local: { params: noParams, call: (time) => new TimeValue(time.nanos, localZone()) },
+  String: { params: noParams, call: (time) => printTime(time.nanos, time.zone) },
+  In: { params: ['*time.Location'], call: (time, [location]) => new TimeValue(time.nanos, zoneArgument(location)) },
+  Location: { params: noParams, call: (time) => new LocationValue(time.zone) },
   IsDST: { params: noParams, call: isSummerTime },
   GoString: { params: noParams, call: printGoTime },
-  MarshalText: { params: noParams, call: (t) => new BytesValue(printRfc3339(t)) },
-  MarshalJSON: { params: noParams, call: (t) => new BytesValue(`"${printRfc3339(t)}"`) },
-  IsZero: { params: noParams, call: (t) => t.nanos === zeroTimeNanos },
-  Format: { params: ['string'], call: (t, [layout]) => formatTime(t.nanos, layout as string, t.zone) },
+  MarshalText: { params: noParams, call: (time) => new BytesValue(printRfc3339(time)) },
+  MarshalJSON: { params: noParams, call: (time) => new BytesValue(`"${printRfc3339(time)}"`) },
+  IsZero: { params: noParams, call: (time) => time.nanos === zeroTimeNanos },
+  Format: { params: ['string'], call: (time, [layout]) => formatTime(time.nanos, layout as string, time.zone) },
   Add: {
     params: ['time.Duration'],
-    call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, t.zone),
+    call: (time, [duration]) => new TimeValue(time.nanos + (duration as DurationValue).nanos, time.zone),
   },
   AddDate: {
     params: ['int', 'int', 'int'],
-    call: (t, [years, monthsMore, days]) => addDate(t, Number(years), Number(monthsMore), Number(days)),
+    call: (time, [years, addedMonths, days]) => addDate(time, Number(years), Number(addedMonths), Number(days)),
   },
-  Sub: { params: ['time.Time'], call: (t, [other]) => new DurationValue(t.nanos - timeIn(other)) },
-  Before: { params: ['time.Time'], call: (t, [other]) => t.nanos < timeIn(other) },
-  After: { params: ['time.Time'], call: (t, [other]) => t.nanos > timeIn(other) },
-  Equal: { params: ['time.Time'], call: (t, [other]) => t.nanos === timeIn(other) },
-  Compare: {
-    params: ['time.Time'],
-    call: (t, [other]) => (t.nanos < timeIn(other) ? -1n : t.nanos > timeIn(other) ? 1n : 0n),
-  },
-  Round: {
-    params: ['time.Duration'],
-    call: (t, [by]) => {
-      const unit = (by as DurationValue).nanos
-      const rest = remainder(t.nanos, unit)
-      return new TimeValue(t.nanos - rest + (unit > 0n && rest * 2n >= unit ? unit : 0n), t.zone)
-    },
-  },
+  Sub: { params: ['time.Time'], call: (time, [other]) => new DurationValue(time.nanos - nanosArgument(other)) },
+  Before: { params: ['time.Time'], call: (time, [other]) => time.nanos < nanosArgument(other) },
+  After: { params: ['time.Time'], call: (time, [other]) => time.nanos > nanosArgument(other) },
+  Equal: { params: ['time.Time'], call: (time, [other]) => time.nanos === nanosArgument(other) },
+  Compare: { params: ['time.Time'], call: (time, [other]) => compare(time.nanos, nanosArgument(other)) },
+  Round: { params: ['time.Duration'], call: (time, [unit]) => roundTime(time, unitArgument(unit)) },
   Truncate: {
     params: ['time.Duration'],
-    call: (t, [by]) => new TimeValue(t.nanos - remainder(t.nanos, (by as DurationValue).nanos), t.zone),
+    call: (time, [unit]) => new TimeValue(time.nanos - timeRemainder(time.nanos, unitArgument(unit)), time.zone),
   },
 }
 
-/** Remainder of a time that is counted from the year 1, as in Go. */
-function remainder(nanos: bigint, by: bigint): bigint {
-  return by <= 0n ? 0n : (nanos - zeroTimeNanos) % by
+function compare(a: bigint, b: bigint): bigint {
+  if (a === b) return 0n
+  return a < b ? -1n : 1n
 }
 
-function addDate({ nanos: moment, zone }: TimeValue, years: number, monthsMore: number, days: number): TimeValue {
+/** Rounds to the nearest multiple of `unit`, and halves up. */
+function roundTime({ nanos, zone }: TimeValue, unit: bigint): TimeValue {
+  const remainder = timeRemainder(nanos, unit)
+  const roundsUp = unit > 0n && remainder * 2n >= unit
+  return new TimeValue(nanos - remainder + (roundsUp ? unit : 0n), zone)
+}
+
+/** The part of a time that truncating it to a multiple of `unit` removes. As in Go, multiples count from the year 1. */
+function timeRemainder(nanos: bigint, unit: bigint): bigint {
+  return unit <= 0n ? 0n : (nanos - zeroTimeNanos) % unit
+}
+
+function addDate({ nanos: moment, zone }: TimeValue, years: number, addedMonths: number, days: number): TimeValue {
   const nanos = localNanos(moment, zone)
   const time = calendarOf(nanos)
-  const monthIndex = time.month - 1 + monthsMore
+  const monthIndex = time.month - 1 + addedMonths
   const year = time.year + years + Math.floor(monthIndex / 12)
-  const month = ((monthIndex % 12) + 12) % 12
-  if (!(Math.abs(year) < 200_000) || !(Math.abs(days) < 1e8)) throw new FunctionError('date out of range')
-  const ofDay = nanos - floorDivide(nanos, BigInt(dayMs) * 1_000_000n) * BigInt(dayMs) * 1_000_000n
-  const local = BigInt(daysOf(year, month + 1, 1) + time.day - 1 + days) * BigInt(dayMs) * 1_000_000n + ofDay
+  const month = modulo(monthIndex, 12) + 1
+  const isInRange = Math.abs(year) < addDateLimits.year && Math.abs(days) < addDateLimits.days
+  if (!isInRange) throw new FunctionError('date out of range')
+
+  const nanosOfDay = nanos - floorDivide(nanos, dayNanos) * dayNanos
+  const daysSinceEpoch = daysOf(year, month, 1) + time.day - 1 + days
+  const local = BigInt(daysSinceEpoch) * dayNanos + nanosOfDay
   // Uses the offset of that day. If the clocks change within the day, the offset before the change is the first guess
   const guess = local - BigInt(offsetSeconds(moment, zone)) * secondNanos
   return new TimeValue(local - BigInt(offsetSeconds(guess, zone)) * secondNanos, zone)
@@ -277,30 +325,34 @@ function inUnits(nanos: bigint, unit: bigint): number {
 }
 
 export const durationMethods: Methods<DurationValue> = {
-  Seconds: { params: noParams, call: (d) => inUnits(d.nanos, secondNanos) },
-  Minutes: { params: noParams, call: (d) => inUnits(d.nanos, 60n * secondNanos) },
-  Hours: { params: noParams, call: (d) => inUnits(d.nanos, 3600n * secondNanos) },
-  Milliseconds: { params: noParams, call: (d) => d.nanos / 1_000_000n },
-  Microseconds: { params: noParams, call: (d) => d.nanos / 1_000n },
-  Nanoseconds: { params: noParams, call: (d) => d.nanos },
-  Abs: { params: noParams, call: (d) => new DurationValue(d.nanos < 0n ? -d.nanos : d.nanos) },
-  String: { params: noParams, call: (d) => printDuration(d.nanos) },
+  Seconds: { params: noParams, call: (duration) => inUnits(duration.nanos, secondNanos) },
+  Minutes: { params: noParams, call: (duration) => inUnits(duration.nanos, 60n * secondNanos) },
+  Hours: { params: noParams, call: (duration) => inUnits(duration.nanos, 3600n * secondNanos) },
+  Milliseconds: { params: noParams, call: (duration) => duration.nanos / millisecondNanos },
+  Microseconds: { params: noParams, call: (duration) => duration.nanos / microsecondNanos },
+  Nanoseconds: { params: noParams, call: (duration) => duration.nanos },
+  Abs: { params: noParams, call: (duration) => new DurationValue(abs(duration.nanos)) },
+  String: { params: noParams, call: (duration) => printDuration(duration.nanos) },
   Truncate: {
     params: ['time.Duration'],
-    call: (d, [by]) => new DurationValue(d.nanos - truncated(d.nanos, (by as DurationValue).nanos)),
+    call: ({ nanos }, [unit]) => new DurationValue(nanos - durationRemainder(nanos, unitArgument(unit))),
   },
   Round: {
     params: ['time.Duration'],
-    call: (d, [by]) => {
-      const unit = (by as DurationValue).nanos
-      const rest = truncated(d.nanos, unit)
-      const size = rest < 0n ? -rest : rest
-      return new DurationValue(d.nanos - rest + (unit > 0n && size * 2n >= unit ? (rest < 0n ? -unit : unit) : 0n))
-    },
+    call: ({ nanos }, [unit]) => new DurationValue(roundDuration(nanos, unitArgument(unit))),
   },
 }
 
-/** The part of a duration that truncating it to a multiple of `by` removes. */
-function truncated(nanos: bigint, by: bigint): bigint {
-  return by <= 0n ? 0n : nanos % by
+/** Rounds to the nearest multiple of `unit`, and halves away from zero. */
+function roundDuration(nanos: bigint, unit: bigint): bigint {
+  const remainder = durationRemainder(nanos, unit)
+  const truncated = nanos - remainder
+  const roundsAway = unit > 0n && abs(remainder) * 2n >= unit
+  if (!roundsAway) return truncated
+  return remainder < 0n ? truncated - unit : truncated + unit
+}
+
+/** The part of a duration that truncating it to a multiple of `unit` removes. */
+function durationRemainder(nanos: bigint, unit: bigint): bigint {
+  return unit <= 0n ? 0n : nanos % unit
 }

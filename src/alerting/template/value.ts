@@ -124,7 +124,9 @@ export class LocationValue extends PrintedValue {
   readonly zone: TimeZone
 
   constructor(zone: TimeZone) {
-    super('*time.Location', zone.id ?? zone(0).name)
+    // A zone without an id is named by its abbreviation at the epoch
+    const epochMs = 0
+    super('*time.Location', zone.id ?? zone(epochMs).name)
     this.zone = zone
   }
 }
@@ -226,7 +228,7 @@ export function typeName(value: unknown): GoType {
 }
 
 /** Named types that Go converts to their underlying types. */
-const madeOf: Readonly<Record<GoType, GoType>> = {
+const underlyingTypes: Readonly<Record<GoType, GoType>> = {
   'template.Strings': '[]string',
   'template.KV': 'map[string]string',
   'template.Alerts': '[]template.Alert',
@@ -235,19 +237,23 @@ const madeOf: Readonly<Record<GoType, GoType>> = {
 
 /** Whether a value of type `from` can be used for a parameter of type `to`. */
 export function isAssignable(from: GoType, to: GoType): boolean {
-  return from === to || from === `*${to}` || madeOf[from] === to || madeOf[to] === from
+  if (from === to || from === `*${to}`) return true
+  return underlyingTypes[from] === to || underlyingTypes[to] === from
 }
 
 /** Whether nil can have this type. */
 export function canBeNil(type: GoType): boolean {
-  return (
-    type === 'interface {}' ||
-    type === 'reflect.Value' ||
-    /^(?:\*|\[\]|map\[|func)/.test(type) ||
-    nilableNames.has(type)
-  )
+  return nilableNames.has(type) || pointerSliceMapOrFunction.test(type)
 }
-const nilableNames = new Set(['template.queryResult', 'template.KV', 'template.Alerts', 'template.Pairs'])
+const nilableNames = new Set([
+  'interface {}',
+  'reflect.Value',
+  'template.queryResult',
+  'template.KV',
+  'template.Alerts',
+  'template.Pairs',
+])
+const pointerSliceMapOrFunction = /^(?:\*|\[\]|map\[|func)/
 
 /** Whether Go treats a value as true: it is not the zero value of its type. */
 export function isTrue(value: unknown): boolean {
@@ -271,17 +277,15 @@ export function isTrue(value: unknown): boolean {
 
 /** The text of a value whose kind in Go is string, otherwise null. */
 export function stringOf(value: unknown): string | null {
-  return typeof value === 'string'
-    ? value
-    : value instanceof SafeText || value instanceof NamedInteger
-      ? value.text
-      : null
+  if (typeof value === 'string') return value
+  return value instanceof SafeText || value instanceof NamedInteger ? value.text : null
 }
 
 /** The number of a value whose kind in Go is an integer, otherwise null. */
 export function integerOf(value: unknown): bigint | null {
   if (value instanceof NamedInteger) return value.value
-  return typeof value === 'bigint' ? value : value instanceof DurationValue && !value.pointer ? value.nanos : null
+  if (typeof value === 'bigint') return value
+  return value instanceof DurationValue && !value.pointer ? value.nanos : null
 }
 
 /** Go's len; null if the value has no length. */

@@ -1,7 +1,7 @@
 // Peers that keep schedules, and a model of a stock Alertmanager, which knows them only as silences.
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeSilence, encodeSilence, type MeshSilence } from '../../../protocols/alertmanager/silence.ts'
-import { meshOf } from '../../../src/alerting/alertmanager/schedules/occurrences.ts'
+import { toMeshSilence } from '../../../src/alerting/alertmanager/schedules/occurrences.ts'
 import { Scheduler, type SchedulerOptions } from '../../../src/alerting/alertmanager/schedules/scheduler.ts'
 import type { ScheduleDraft } from '../../../src/alerting/alertmanager/schedules/schedules.ts'
 import { silenceState, type Silence } from '../../../src/alerting/alertmanager/shared-state.ts'
@@ -84,7 +84,7 @@ export class StockSilences {
   /** What a user's edit does if the silence keeps its id. */
   edit(silence: Silence, change: Partial<Silence>): void {
     const edited = { ...silence, ...change, updatedAtMs: this.#clock.nowMs() }
-    this.#store(meshOf(edited, edited.endsAtMs + retentionMs))
+    this.#store(toMeshSilence(edited, edited.endsAtMs + retentionMs))
   }
 
   expire(silence: Silence): void {

@@ -9,7 +9,7 @@ export class AlertGroup {
   readonly #key: string
   /** The group key in the format of release 0.3 and earlier (`Route.legacyKey`); null if both formats are equal. */
   readonly legacyKey: string | null
-  /** Set by the pipeline while receivers have an open incident under the legacy key. */
+  /** Set by notifying/pipeline.ts while receivers have an open incident under the legacy key. */
   usesLegacyKey = false
   readonly #alerts = new Map<string, Alert>()
   /** When the next flush (check for notifications) is due, on the monotonic clock. Infinity until it is scheduled. */
@@ -61,7 +61,8 @@ export class AlertGroup {
   }
   /** The state of one of the group's alerts at the last flush; `unprocessed` if it has joined since. */
   stateOf(alert: AlertIdentity): 'active' | 'suppressed' | 'unprocessed' {
-    return this.#unprocessed.has(alert) ? 'unprocessed' : this.#suppressed.has(alert) ? 'suppressed' : 'active'
+    if (this.#unprocessed.has(alert)) return 'unprocessed'
+    return this.#suppressed.has(alert) ? 'suppressed' : 'active'
   }
   /** Removes alerts whose resolution has been handled, except those that have been updated since. */
   forget(settled: readonly Alert[]): void {
@@ -70,7 +71,8 @@ export class AlertGroup {
   /** Sets the next flush. If a flush took longer than `group_interval`, the next one follows at once. */
   moveOn(nowMs: number): void {
     const { groupIntervalMs } = this.route
-    this.dueMs += groupIntervalMs * Math.max(1, Math.floor((nowMs - this.dueMs) / groupIntervalMs))
+    const elapsedIntervals = Math.floor((nowMs - this.dueMs) / groupIntervalMs)
+    this.dueMs += groupIntervalMs * Math.max(1, elapsedIntervals)
   }
 }
 

@@ -32,7 +32,7 @@ export function integrationsOf(
 export function routingOutline(printed: string): RoutingOutline {
   if (printed.startsWith(restrictedMark)) throw new Error('tenants cannot read the shared routes')
   const { route, inhibit_rules, time_intervals, mute_time_intervals, receivers } = parse(printed) as RoutingOutline
-  const outlineOf = (receiver: ReceiverOutline): ReceiverOutline => ({
+  const outlineReceiver = (receiver: ReceiverOutline): ReceiverOutline => ({
     name: receiver.name,
     ...Object.fromEntries(
       integrationsOf(receiver).map(([name, entries]) => [
@@ -41,5 +41,5 @@ export function routingOutline(printed: string): RoutingOutline {
       ]),
     ),
   })
-  return { route, inhibit_rules, time_intervals, mute_time_intervals, receivers: receivers.map(outlineOf) }
+  return { route, inhibit_rules, time_intervals, mute_time_intervals, receivers: receivers.map(outlineReceiver) }
 }

@@ -28,6 +28,11 @@ export type RouteOptions = Readonly<{
   keyPrefix?: string
 }>
 
+// Alertmanager's defaults, for a root that does not set them
+const defaultGroupWaitMs = 30_000
+const defaultGroupIntervalMs = 5 * 60_000
+const defaultRepeatIntervalMs = 4 * 3_600_000
+
 export class Route {
   readonly parent: Route | null
   readonly receiver: string
@@ -46,10 +51,7 @@ export class Route {
    * key.
    */
   readonly key: string
-  /**
-   * Up to release 0.3, keys lacked the anchors of `match_re`.
-   * This is `key` in that format.
-   */
+  /** `key` in the format of release 0.3 and earlier, which lacked the anchors of `match_re`. */
   readonly legacyKey: string
   /** Like `key`, but with the index of each node among its siblings, so that it is unique. */
   readonly id: string
@@ -59,22 +61,18 @@ export class Route {
     this.receiver = options.receiver ?? parent?.receiver ?? ''
     this.matchers = options.matchers
     this.continue = options.continue
-    this.groupBy =
-      options.groupBy === null
-        ? (parent?.groupBy ?? new Set())
-        : options.groupBy === 'all'
-          ? 'all'
-          : new Set(options.groupBy)
-    this.groupWaitMs = options.groupWaitMs ?? parent?.groupWaitMs ?? 30_000
-    this.groupIntervalMs = options.groupIntervalMs ?? parent?.groupIntervalMs ?? 300_000
-    this.repeatIntervalMs = options.repeatIntervalMs ?? parent?.repeatIntervalMs ?? 14_400_000
+    this.groupBy = effectiveGroupBy(options, parent)
+    this.groupWaitMs = options.groupWaitMs ?? parent?.groupWaitMs ?? defaultGroupWaitMs
+    this.groupIntervalMs = options.groupIntervalMs ?? parent?.groupIntervalMs ?? defaultGroupIntervalMs
+    this.repeatIntervalMs = options.repeatIntervalMs ?? parent?.repeatIntervalMs ?? defaultRepeatIntervalMs
     this.muteTimeIntervals = options.muteTimeIntervals
     this.activeTimeIntervals = options.activeTimeIntervals
     this.labels = { ...parent?.labels, ...options.labels }
-    const own = (options.keyPrefix ?? '') + printMatchers(options.matchers)
-    this.key = parent === null ? own : `${parent.key}/${printMatchers(options.keyMatchers ?? options.matchers)}`
-    this.legacyKey = parent === null ? own : `${parent.legacyKey}/${own}`
-    this.id = parent === null ? own : `${parent.id}/${own}/${index}`
+
+    const segment = (options.keyPrefix ?? '') + printMatchers(options.matchers)
+    this.key = parent === null ? segment : `${parent.key}/${printMatchers(options.keyMatchers ?? options.matchers)}`
+    this.legacyKey = parent === null ? segment : `${parent.legacyKey}/${segment}`
+    this.id = parent === null ? segment : `${parent.id}/${segment}/${index}`
     this.routes = options.routes.map((child, i) => new Route(child, this, i))
   }
 
@@ -84,13 +82,13 @@ export class Route {
    */
   match(labels: Labels): readonly Route[] {
     if (!matchesAll(this.matchers, labels)) return []
-    const found: Route[] = []
+    const matched: Route[] = []
     for (const child of this.routes) {
-      const deeper = child.match(labels)
-      appendAll(found, deeper)
-      if (deeper.length > 0 && !child.continue) break
+      const matchedBelow = child.match(labels)
+      appendAll(matched, matchedBelow)
+      if (matchedBelow.length > 0 && !child.continue) break
     }
-    return found.length === 0 ? [this] : found
+    return matched.length === 0 ? [this] : matched
   }
 
   /** This node and all its descendants, parents first. */
@@ -99,12 +97,17 @@ export class Route {
     for (const child of this.routes) yield* child.all()
   }
 
-  /** Those of an alert's labels that `group_by` names. */
+  /** Reduces an alert's labels to the ones that `group_by` names. */
   groupLabels(labels: Labels): Labels {
     const { groupBy } = this
     if (groupBy === 'all') return labels
-    const kept: string[] = []
-    for (let i = 0; i < labels.length; i += 2) if (groupBy.has(labels[i]!)) kept.push(labels[i]!, labels[i + 1]!)
-    return kept
+    const groupLabels: string[] = []
+    for (let i = 0; i < labels.length; i += 2) if (groupBy.has(labels[i]!)) groupLabels.push(labels[i]!, labels[i + 1]!)
+    return groupLabels
   }
+}
+
+function effectiveGroupBy({ groupBy }: RouteOptions, parent: Route | null): ReadonlySet<string> | 'all' {
+  if (groupBy === null) return parent?.groupBy ?? new Set()
+  return groupBy === 'all' ? 'all' : new Set(groupBy)
 }

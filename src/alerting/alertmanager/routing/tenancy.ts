@@ -31,20 +31,20 @@ export function effectiveRouting(
   owner: ConfigOwner,
   { label, separatesGroups }: Tenancy,
 ): Readonly<{ tree: Route; inhibitRules: readonly InhibitRuleOptions[] }> {
+  const hasTenants = label !== ''
+  const isOwnedByTenant = owner !== null && owner !== ''
   // The matcher that restricts a tenant's configuration to that tenant's alerts
-  const own = owner === null || owner === '' ? [] : [compileAlertMatcher(equals(label, owner))]
-  const root = { ...route, matchers: own, keyPrefix: owner === null ? '' : savedPrefix }
+  const ownerMatchers = isOwnedByTenant ? [compileAlertMatcher(equals(label, owner))] : []
+  const root = { ...route, matchers: ownerMatchers, keyPrefix: owner === null ? '' : savedPrefix }
   return {
-    tree: new Route(
-      label !== '' && separatesGroups ? groupedByTenant(root, label, [], { isBelowTenant: false }) : root,
-    ),
+    tree: new Route(hasTenants && separatesGroups ? groupedByTenant(root, label, aboveRoot) : root),
     inhibitRules: inhibitRules.map((rule) => {
-      const sourceMatchers = rule.sourceMatchers.concat(own)
-      const targetMatchers = rule.targetMatchers.concat(own)
+      const sourceMatchers = rule.sourceMatchers.concat(ownerMatchers)
+      const targetMatchers = rule.targetMatchers.concat(ownerMatchers)
       // A rule whose source names a tenant, such as namespace="kube-system", is meant to inhibit other tenants' alerts.
       // All other rules apply within each tenant.
-      const isShared = label !== '' && !namesTenant(sourceMatchers, label)
-      return { ...rule, sourceMatchers, targetMatchers, ...(isShared && { tenantLabel: label }) }
+      const appliesPerTenant = hasTenants && !namesTenant(sourceMatchers, label)
+      return { ...rule, sourceMatchers, targetMatchers, ...(appliesPerTenant && { tenantLabel: label }) }
     }),
   }
 }
@@ -56,22 +56,21 @@ export function mixingRoutes(route: Route, label: string): Route[] {
   return route.groupBy === 'all' || route.groupBy.has(label) ? below : [route, ...below]
 }
 
+/** What a route inherits. `hasOneTenant`: the matchers of an ancestor require one particular tenant. */
+type Inherited = Readonly<{ groupBy: readonly string[] | 'all'; hasOneTenant: boolean }>
+const aboveRoot: Inherited = { groupBy: [], hasOneTenant: false }
+
 /**
  * Adds the tenant label to `group_by` throughout a tree. Routes for a single tenant are left unchanged, so that they
  * keep the group keys by which receivers identify incidents.
  */
-function groupedByTenant(
-  route: RouteOptions,
-  label: string,
-  inherited: readonly string[] | 'all',
-  { isBelowTenant }: Readonly<{ isBelowTenant: boolean }>,
-): RouteOptions {
-  const written = route.groupBy ?? inherited
-  const hasOneTenant = isBelowTenant || namesTenant(route.matchers, label)
+function groupedByTenant(route: RouteOptions, label: string, inherited: Inherited): RouteOptions {
+  const groupBy = route.groupBy ?? inherited.groupBy
+  const hasOneTenant = inherited.hasOneTenant || namesTenant(route.matchers, label)
   return {
     ...route,
-    groupBy: hasOneTenant || written === 'all' ? written : [...written, label],
-    routes: route.routes.map((child) => groupedByTenant(child, label, written, { isBelowTenant: hasOneTenant })),
+    groupBy: hasOneTenant || groupBy === 'all' ? groupBy : [...groupBy, label],
+    routes: route.routes.map((child) => groupedByTenant(child, label, { groupBy, hasOneTenant })),
   }
 }
 

@@ -95,7 +95,8 @@ export class Calendar {
   check(nowMs: number): void {
     const { timezone, durationMs } = this.#timing
     // Files such as `localtime` and `posix/Asia/Tokyo` are not the same on all peers
-    if (/^[a-z]/.test(timezone) || unknownZone(timezone) !== null) refuseZone(timezone)
+    const isMachineFile = /^[a-z]/.test(timezone)
+    if (isMachineFile || unknownZone(timezone) !== null) refuseZone(timezone)
     if (this.windows(nowMs).next().done === true) refuse('it has no window in the future')
 
     const { shortestMs, longestMs } = this.cron.distances()
@@ -110,14 +111,14 @@ export class Calendar {
     return this.windows(startMs + this.#timing.durationMs - 1)
   }
 
-  /** Infinity if there is no further start. */
+  /** The first start after this time; Infinity if there is none. */
   #startAfter(afterMs: number): number {
     const zone = this.#zone
     // If the clocks are about to go back, earlier wall times will come again
-    let wallMs: number | null = afterMs + Math.min(offsetMs(zone, afterMs), offsetMs(zone, afterMs + shiftMsMax))
+    const lowestOffsetMs = Math.min(offsetMs(zone, afterMs), offsetMs(zone, afterMs + shiftMsMax))
     // The earliest start found so far that falls into the second pass of a repeated hour
     let repeatedMs = Infinity
-    while ((wallMs = this.cron.after(wallMs)) !== null) {
+    for (let wallMs = this.cron.after(afterMs + lowestOffsetMs); wallMs !== null; wallMs = this.cron.after(wallMs)) {
       const [firstMs, secondMs] = this.cron.hasFixedTimes ? [firstMomentAt(wallMs, zone)] : momentsAt(wallMs, zone)
       if (firstMs !== undefined && firstMs > afterMs) return Math.min(firstMs, repeatedMs)
       if (secondMs !== undefined && secondMs > afterMs) repeatedMs = Math.min(secondMs, repeatedMs)
@@ -137,6 +138,7 @@ function refuseZone(name: string): never {
 
 /** Midnight of a day, as a wall time. */
 function parseDay(day: string): number {
+  // Only the years 2000 to 2199 are accepted
   const ms = /^2[01]\d\d-\d\d-\d\d$/.test(day) ? Date.parse(day) : NaN
   // `Date.parse` reads 30 February as a day in March
   if (Number.isNaN(ms) || !new Date(ms).toISOString().startsWith(day))
@@ -149,7 +151,7 @@ const offsetMs = (zone: TimeZone, ms: number): number => zone(ms).seconds * 1000
 /** When the clocks of a zone show a wall time, in order: never in the missing hour, and twice in the repeated one. */
 function momentsAt(wallMs: number, zone: TimeZone): number[] {
   // Try the zone's offsets of the day before and the day after, and keep the moments at which they really apply
-  const candidates = new Set([-dayMs, dayMs].map((awayMs) => wallMs - offsetMs(zone, wallMs + awayMs)))
+  const candidates = new Set([-dayMs, dayMs].map((distanceMs) => wallMs - offsetMs(zone, wallMs + distanceMs)))
   return [...candidates].filter((ms) => ms + offsetMs(zone, ms) === wallMs)
 }
 

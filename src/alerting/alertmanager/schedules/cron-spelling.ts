@@ -16,7 +16,7 @@ const fields: readonly Field[] = [
 ]
 
 /** Rewrites `Sunday`, `0/15`, and ranges that wrap around, such as `22-6` and `FRI-MON`. The result may be invalid. */
-export function respelled(expression: string): string {
+export function respell(expression: string): string {
   const respellField = (text: string, field: Field): string =>
     text
       .split(',')
@@ -30,27 +30,33 @@ export function respelled(expression: string): string {
 
 const shortName = (name: string): string => name.slice(0, 3).toUpperCase()
 
+/** `Sunday` becomes `SUN`. An item is one of the comma-separated parts of a field. */
 function shortenNames(item: string, { names }: Field): string {
   const isName = (word: string): boolean => names.some((name) => name.startsWith(word.toLowerCase()))
   return item.replace(/[a-z]{4,}/gi, (word) => (isName(word) ? shortName(word) : word))
 }
 
 function respellItem(item: string, { first, last, names }: Field): string {
+  // A step needs a range: for minutes, `0/15` becomes `*/15`, and `5/15` becomes `5-59/15`
   const [, stepStart, step] = /^(\d*)\/(\d+)$/.exec(item) ?? []
-  if (stepStart !== undefined) return `${Number(stepStart) <= first ? '*' : `${stepStart}-${last}`}/${step}`
+  if (stepStart !== undefined) {
+    const stepRange = Number(stepStart) <= first ? '*' : `${stepStart}-${last}`
+    return `${stepRange}/${step}`
+  }
 
+  // A range that wraps around is split in two: for hours, `22-6` becomes `22-23,0-6`
   const [, from, to] = /^(\w+)-(\w+)$/.exec(item) ?? []
   if (from === undefined || to === undefined) return item
-  const numberOf = (text: string): number => {
+  const parseValue = (text: string): number => {
     const index = names.map(shortName).indexOf(text.toUpperCase())
     return index < 0 ? Number(text) : first + index
   }
-  const wrapsAround = numberOf(from) > numberOf(to)
+  const wrapsAround = parseValue(from) > parseValue(to)
   if (!wrapsAround) return item
 
   const hasNames = Number.isNaN(Number(from))
-  const textOf = (value: number): string => (hasNames ? shortName(names[value - first]!) : String(value))
-  const range = (start: number, end: number): string =>
-    start >= end ? textOf(start) : `${textOf(start)}-${textOf(end)}`
-  return `${range(numberOf(from), last)},${range(first, numberOf(to))}`
+  const printValue = (value: number): string => (hasNames ? shortName(names[value - first]!) : String(value))
+  const printRange = (start: number, end: number): string =>
+    start >= end ? printValue(start) : `${printValue(start)}-${printValue(end)}`
+  return `${printRange(parseValue(from), last)},${printRange(first, parseValue(to))}`
 }

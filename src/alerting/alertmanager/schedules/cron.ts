@@ -3,13 +3,15 @@ import { Cron, CronPattern } from 'croner'
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { largest, smallest } from '../../../core/base/extremes.ts'
 import { quote } from '../../../core/model/labels.ts'
-import { respelled } from './cron-spelling.ts'
+import { respell } from './cron-spelling.ts'
 
 /** The shortest and the longest time from one start to the next. */
 export type Distances = Readonly<{ shortestMs: number; longestMs: number }>
 
 const minuteMs = 60_000
 const dayMs = 86_400_000
+const minutesPerDay = 24 * 60
+/** For croner: only the five classic fields, and `isFixedTime` as `hasFixedTimes` describes it. */
 const options = { mode: '5-part', fixedTimeRule: 'no-wildcard' } as const
 
 export function refuse(why: string): never {
@@ -42,43 +44,54 @@ export class CronExpression {
 
   /** The shortest and longest gap between starts. The result depends neither on today's date nor on summer time. */
   distances(): Distances {
-    const { hour: hours, minute: minutes } = this.#pattern
-    // The starts within a day, as times since midnight. The pattern has a 1 for each hour and minute that matches.
-    const timesMs = Array.from({ length: 24 * 60 }, (_, i) => i)
-      .filter((i) => hours[Math.floor(i / 60)] === 1 && minutes[i % 60] === 1)
-      .map((i) => i * minuteMs)
+    const timesMs = this.#startsSinceMidnightMs()
     const firstToLastMs = timesMs.at(-1)! - timesMs[0]!
     const { shortestMs, longestMs } = dayDistances(this.#dayFields.join(' '))
     // The gaps within a day, and those from the last start of a day to the first start of the next day that matches
-    const allMs = [...differences(timesMs), shortestMs - firstToLastMs, longestMs - firstToLastMs]
-    return { shortestMs: smallest(allMs), longestMs: largest(allMs) }
+    const gapsMs = [...differences(timesMs), shortestMs - firstToLastMs, longestMs - firstToLastMs]
+    return { shortestMs: smallest(gapsMs), longestMs: largest(gapsMs) }
   }
 
   /** Explains a common mistake: cron starts on the given days of the month, and also on the given weekdays. */
   warning(): string | null {
     const [day = '', , weekday = ''] = this.#dayFields
+    // Only one of the fields counts if the other is a wildcard, and a leading `+` makes croner require both
     if ([day, weekday].some((field) => /^[*?+]/.test(field))) return null
 
-    // The week of the month that the days describe, from 1; 0 if they are no such week
-    const week = ['1-7', '8-14', '15-21', '22-28'].indexOf(day) + 1
+    const week = weekOfMonthByDays.get(day)
+    const isSingleWeekday = /^\w+$/.test(weekday)
     const advice =
-      week > 0 && /^\w+$/.test(weekday)
+      week !== undefined && isSingleWeekday
         ? `For one ${weekday} in a month, write * as the day and ${weekday}#${week} as the weekday`
         : 'For the first Sunday of a month, write * as the day and SUN#1 as the weekday'
     return `as in cron, it mutes on day ${day} of the month and also on every ${weekday}. ${advice}`
   }
+
+  /** The starts within a day that matches, in order. */
+  #startsSinceMidnightMs(): number[] {
+    // The pattern has a 1 for each hour and minute that matches
+    const { hour: hours, minute: minutes } = this.#pattern
+    const isStart = (minuteOfDay: number): boolean =>
+      hours[Math.floor(minuteOfDay / 60)] === 1 && minutes[minuteOfDay % 60] === 1
+    const minutesOfDay = Array.from({ length: minutesPerDay }, (_, i) => i)
+    return minutesOfDay.filter(isStart).map((minuteOfDay) => minuteOfDay * minuteMs)
+  }
 }
+
+const weekOfMonthByDays = new Map(Object.entries({ '1-7': 1, '8-14': 2, '15-21': 3, '22-28': 4 }))
+
+/** Colons are excluded, because the library would take an expression with a colon for a single date. */
+const nameOrFiveFields = /^(@\w+|[^\s:]+(\s+[^\s:]+){4})$/
 
 function parsePattern(expression: string): CronPattern {
   const cannotRead = (why: string): never => refuse(`cannot read ${quote(expression)}: ${why}`)
-  // The library would take an expression with a colon for a single date
-  if (!/^(@\w+|[^\s:]+(\s+[^\s:]+){4})$/.test(expression))
-    cannotRead('use minute, hour, day, month and weekday, such as "0 2 * * SUN"')
+  if (!nameOrFiveFields.test(expression)) cannotRead('use minute, hour, day, month and weekday, such as "0 2 * * SUN"')
   try {
     return new CronPattern(expression, undefined, options)
   } catch (thrown) {
-    const other = respelled(expression)
-    return cannotRead(isValid(other) ? `write ${quote(other)}` : messageOf(thrown).replace(/^CronPattern: /, ''))
+    const suggestion = respell(expression)
+    if (isValid(suggestion)) return cannotRead(`write ${quote(suggestion)}`)
+    return cannotRead(messageOf(thrown).replace(/^CronPattern: /, ''))
   }
 }
 
@@ -98,22 +111,22 @@ function openCron(fields: string): Cron {
 
 /** The sampled days begin before a leap day, and cover more than a year even if every day matches. */
 const sample = { startMs: Date.UTC(2028, 0, 1) - dayMs, days: 400 } as const
-const knownDayDistances = new Map<string, Distances>()
-const knownMax = 1_000
+const dayDistancesCache = new Map<string, Distances>()
+const cacheSizeMax = 1_000
 
 /**
  * The distances between the days that match; Infinity if fewer than two do.
  * @param dayFields day of the month, month and weekday.
  */
 function dayDistances(dayFields: string): Distances {
-  const known = knownDayDistances.get(dayFields)
-  if (known !== undefined) return known
+  const cached = dayDistancesCache.get(dayFields)
+  if (cached !== undefined) return cached
 
   const days = openCron(`0 0 ${dayFields}`).nextRuns(sample.days, new Date(sample.startMs))
-  const allMs = days.length < 2 ? [Infinity] : differences(days.map((day) => day.getTime()))
-  const distances = { shortestMs: smallest(allMs), longestMs: largest(allMs) }
-  if (knownDayDistances.size >= knownMax) knownDayDistances.clear()
-  knownDayDistances.set(dayFields, distances)
+  const gapsMs = days.length < 2 ? [Infinity] : differences(days.map((day) => day.getTime()))
+  const distances = { shortestMs: smallest(gapsMs), longestMs: largest(gapsMs) }
+  if (dayDistancesCache.size >= cacheSizeMax) dayDistancesCache.clear()
+  dayDistancesCache.set(dayFields, distances)
   return distances
 }
 

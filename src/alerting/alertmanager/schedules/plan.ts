@@ -28,34 +28,41 @@ export type Plan = Readonly<{
 }>
 
 /** The number of upcoming windows in a plan. */
-export const plannedWindows = 3
-const movedWindow =
+export const windowsPerPlan = 3
+const movedWindowWarning =
   'a window also has a silence at another time, because time zone data has changed or differs between peers. ' +
   'Give all peers the same tzdata'
 
 /** @param trees the roots of all routing trees, whose `group_interval` the breaks between windows must exceed. */
-export function planOf(schedule: Schedule, timetable: Timetable, trees: readonly Route[], nowMs: number): Plan {
-  const windows = timetable.windows().take(plannedWindows).toArray()
+export function makePlan(schedule: Schedule, timetable: Timetable, trees: readonly Route[], nowMs: number): Plan {
+  const windows = timetable.windows().take(windowsPerPlan).toArray()
   const boundariesMs = windows.flatMap((window) => [
     window.startMs,
     window.endMs,
     ...timetable.unexpired(window).flatMap(({ startsAtMs, endsAtMs }) => [startsAtMs, endsAtMs]),
   ])
   const shortBreaks = shortBreakWarning(timetable.calendar.longestBreakMs(), schedule.matchers, trees)
-  const warning = (text: string | null, isSerious: boolean) => (text === null ? [] : [{ text, isSerious }])
   return {
     next: windows.map((window) => timetable.planned(window)),
     skipped: timetable.skipped(),
     warnings: [
-      ...(shortBreaks === null ? [] : [shortBreaks]),
-      ...warning(zoneNameWarning(schedule.timezone), true),
-      ...warning(zoneDataWarning(schedule.timezone), true),
-      ...warning(timetable.hasMovedWindow() ? movedWindow : null, false),
-      ...warning(timetable.calendar.cron.warning(), false),
-    ],
+      shortBreaks,
+      seriousWarning(zoneNameWarning(schedule.timezone)),
+      seriousWarning(zoneDataWarning(schedule.timezone)),
+      minorWarning(timetable.hasMovedWindow() ? movedWindowWarning : null),
+      minorWarning(timetable.calendar.cron.warning()),
+    ].filter((warning) => warning !== null),
     madeMs: nowMs,
     dueMs: smallest(boundariesMs.filter((ms) => ms > nowMs)),
   }
+}
+
+function seriousWarning(text: string | null): ScheduleWarning | null {
+  return text === null ? null : { text, isSerious: true }
+}
+
+function minorWarning(text: string | null): ScheduleWarning | null {
+  return text === null ? null : { text, isSerious: false }
 }
 
 /**
@@ -66,27 +73,26 @@ export function chosenWindows(timetable: Timetable, choice: WindowChoice): Windo
   const { skippableWindows } = scheduleLimits
   const windows = timetable.windows().take(skippableWindows)
   const day = choice.kind === 'day' ? timetable.calendar.day(choice.day) : null
-  const isChosen = ({ startMs }: Window): boolean =>
-    choice.kind === 'start'
-      ? startMs === choice.startMs
-      : day === null || (startMs >= day.startMs && startMs < day.endMs)
-  const chosen = windows
-    .filter(isChosen)
-    .take(day === null ? 1 : skippableWindows)
-    .toArray()
+  const isChosen = ({ startMs }: Window): boolean => {
+    if (choice.kind === 'start') return startMs === choice.startMs
+    if (day !== null) return startMs >= day.startMs && startMs < day.endMs
+    return true
+  }
+  const countMax = choice.kind === 'day' ? skippableWindows : 1
+  const chosen = windows.filter(isChosen).take(countMax).toArray()
   if (chosen.length > 0) return chosen
   throw new PromhiveError('BAD_REQUEST', `cannot skip: none of the next ${skippableWindows} windows starts then`)
 }
 
 /** Adds to each skipped window the `silences` that still mute it. */
-export function listed(
+export function withStillMutedBy(
   windows: readonly PlannedWindow[],
   { id, matchers }: Schedule,
   silences: readonly Silence[],
 ): ListedWindow[] {
-  const isOther = (silence: Silence): boolean => parseOccurrenceId(silence.id)?.scheduleId !== id
+  const isOtherSilence = (silence: Silence): boolean => parseOccurrenceId(silence.id)?.scheduleId !== id
   const hasSkips = windows.some(({ state }) => state === 'skipped')
-  const covering = hasSkips ? silences.filter((silence) => covers(silence, matchers) && isOther(silence)) : []
+  const covering = hasSkips ? silences.filter((silence) => covers(silence, matchers) && isOtherSilence(silence)) : []
   return windows.map((window) => {
     const overlapping = covering.filter(
       ({ startsAtMs, endsAtMs }) => startsAtMs < window.endMs && endsAtMs > window.startMs,
@@ -95,7 +101,7 @@ export function listed(
   })
 }
 
-/** Whether a silence mutes every alert that these matchers select, as far as their texts show. */
+/** Whether a silence mutes every alert that these matchers select, judged by comparing matchers literally. */
 function covers({ matcherSets }: Silence, matchers: readonly Matcher[]): boolean {
   const isAmong = (wanted: Matcher): boolean =>
     matchers.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value)

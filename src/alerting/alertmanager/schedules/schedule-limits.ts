@@ -27,12 +27,14 @@ export const scheduleLimits = {
   skippableWindows: 100,
 } as const
 
+/** The stored record of a schedule, with its size in `memoryBytes`. */
 export type CountedRecord = Version & Readonly<{ isRunning: boolean }>
 
 /** Counts each running schedule with its current, next and kept expired occurrences, each as large as its record. */
-function memoryOf(records: readonly CountedRecord[]): number {
-  // The 3 are the record, the current occurrence and the next one
-  const runningFactor = 3 + scheduleLimits.keptWindows
+function estimateMemoryBytes(records: readonly CountedRecord[]): number {
+  const currentAndNext = 2
+  const occurrencesMax = currentAndNext + scheduleLimits.keptWindows
+  const runningFactor = 1 + occurrencesMax
   return records.reduce((sum, { memoryBytes, isRunning }) => sum + (isRunning ? runningFactor : 1) * memoryBytes, 0)
 }
 
@@ -53,7 +55,7 @@ export function checkRoom(
     throw new PromhiveError('BAD_REQUEST', `cannot add the schedule: ${why}`)
   }
   const allowedBytes = Math.min(memoryBytesMax * memoryShare, scheduleLimits.memoryBytesMax)
-  const check = (records: readonly CountedRecord[], share: number, whose: string): void => {
+  const checkShare = (records: readonly CountedRecord[], share: number, whose: string): void => {
     const running = records.filter(({ isRunning }) => isRunning)
     const ended = records.filter(({ isRunning }) => !isRunning)
     if (running.length > runningMax * share) refuse(`${whose} may have at most ${runningMax * share} schedules`)
@@ -61,24 +63,25 @@ export function checkRoom(
       refuse(`${whose} may have at most ${recordsMax * share} schedules, including ended ones, which stay for a year`)
 
     const bytesMax = allowedBytes * share
-    if (memoryOf(records) > bytesMax)
+    if (estimateMemoryBytes(records) > bytesMax)
       refuse(
         `the schedules of ${whose} would need more than ${mebibytes(bytesMax)} of memory: ` +
-          `${mebibytes(memoryOf(running))} for ${running.length} running ones, and ` +
-          `${mebibytes(memoryOf(ended))} for ${ended.length} ended ones, which stay for a year`,
+          `${mebibytes(estimateMemoryBytes(running))} for ${running.length} running ones, and ` +
+          `${mebibytes(estimateMemoryBytes(ended))} for ${ended.length} ended ones, which stay for a year`,
       )
   }
 
   const bytes = silenceBytes(added)
   if (bytes > recordBytesMax) refuse(`it has ${bytes} bytes (limit: ${recordBytesMax} bytes)`)
 
-  const all = [...others, { ...versionOf(added, encodeSilence(added)), isRunning: true }]
-  check(all, 1, 'an Alertmanager')
+  const allRecords = [...others, { ...versionOf(added, encodeSilence(added)), isRunning: true }]
+  const wholeShare = 1
+  checkShare(allRecords, wholeShare, 'an Alertmanager')
 
-  const tenantsOf = ({ silence }: MeshSilence): string => tenantsKey(silence.matcherSets, tenantLabel)
-  const tenants = tenantsOf(added)
-  // The schedule is not restricted to any tenants
-  if (tenants === '') return
-  const ofTenants = all.filter(({ mesh }) => tenantsOf(mesh) === tenants)
-  check(ofTenants, tenantShare, 'a tenant')
+  const keyByTenants = ({ silence }: MeshSilence): string => tenantsKey(silence.matcherSets, tenantLabel)
+  const addedKey = keyByTenants(added)
+  const isRestrictedToTenants = addedKey !== ''
+  if (!isRestrictedToTenants) return
+  const tenantRecords = allRecords.filter(({ mesh }) => keyByTenants(mesh) === addedKey)
+  checkShare(tenantRecords, tenantShare, 'a tenant')
 }

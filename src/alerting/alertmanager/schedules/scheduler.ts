@@ -1,6 +1,6 @@
 // Runs the schedules (recurring silences) of an Alertmanager. It stores nothing of its own: a schedule is a record
-// among the silences (protocols/alertmanager/schedule.ts), and each of its windows is an ordinary silence, called an
-// occurrence.
+// among the silences (protocols/alertmanager/schedule.ts). Each window, a period in which the schedule mutes, gets an
+// ordinary silence, called an occurrence.
 //
 //   a window starts or ends ─────────┐     creates the current and the next occurrence, unless their ids are known
 //   a record or occurrence changes ──┴──▶  cuts back occurrences that an edit has moved out of their windows
@@ -12,8 +12,8 @@
 // A schedule never changes, except that it ends. The ended record is kept for a year, so that a peer or a backup with
 // the running one does not bring the schedule back.
 //
-// A window is one period in which a schedule mutes. A plan is a schedule's next windows and its warnings. A
-// `MeshSilence` is one version of a silence, as peers store and exchange it.
+// A plan is a schedule's next windows and its warnings. A `MeshSilence` is one version of a silence, as peers store and
+// exchange it.
 import {
   endedRecordOf,
   readRecord,
@@ -37,8 +37,8 @@ import type { SilenceOptions, SilenceStore, Version } from '../silences.ts'
 import type { Notices } from '../storage-problems.ts'
 import { shortBreakWarning } from './breaks.ts'
 import type { Calendar, Window } from './calendar.ts'
-import { cancelled, confined, expired, meshOf, occurrenceOf } from './occurrences.ts'
-import { chosenWindows, listed, plannedWindows, planOf, type Plan } from './plan.ts'
+import { cancelledVersion, confinedVersion, createOccurrence, expiredVersion, toMeshSilence } from './occurrences.ts'
+import { chosenWindows, makePlan, windowsPerPlan, withStillMutedBy, type Plan } from './plan.ts'
 import { checkRoom, scheduleLimits } from './schedule-limits.ts'
 import {
   notFound,
@@ -71,7 +71,12 @@ const forEverMs = Date.UTC(2250, 0, 1)
 /** In every time zone, a date ends within this time after it has begun in UTC. */
 const dayEndsAfterMs = 2 * 86_400_000
 
-const notSaved = 'the change is in effect, but not saved: the disk cannot be written, and a restart may undo it'
+/** The store checks a silence with this id as a new one. */
+const newSilenceId = ''
+/** Makes `#validatedCalendar` check a timing for a schedule of any alerts. */
+const unknownMatchers = null
+
+const notSavedWarning = 'the change is in effect, but not saved: the disk cannot be written, and a restart may undo it'
 
 export class Scheduler implements Schedules {
   readonly #store: SilenceStore
@@ -80,29 +85,29 @@ export class Scheduler implements Schedules {
   /** By the id of a running schedule. */
   readonly #plans = new Map<string, Plan>()
   /** Ids of the schedules whose record or occurrences have changed since their last update. */
-  readonly #changed = new Set<string>()
+  readonly #changedIds = new Set<string>()
   /** The last error of each schedule whose update has failed. It is logged once, and the update is retried. */
   readonly #problems = new Map<string, string>()
   readonly #unsubscribe: () => void
   /** Runs updates and users' changes one at a time. */
   readonly #tasks = new Serial()
   /** Logs new warnings, and shows the serious ones in the web application. */
-  readonly #report: ReturnType<typeof warningReport>
+  readonly #reportWarnings: ReturnType<typeof warningReport>
   #routes: () => readonly Route[] = () => []
   /** The roots of the routes with which the plans were made. */
-  #trees: readonly Route[] = []
+  #plannedTrees: readonly Route[] = []
   #timer: Timer | null = null
   #isClosed = false
 
   constructor(store: SilenceStore, options: SchedulerOptions) {
     this.#store = store
     this.#options = options
-    this.#report = warningReport(options.logger, options.notices)
-    for (const { mesh } of this.#records()) this.#changed.add(mesh.silence.id)
+    this.#reportWarnings = warningReport(options.logger, options.notices)
+    for (const { mesh } of this.#records()) this.#changedIds.add(mesh.silence.id)
     this.#unsubscribe = store.onChange(({ id }) => {
       const scheduleId = isScheduleId(id) ? id : parseOccurrenceId(id)?.scheduleId
-      if (scheduleId === undefined || this.#changed.has(scheduleId)) return
-      this.#changed.add(scheduleId)
+      if (scheduleId === undefined || this.#changedIds.has(scheduleId)) return
+      this.#changedIds.add(scheduleId)
       void this.update()
     })
   }
@@ -114,7 +119,7 @@ export class Scheduler implements Schedules {
 
   /** Updates every schedule, after the time zones have been read again. Never rejects. */
   replan(): Promise<void> {
-    for (const id of this.#plans.keys()) this.#changed.add(id)
+    for (const id of this.#plans.keys()) this.#changedIds.add(id)
     return this.update()
   }
 
@@ -130,14 +135,15 @@ export class Scheduler implements Schedules {
   async list(): Promise<PlannedSchedule[]> {
     await this.update()
     const ids = new Set([...this.#plans.keys(), ...this.#problems.keys()])
-    const others = this.#unexpiredSilences()
-    return [...ids].flatMap((id) => this.#scheduleOf(id) ?? []).map((schedule) => this.#planned(schedule, others))
+    const otherSilences = this.#unexpiredSilences()
+    const schedules = [...ids].flatMap((id) => this.#runningSchedule(id) ?? [])
+    return schedules.map((schedule) => this.#withPlan(schedule, { otherSilences }))
   }
 
   async preview(timing: Timing): Promise<Warnings & Readonly<{ next: Window[] }>> {
-    const calendar = await this.#checked(timing, null)
+    const calendar = await this.#validatedCalendar(timing, unknownMatchers)
     const warning = calendar.cron.warning()
-    const next = calendar.windows(this.#options.clock.nowMs()).take(plannedWindows).toArray()
+    const next = calendar.windows(this.#options.clock.nowMs()).take(windowsPerPlan).toArray()
     return { next, warnings: warning === null ? [] : [warning] }
   }
 
@@ -145,50 +151,53 @@ export class Scheduler implements Schedules {
     return this.#tasks.run(async () => {
       const { clock, random, tenantLabel, memoryBytesMax = Infinity } = this.#options
       const schedule = { ...draft, id: scheduleIdFrom(randomId(random)), createdAtMs: clock.nowMs() }
-      const [first] = (await this.#checked(draft, null)).windows(schedule.createdAtMs)
-      // Throws if the first occurrence would be invalid or exceed a limit. The empty id checks it as a new silence.
-      this.#store.check({ ...occurrenceOf(schedule, first!), id: '' })
+      const calendar = await this.#validatedCalendar(draft, unknownMatchers)
+      const [firstWindow] = calendar.windows(schedule.createdAtMs)
+      // Throws if the first occurrence would be invalid or exceed a limit
+      this.#store.check({ ...createOccurrence(schedule, firstWindow!), id: newSilenceId })
       // The routes can be searched only now that the matchers are known to be valid
-      await this.#checked(draft, draft.matchers)
+      await this.#validatedCalendar(draft, draft.matchers)
 
-      const record = meshOf(recordOf(schedule), this.#recordKeptUntilMs(schedule))
-      const others = this.#records().map((one) => ({ ...one, isRunning: this.#plans.has(one.mesh.silence.id) }))
+      const record = toMeshSilence(recordOf(schedule), this.#recordKeptUntilMs(schedule))
+      const others = this.#records().map((other) => ({ ...other, isRunning: this.#plans.has(other.mesh.silence.id) }))
       checkRoom(record, others, { tenantLabel: tenantLabel?.() ?? '', memoryBytesMax })
 
       const { warnings } = await this.#save([record])
-      const planned = this.#planned(schedule, [])
+      const planned = this.#withPlan(schedule, { otherSilences: [] })
       return { ...planned, warnings: [...warnings, ...planned.warnings] }
     })
   }
 
   skip(id: string, choice: WindowChoice): ReturnType<Schedules['skip']> {
     return this.#tasks.run(async () => {
-      const schedule = this.#scheduleOf(id) ?? notFound(id)
-      const calendar = await this.#calendarOf(schedule)
+      const schedule = this.#runningSchedule(id) ?? notFound(id)
+      const calendar = await this.#createCalendar(schedule)
       const nowMs = this.#options.clock.nowMs()
-      const timetable = new Timetable(schedule, calendar, this.#silencesOf(this.#occurrenceIds().get(id)), nowMs)
+      const occurrenceIds = this.#occurrenceIdsBySchedule().get(id)
+      const timetable = new Timetable(schedule, calendar, this.#storedSilences(occurrenceIds), nowMs)
       const windows = chosenWindows(timetable, choice)
 
       const occurrences = windows.flatMap((window) => {
-        const unexpired = timetable.unexpired(window).map((one) => this.#store.version(one.id)!)
-        const own = occurrenceOf(schedule, window)
-        if (this.#store.version(own.id) !== null || window.endMs <= nowMs) return unexpired
+        const unexpired = timetable.unexpired(window).map((silence) => this.#store.version(silence.id)!)
+        const occurrence = createOccurrence(schedule, window)
+        const isStored = this.#store.version(occurrence.id) !== null
+        if (isStored || window.endMs <= nowMs) return unexpired
         // A skipped window is stored as an expired silence, which needs room
-        this.#store.check({ ...own, id: '' })
-        return [...unexpired, meshOf(own, this.#keptUntilMs(calendar, window))]
+        this.#store.check({ ...occurrence, id: newSilenceId })
+        return [...unexpired, toMeshSilence(occurrence, this.#occurrenceKeptUntilMs(calendar, window))]
       })
-      const { warnings } = await this.#save(occurrences.map((one) => expired(one, nowMs)))
+      const { warnings } = await this.#save(occurrences.map((mesh) => expiredVersion(mesh, nowMs)))
 
-      const others = this.#unexpiredSilences()
+      const otherSilences = this.#unexpiredSilences()
       const skipped = windows.map((window) => ({ ...timetable.planned(window), state: 'skipped' as const }))
-      return { windows: listed(skipped, schedule, others), warnings }
+      return { windows: withStillMutedBy(skipped, schedule, otherSilences), warnings }
     })
   }
 
   end(id: string): Promise<Warnings> {
     return this.#tasks.run(async () => {
-      if (this.#scheduleOf(id) === null) notFound(id)
-      return this.#save([this.#ended(this.#store.version(id)!)])
+      if (this.#runningSchedule(id) === null) notFound(id)
+      return this.#save([this.#endedVersion(this.#store.version(id)!)])
     })
   }
 
@@ -203,8 +212,8 @@ export class Scheduler implements Schedules {
    * The calendar of a new schedule. Throws if the timing is invalid, or its breaks are too short for the routes.
    * @param matchers null if they are unknown.
    */
-  async #checked(timing: Timing, matchers: readonly Matcher[] | null): Promise<Calendar> {
-    const calendar = await this.#calendarOf(timing)
+  async #validatedCalendar(timing: Timing, matchers: readonly Matcher[] | null): Promise<Calendar> {
+    const calendar = await this.#createCalendar(timing)
     calendar.check(this.#options.clock.nowMs())
     const warning = shortBreakWarning(calendar.longestBreakMs(), matchers, this.#currentTrees())
     if (warning?.isSerious) throw new PromhiveError('BAD_REQUEST', `invalid schedule: ${warning.text}`)
@@ -215,49 +224,52 @@ export class Scheduler implements Schedules {
   async #save(versions: readonly MeshSilence[]): Promise<Warnings> {
     const areDurable = await Promise.all(versions.map((mesh) => this.#store.put(mesh)))
     await this.#updateDue()
-    return { warnings: areDurable.includes(false) ? [notSaved] : [] }
+    return { warnings: areDurable.includes(false) ? [notSavedWarning] : [] }
   }
 
   /** The version of a record that ends its schedule. */
-  #ended(record: MeshSilence): MeshSilence {
+  #endedVersion(record: MeshSilence): MeshSilence {
     const { clock, tenantLabel } = this.#options
     const ended = endedRecordOf(record.silence, clock.nowMs(), tenantLabel?.() ?? '')
-    return meshOf(ended, Math.min(nsToMs(record.expiresAtNs), ended.updatedAtMs + scheduleLimits.endedKeptMs))
+    return toMeshSilence(ended, Math.min(nsToMs(record.expiresAtNs), ended.updatedAtMs + scheduleLimits.endedKeptMs))
   }
 
   async #updateDue(): Promise<void> {
     if (this.#isClosed) return
     const { clock, checkEveryMs = 60_000 } = this.#options
     const nowMs = clock.nowMs()
-    const due = new Set([...this.#changed, ...this.#problems.keys()])
-    this.#changed.clear()
+    const dueIds = new Set([...this.#changedIds, ...this.#problems.keys()])
+    this.#changedIds.clear()
     // A plan is outdated when a window has started or ended, or the clock was set back
-    for (const [id, { madeMs, dueMs }] of this.#plans) if (nowMs >= dueMs || nowMs < madeMs) due.add(id)
+    for (const [id, { madeMs, dueMs }] of this.#plans) if (nowMs >= dueMs || nowMs < madeMs) dueIds.add(id)
 
     const trees = this.#currentTrees()
-    if (trees.length !== this.#trees.length || trees.some((tree, i) => tree !== this.#trees[i]))
-      for (const id of this.#plans.keys()) due.add(id)
-    this.#trees = trees
+    const haveRoutesChanged =
+      trees.length !== this.#plannedTrees.length || trees.some((tree, i) => tree !== this.#plannedTrees[i])
+    if (haveRoutesChanged) for (const id of this.#plans.keys()) dueIds.add(id)
+    this.#plannedTrees = trees
 
-    if (due.size > 0) await this.#updateInSlices([...due])
-    this.#report([...this.#plans].flatMap(([id, { warnings }]) => warnings.map((one) => ({ ...one, id }))))
+    if (dueIds.size > 0) await this.#updateInSlices([...dueIds])
+    const warnings = [...this.#plans].flatMap(([id, plan]) => plan.warnings.map((warning) => ({ ...warning, id })))
+    this.#reportWarnings(warnings)
 
     this.#timer?.cancel()
     if (this.#plans.size === 0 && this.#problems.size === 0) return
     const delaysMs = Array.from(this.#plans.values(), ({ dueMs }) => dueMs - clock.nowMs())
-    this.#timer = clock.after(Math.max(0, Math.min(checkEveryMs, smallest(delaysMs))), () => void this.update())
+    const delayMs = Math.max(0, Math.min(checkEveryMs, smallest(delaysMs)))
+    this.#timer = clock.after(delayMs, () => void this.update())
   }
 
   async #updateInSlices(ids: readonly string[]): Promise<void> {
     const { clock } = this.#options
-    const occurrenceIds = this.#occurrenceIds()
+    const occurrenceIds = this.#occurrenceIdsBySchedule()
 
     // Updates concurrently, so that the changes share one write to the disk
-    const updateAll = (some: readonly string[]): Promise<unknown> =>
-      Promise.all(some.map((id) => this.#tryUpdate(id, occurrenceIds.get(id) ?? [])))
+    const updateAll = (batchIds: readonly string[]): Promise<unknown> =>
+      Promise.all(batchIds.map((id) => this.#tryUpdate(id, occurrenceIds.get(id) ?? [])))
 
     // Ended schedules cost little, and must stop muting first
-    const { ended = [], running = [] } = Object.groupBy(ids, (id) => (this.#scheduleOf(id) ? 'running' : 'ended'))
+    const { ended = [], running = [] } = Object.groupBy(ids, (id) => (this.#runningSchedule(id) ? 'running' : 'ended'))
     await updateAll(ended)
     for (let start = 0; start < running.length; start += schedulesPerSlice) {
       if (start > 0) await clock.sleep(0)
@@ -289,35 +301,36 @@ export class Scheduler implements Schedules {
 
   async #updateEnded(record: MeshSilence, occurrenceIds: readonly string[]): Promise<void> {
     const nowMs = this.#options.clock.nowMs()
-    const versions = this.#unexpired(occurrenceIds).map((mesh) => cancelled(mesh, nowMs))
+    const versions = this.#unexpiredVersions(occurrenceIds).map((mesh) => cancelledVersion(mesh, nowMs))
     // Release 0.9 keeps an ended record whole, and for ever
     const isKeptTooLong = nsToMs(record.expiresAtNs) > record.silence.updatedAtMs + scheduleLimits.endedKeptMs
-    if (isKeptTooLong) versions.push(this.#ended(record))
+    if (isKeptTooLong) versions.push(this.#endedVersion(record))
     await Promise.all(versions.map((mesh) => this.#store.put(mesh)))
   }
 
   async #updateRunning(schedule: Schedule, occurrenceIds: readonly string[]): Promise<void> {
-    const calendar = await this.#calendarOf(schedule)
+    const calendar = await this.#createCalendar(schedule)
     const nowMs = this.#options.clock.nowMs()
-    const timetable = new Timetable(schedule, calendar, this.#silencesOf(occurrenceIds), nowMs)
+    const timetable = new Timetable(schedule, calendar, this.#storedSilences(occurrenceIds), nowMs)
     // Time zone data can give a window two occurrences. The later one is overdue if it would mute much of the break.
     const overdueIds = timetable.overdue().map(({ id }) => id)
-    const changed = this.#unexpired(occurrenceIds).flatMap((mesh) =>
-      overdueIds.includes(mesh.silence.id) ? expired(mesh, nowMs) : (this.#confined(mesh, schedule, nowMs) ?? []),
-    )
+    const changed = this.#unexpiredVersions(occurrenceIds).flatMap((mesh) => {
+      if (overdueIds.includes(mesh.silence.id)) return expiredVersion(mesh, nowMs)
+      return this.#confineAndLog(mesh, schedule, nowMs) ?? []
+    })
     const created = this.#missingOccurrences(schedule, timetable, nowMs)
     await Promise.all([...changed, ...created].map((mesh) => this.#store.put(mesh)))
 
     const ids = new Set([...occurrenceIds, ...created.map(({ silence }) => silence.id)])
-    const updated = new Timetable(schedule, calendar, this.#silencesOf([...ids]), nowMs)
-    const plan = planOf(schedule, updated, this.#trees, nowMs)
+    const updated = new Timetable(schedule, calendar, this.#storedSilences([...ids]), nowMs)
+    const plan = makePlan(schedule, updated, this.#plannedTrees, nowMs)
     if (plan.next.length > 0) this.#plans.set(schedule.id, plan)
   }
 
-  /** Null if the occurrence is within its window. */
-  #confined(mesh: MeshSilence, schedule: Schedule, nowMs: number): MeshSilence | null {
+  /** The version that cuts an occurrence back to its window; null if it is within the window. */
+  #confineAndLog(mesh: MeshSilence, schedule: Schedule, nowMs: number): MeshSilence | null {
     const { id } = mesh.silence
-    const next = confined(mesh, windowOfOccurrence(id, schedule), nowMs)
+    const next = confinedVersion(mesh, windowOfOccurrence(id, schedule), nowMs)
     const message = 'A scheduled silence is cut back to its window: add another silence to mute longer'
     if (next !== null) this.#options.logger.warn({ silence: id }, message)
     return next
@@ -331,15 +344,16 @@ export class Scheduler implements Schedules {
   #missingOccurrences(schedule: Schedule, timetable: Timetable, nowMs: number): MeshSilence[] {
     const { calendar } = timetable
     const missing: MeshSilence[] = []
-    for (const window of calendar.windows(Math.max(nowMs, schedule.createdAtMs)).take(plannedWindows)) {
+    for (const window of calendar.windows(Math.max(nowMs, schedule.createdAtMs)).take(windowsPerPlan)) {
       const { state } = timetable.planned(window)
       // The retention of an expired occurrence may end before its window, and a peer would then create it again
-      for (const known of timetable.occurrences(window))
-        if (silenceState(known, nowMs) === 'expired') this.#store.keepUntil(known.id, window.endMs)
+      for (const stored of timetable.occurrences(window))
+        if (silenceState(stored, nowMs) === 'expired') this.#store.keepUntil(stored.id, window.endMs)
       if (state === 'skipped') continue
 
-      const own = occurrenceOf(schedule, window)
-      if (this.#store.version(own.id) === null) missing.push(meshOf(own, this.#keptUntilMs(calendar, window)))
+      const occurrence = createOccurrence(schedule, window)
+      if (this.#store.version(occurrence.id) === null)
+        missing.push(toMeshSilence(occurrence, this.#occurrenceKeptUntilMs(calendar, window)))
       const hasBegun = state === 'active' || (window.startMs <= nowMs && timetable.unexpired(window).length === 0)
       if (!hasBegun) break
     }
@@ -350,7 +364,7 @@ export class Scheduler implements Schedules {
    * When an occurrence is deleted. With frequent windows that is before the usual retention ends, or the expired
    * occurrences would fill the list and the memory.
    */
-  #keptUntilMs(calendar: Calendar, { startMs, endMs }: Window): number {
+  #occurrenceKeptUntilMs(calendar: Calendar, { startMs, endMs }: Window): number {
     const [following] = calendar.windows(endMs)
     const periodMs = following === undefined ? Infinity : following.startMs - startMs
     return endMs + Math.min(this.#options.retentionMs, scheduleLimits.keptWindows * periodMs)
@@ -361,8 +375,9 @@ export class Scheduler implements Schedules {
     return Math.min(forEverMs, Date.parse(lastDay) + dayEndsAfterMs + durationMs + this.#options.retentionMs)
   }
 
-  async #calendarOf(timing: Timing): Promise<Calendar> {
-    return new (await this.#loadCalendar())(timing)
+  async #createCalendar(timing: Timing): Promise<Calendar> {
+    const CalendarClass = await this.#loadCalendar()
+    return new CalendarClass(timing)
   }
 
   #records(): Version[] {
@@ -373,23 +388,23 @@ export class Scheduler implements Schedules {
   }
 
   /** Null unless the schedule exists and has not been ended. */
-  #scheduleOf(id: string): Schedule | null {
+  #runningSchedule(id: string): Schedule | null {
     const stored = isScheduleId(id) ? this.#store.version(id) : null
     const record = stored && readRecord(stored.silence)
     return record?.kind === 'running' ? record.schedule : null
   }
 
   /** The ids of all known occurrences, by the id of their schedule. */
-  #occurrenceIds(): ReadonlyMap<string | undefined, readonly string[]> {
+  #occurrenceIdsBySchedule(): ReadonlyMap<string | undefined, readonly string[]> {
     const ids = this.#store.versions().map(({ mesh }) => mesh.silence.id)
     return Map.groupBy(ids, (id) => parseOccurrenceId(id)?.scheduleId)
   }
 
-  #silencesOf(ids: readonly string[] = []): Silence[] {
+  #storedSilences(ids: readonly string[] = []): Silence[] {
     return ids.flatMap((id) => this.#store.version(id)?.silence ?? [])
   }
 
-  #unexpired(ids: readonly string[]): MeshSilence[] {
+  #unexpiredVersions(ids: readonly string[]): MeshSilence[] {
     const nowMs = this.#options.clock.nowMs()
     return ids
       .flatMap((id) => this.#store.version(id) ?? [])
@@ -409,14 +424,14 @@ export class Scheduler implements Schedules {
     return this.#routes().filter(({ parent }) => parent === null)
   }
 
-  /** A schedule as the API lists it. @param silences those that may still mute its skipped windows. */
-  #planned(schedule: Schedule, silences: readonly Silence[]): PlannedSchedule {
+  /** A schedule as the API lists it. `otherSilences` may still mute its skipped windows. */
+  #withPlan(schedule: Schedule, { otherSilences }: Readonly<{ otherSilences: readonly Silence[] }>): PlannedSchedule {
     const { next = [], skipped = [], warnings = [] } = this.#plans.get(schedule.id) ?? {}
     const problem = this.#problems.get(schedule.id)
     return {
       ...schedule,
-      next: listed(next, schedule, silences),
-      skipped: listed(skipped, schedule, silences),
+      next: withStillMutedBy(next, schedule, otherSilences),
+      skipped: withStillMutedBy(skipped, schedule, otherSilences),
       warnings: problem === undefined ? warnings.map(({ text }) => text) : [problem],
     }
   }

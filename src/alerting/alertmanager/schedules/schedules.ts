@@ -32,10 +32,7 @@ export interface Schedules {
   preview(timing: Timing): Promise<Warnings & Readonly<{ next: readonly Window[] }>>
   /** Mutes at once if a window is open. */
   add(draft: ScheduleDraft): Promise<PlannedSchedule>
-  /**
-   * Returns at least one window.
-   * They are the windows that were skipped.
-   */
+  /** Returns the windows that were skipped: at least one. */
   skip(id: string, choice: WindowChoice): Promise<Warnings & Readonly<{ windows: readonly ListedWindow[] }>>
   /** Also ends the current window. */
   end(id: string): Promise<Warnings>

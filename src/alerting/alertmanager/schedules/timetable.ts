@@ -1,12 +1,10 @@
-// The windows of one schedule at one moment, each with its occurrences: the silences that were created for it.
+// The windows of one schedule at one moment. A schedule is a recurring silence, and a window is one period in which it
+// mutes. The silences that were created for a window are its occurrences. A user skips a window by expiring them early.
 //
 // A window usually has one occurrence. It has two if peers have different time zone data, or if that data has changed
 // since the occurrence was created. Both then mute, because no peer can tell whose data is right, and because a peer
 // would mistake an expired occurrence for a user's skip. Release 0.9 does expire the occurrences of other peers, and
 // creates its own. So a window counts as skipped only if all its occurrences have expired.
-//
-// A schedule is a recurring silence, and a window is one period in which it mutes. A user skips a window by expiring
-// its occurrence early.
 import type { Schedule } from '../../../../protocols/alertmanager/schedule.ts'
 import { occurrenceId, parseOccurrenceId } from '../../../../protocols/http/schedules.ts'
 import { silenceState, type Silence } from '../shared-state.ts'
@@ -27,7 +25,7 @@ export class Timetable {
   readonly #schedule: Schedule
   readonly #nowMs: number
   /** The occurrences, by the start of their window in this peer's calendar. */
-  readonly #byStart = new Map<number, Silence[]>()
+  readonly #occurrencesByStart = new Map<number, Silence[]>()
 
   constructor(schedule: Schedule, calendar: Calendar, occurrences: readonly Silence[], nowMs: number) {
     this.calendar = calendar
@@ -35,49 +33,52 @@ export class Timetable {
     this.#nowMs = nowMs
     for (const occurrence of occurrences) {
       const { startMs, endMs } = windowOfOccurrence(occurrence.id, schedule)
-      // Occurrences that ended more than a day ago are ignored
-      const window = endMs < nowMs - dayMs ? null : calendar.windowNear(startMs)
-      if (window !== null) this.#byStart.set(window.startMs, [...this.occurrences(window), occurrence])
+      const isLongOver = endMs < nowMs - dayMs
+      if (isLongOver) continue
+      const window = calendar.windowNear(startMs)
+      if (window !== null) this.#occurrencesByStart.set(window.startMs, [...this.occurrences(window), occurrence])
     }
   }
 
   /** The windows that are not over, by this peer's calendar or by one of their occurrences. In order. */
   *windows(): Generator<Window> {
-    const isLate = (window: Window): boolean => window.endMs <= this.#nowMs && this.unexpired(window).length > 0
-    yield* this.#knownWindows().filter(isLate)
+    const mutesPastEnd = (window: Window): boolean => window.endMs <= this.#nowMs && this.unexpired(window).length > 0
+    yield* this.#windowsWithOccurrences().filter(mutesPastEnd)
     yield* this.calendar.windows(this.#nowMs)
   }
 
   /** All skipped windows that are not over, however distant. */
   skipped(): PlannedWindow[] {
-    return this.#knownWindows()
+    return this.#windowsWithOccurrences()
       .filter(({ endMs }) => endMs > this.#nowMs)
       .map((window) => this.planned(window))
       .filter(({ state }) => state === 'skipped')
   }
 
   occurrences({ startMs }: Window): readonly Silence[] {
-    return this.#byStart.get(startMs) ?? []
+    return this.#occurrencesByStart.get(startMs) ?? []
   }
 
   unexpired(window: Window): Silence[] {
-    return this.occurrences(window).filter((one) => silenceState(one, this.#nowMs) !== 'expired')
+    return this.occurrences(window).filter((occurrence) => silenceState(occurrence, this.#nowMs) !== 'expired')
   }
 
   /** The state of a window, and the id of its silence. The id that this peer calculates is preferred. */
   planned(window: Window): PlannedWindow {
-    const ownId = occurrenceId(this.#schedule.id, window.startMs)
+    const calculatedId = occurrenceId(this.#schedule.id, window.startMs)
     for (const state of ['active', 'pending'] as const) {
-      const ids = this.occurrences(window).flatMap((one) => (silenceState(one, this.#nowMs) === state ? one.id : []))
-      if (ids.length > 0) return { ...window, silenceId: ids.includes(ownId) ? ownId : ids[0]!, state }
+      const ids = this.occurrences(window)
+        .filter((occurrence) => silenceState(occurrence, this.#nowMs) === state)
+        .map(({ id }) => id)
+      if (ids.length > 0) return { ...window, silenceId: ids.includes(calculatedId) ? calculatedId : ids[0]!, state }
     }
-    const isSkipped = this.occurrences(window).some((one) => !this.#hasRunOut(one))
-    return { ...window, silenceId: ownId, state: isSkipped ? 'skipped' : 'pending' }
+    const isSkipped = this.occurrences(window).some((occurrence) => !this.#hasRunToEnd(occurrence))
+    return { ...window, silenceId: calculatedId, state: isSkipped ? 'skipped' : 'pending' }
   }
 
   /** Whether a current or later window has an occurrence that was calculated with other time zone data. */
   hasMovedWindow(): boolean {
-    return this.#knownWindows().some((window) =>
+    return this.#windowsWithOccurrences().some((window) =>
       this.unexpired(window).some(({ id }) => parseOccurrenceId(id)!.startMs !== window.startMs),
     )
   }
@@ -88,8 +89,8 @@ export class Timetable {
    * when the earlier one ends.
    */
   overdue(): Silence[] {
-    return this.#knownWindows().flatMap((window) => {
-      const finished = this.occurrences(window).find((one) => this.#hasRunOut(one))
+    return this.#windowsWithOccurrences().flatMap((window) => {
+      const finished = this.occurrences(window).find((occurrence) => this.#hasRunToEnd(occurrence))
       if (finished === undefined) return []
       const breakMs = this.calendar.longestBreakMs()
       return this.unexpired(window).filter(({ endsAtMs }) => endsAtMs - finished.endsAtMs >= breakMs / 2)
@@ -97,13 +98,13 @@ export class Timetable {
   }
 
   /** Whether an occurrence has expired at the end of its window, and not by a skip. */
-  #hasRunOut({ id, endsAtMs }: Silence): boolean {
+  #hasRunToEnd({ id, endsAtMs }: Silence): boolean {
     return endsAtMs <= this.#nowMs && endsAtMs >= windowOfOccurrence(id, this.#schedule).endMs
   }
 
   /** The windows that have an occurrence, in order. */
-  #knownWindows(): Window[] {
-    const startsMs = [...this.#byStart.keys()].sort((a, b) => a - b)
+  #windowsWithOccurrences(): Window[] {
+    const startsMs = [...this.#occurrencesByStart.keys()].sort((a, b) => a - b)
     return startsMs.map((startMs) => ({ startMs, endMs: startMs + this.#schedule.durationMs }))
   }
 }

@@ -13,13 +13,14 @@ export function warningReport(logger: Logger, notices: Notices | undefined) {
   let logged = new Set<string>()
   let shownDetails: readonly string[] = []
   return (warnings: readonly (ScheduleWarning & Readonly<{ id: string }>)[]): void => {
-    const lineOf = ({ id, text }: (typeof warnings)[number]): string => `${id}: ${text}`
+    const printWarning = ({ id, text }: (typeof warnings)[number]): string => `${id}: ${text}`
     for (const warning of warnings)
-      if (!logged.has(lineOf(warning))) logger.warn({ schedule: warning.id, warning: warning.text }, 'Check a schedule')
-    logged = new Set(warnings.map(lineOf))
+      if (!logged.has(printWarning(warning)))
+        logger.warn({ schedule: warning.id, warning: warning.text }, 'Check a schedule')
+    logged = new Set(warnings.map(printWarning))
 
     const serious = warnings.filter(({ isSerious }) => isSerious)
-    const details = serious.map(lineOf).sort().slice(0, detailsMax)
+    const details = serious.map(printWarning).sort().slice(0, detailsMax)
     if (details.join('\n') === shownDetails.join('\n')) return
     shownDetails = details
     if (details.length === 0) notices?.remove(notice)

@@ -18,28 +18,31 @@ export type TemplateInput = Pick<
 
 const noParams: readonly string[] = []
 
-const strings = (items: readonly string[]): ListValue => new ListValue(items, 'template.Strings', stringsMethods)
+const stringList = (items: readonly string[]): ListValue => new ListValue(items, 'template.Strings', stringsMethods)
 const stringsMethods: Methods<ListValue> = {
-  Join: { params: ['string'], call: (list, [by]) => list.items.join(by as string) },
+  Join: { params: ['string'], call: (list, [separator]) => list.items.join(separator as string) },
 }
 
 /** The names or the values of a list of pairs. */
-const column = (pairs: ListValue, name: string): ListValue =>
-  strings(pairs.items.map((pair) => (pair as StructValue).fields.get(name) as string))
+const pairField = (pairs: ListValue, field: 'Name' | 'Value'): ListValue =>
+  stringList(pairs.items.map((pair) => (pair as StructValue).fields.get(field) as string))
+/** Prints a list of pairs as `a=1, b=2`. */
+const printPairs = (pairs: ListValue): string =>
+  pairs.items.map((pair) => [...(pair as StructValue).fields.values()].join('=')).join(', ')
 const pairsMethods: Methods<ListValue> = {
-  Names: { params: noParams, call: (pairs) => column(pairs, 'Name') },
-  Values: { params: noParams, call: (pairs) => column(pairs, 'Value') },
-  String: {
-    params: noParams,
-    call: (pairs) => pairs.items.map((pair) => [...(pair as StructValue).fields.values()].join('=')).join(', '),
-  },
+  Names: { params: noParams, call: (pairs) => pairField(pairs, 'Name') },
+  Values: { params: noParams, call: (pairs) => pairField(pairs, 'Value') },
+  String: { params: noParams, call: printPairs },
 }
 
 /** `alertname` first, the others by name: the entries of a map are in order already. */
 function sortedPairs(map: MapValue): ListValue {
   const entries = [...(map.entries as ReadonlyMap<string, string>)]
-  const first = entries.findIndex(([name]) => name === 'alertname')
-  if (first > 0) entries.unshift(entries.splice(first, 1)[0]!)
+  const alertnameIndex = entries.findIndex(([name]) => name === 'alertname')
+  if (alertnameIndex > 0) {
+    const [alertname] = entries.splice(alertnameIndex, 1)
+    entries.unshift(alertname!)
+  }
   const pairs = entries.map(
     ([Name, Value]) => new StructValue(new Map(Object.entries({ Name, Value })), 'template.Pair'),
   )
@@ -48,9 +51,9 @@ function sortedPairs(map: MapValue): ListValue {
 
 const keyValueMethods: Methods<MapValue> = {
   SortedPairs: { params: noParams, call: sortedPairs },
-  Names: { params: noParams, call: (map) => column(sortedPairs(map), 'Name') },
-  Values: { params: noParams, call: (map) => column(sortedPairs(map), 'Value') },
-  String: { params: noParams, call: (map) => pairsMethods['String']!.call(sortedPairs(map), []) },
+  Names: { params: noParams, call: (map) => pairField(sortedPairs(map), 'Name') },
+  Values: { params: noParams, call: (map) => pairField(sortedPairs(map), 'Value') },
+  String: { params: noParams, call: (map) => printPairs(sortedPairs(map)) },
   Remove: {
     params: ['[]string'],
     call(map, [names]) {
@@ -61,22 +64,24 @@ const keyValueMethods: Methods<MapValue> = {
 }
 
 function keyValues(pairs: Iterable<readonly [string, string]>): MapValue {
-  // A missing key gives ''
-  return new MapValue(new Map(pairs), 'template.KV', '', keyValueMethods)
+  const valueOfMissingKey = ''
+  return new MapValue(new Map(pairs), 'template.KV', valueOfMissingKey, keyValueMethods)
 }
 
-const ofStatus = (alerts: ListValue, status: string): ListValue =>
+const labelMap = (labels: Labels): MapValue => keyValues(labelPairs(labels))
+
+const alertsWithStatus = (alerts: ListValue, status: string): ListValue =>
   new ListValue(
     alerts.items.filter((alert) => (alert as StructValue).fields.get('Status') === status),
     '[]template.Alert',
   )
 const alertsMethods: Methods<ListValue> = {
-  Firing: { params: noParams, call: (alerts) => ofStatus(alerts, 'firing') },
-  Resolved: { params: noParams, call: (alerts) => ofStatus(alerts, 'resolved') },
+  Firing: { params: noParams, call: (alerts) => alertsWithStatus(alerts, 'firing') },
+  Resolved: { params: noParams, call: (alerts) => alertsWithStatus(alerts, 'resolved') },
 }
 
 /** The keys that the fields have in the output of `toJson`. */
-const alertJson = {
+const alertJsonNames = {
   Status: 'status',
   Labels: 'labels',
   Annotations: 'annotations',
@@ -85,7 +90,7 @@ const alertJson = {
   GeneratorURL: 'generatorURL',
   Fingerprint: 'fingerprint',
 }
-const dataJson = {
+const dataJsonNames = {
   Receiver: 'receiver',
   Status: 'status',
   Alerts: 'alerts',
@@ -97,20 +102,20 @@ const dataJson = {
   ExternalURL: 'externalURL',
 }
 
-const timeOf = (moment: Moment): TimeValue =>
+const toTimeValue = (moment: Moment): TimeValue =>
   new TimeValue(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), fixedZone(moment.offsetMinutes))
 
 function alertData(alert: NotifiedAlert, endsAt: Moment): StructValue {
   const fields = new Map<string, unknown>([
     ['Status', alert.status],
-    ['Labels', keyValues(labelPairs(alert.labels))],
-    ['Annotations', keyValues(labelPairs(alert.annotations))],
-    ['StartsAt', timeOf(alert.startsAt)],
-    ['EndsAt', timeOf(endsAt)],
+    ['Labels', labelMap(alert.labels)],
+    ['Annotations', labelMap(alert.annotations)],
+    ['StartsAt', toTimeValue(alert.startsAt)],
+    ['EndsAt', toTimeValue(endsAt)],
     ['GeneratorURL', alert.generatorUrl],
     ['Fingerprint', alert.fingerprint],
   ])
-  return new StructValue(fields, 'template.Alert', { jsonNames: alertJson })
+  return new StructValue(fields, 'template.Alert', { jsonNames: alertJsonNames })
 }
 
 /** Firing as long as at least one alert fires. */
@@ -123,12 +128,12 @@ export function commonLabels(sets: readonly Labels[]): Labels {
   let common = sets[0] ?? []
   for (let i = 1; i < sets.length && common.length > 0; i++) {
     const set = sets[i]!
-    const isCommon = (at: number): boolean => labelValue(set, common[at]!) === common[at + 1]
-    // usually all common labels stay, and nothing is copied
-    let kept = 0
-    while (kept < common.length && isCommon(kept)) kept += 2
+    const isCommon = (index: number): boolean => labelValue(set, common[index]!) === common[index + 1]
+    // Usually all common labels stay, and nothing is copied
+    let commonPrefixLength = 0
+    while (commonPrefixLength < common.length && isCommon(commonPrefixLength)) commonPrefixLength += 2
     // Names and values alternate, so both are tested by the index of the name
-    if (kept < common.length) common = common.filter((_, at) => isCommon(at - (at % 2)))
+    if (commonPrefixLength < common.length) common = common.filter((_, index) => isCommon(index - (index % 2)))
   }
   return common
 }
@@ -142,33 +147,28 @@ export type WrittenFields = Readonly<{
 
 /**
  * The data (dot) for all templates of this notification.
- * @param written is given if the notification was read from a file, whose receiver and end times are already in their
+ * @param fromFile is given if the notification was read from a file, whose receiver and end times are already in their
  * final form.
  */
-export function templateData(input: TemplateInput, written?: WrittenFields): StructValue {
+export function templateData(input: TemplateInput, fromFile?: WrittenFields): StructValue {
   const { alerts } = input
+  const isFromFile = fromFile !== undefined
+  const alertValues = alerts.map((alert) => alertData(alert, isFromFile ? alert.endsAt : shownEnd(alert)))
+  const sharedLabels = fromFile?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))
+  const sharedAnnotations = fromFile?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations))
+
   const fields = new Map<string, unknown>([
-    ['Receiver', written === undefined ? escapedReceiver(input.receiver) : input.receiver],
-    ['Status', written?.status ?? statusOf(alerts)],
-    [
-      'Alerts',
-      new ListValue(
-        alerts.map((alert) => alertData(alert, written === undefined ? shownEnd(alert) : alert.endsAt)),
-        'template.Alerts',
-        alertsMethods,
-      ),
-    ],
+    ['Receiver', isFromFile ? input.receiver : escapedReceiver(input.receiver)],
+    ['Status', fromFile?.status ?? statusOf(alerts)],
+    ['Alerts', new ListValue(alertValues, 'template.Alerts', alertsMethods)],
     ['NotificationReason', input.reason],
-    ['GroupLabels', keyValues(labelPairs(input.groupLabels))],
-    ['CommonLabels', keyValues(labelPairs(written?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))))],
-    [
-      'CommonAnnotations',
-      keyValues(labelPairs(written?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations)))),
-    ],
-    ['RouteLabels', keyValues(labelPairs(input.routeLabels))],
+    ['GroupLabels', labelMap(input.groupLabels)],
+    ['CommonLabels', labelMap(sharedLabels)],
+    ['CommonAnnotations', labelMap(sharedAnnotations)],
+    ['RouteLabels', labelMap(input.routeLabels)],
     ['ExternalURL', input.externalUrl],
   ])
-  return new StructValue(fields, 'template.Data', { pointer: true, jsonNames: dataJson })
+  return new StructValue(fields, 'template.Data', { pointer: true, jsonNames: dataJsonNames })
 }
 
 /**
@@ -176,17 +176,17 @@ export function templateData(input: TemplateInput, written?: WrittenFields): Str
  * Counts and common labels remain those of all alerts.
  */
 export function listingOnly(data: StructValue, count: number): StructValue {
-  const all = data.fields.get('Alerts') as ListValue
-  const listed = new Set([...ofStatus(all, 'firing').items, ...ofStatus(all, 'resolved').items].slice(0, count))
-  // `range` skips an `OmittedValue`, but `len` counts it
-  const alerts = (all.items as readonly StructValue[]).map((one) =>
-    listed.has(one) ? one : new OmittedValue(one.fields, one.goType, one),
+  const allAlerts = data.fields.get('Alerts') as ListValue
+  const firingFirst = [...alertsWithStatus(allAlerts, 'firing').items, ...alertsWithStatus(allAlerts, 'resolved').items]
+  const listed = new Set(firingFirst.slice(0, count))
+
+  // `range` skips an `OmittedValue`, but `len` counts it.
+  // The last argument of both constructors is the struct whose options, such as `jsonNames`, the copy takes over.
+  const alerts = (allAlerts.items as readonly StructValue[]).map((alert) =>
+    listed.has(alert) ? alert : new OmittedValue(alert.fields, alert.goType, alert),
   )
-  return new StructValue(
-    new Map(data.fields).set('Alerts', new ListValue(alerts, all.goType, all.methods)),
-    data.goType,
-    data,
-  )
+  const fields = new Map(data.fields).set('Alerts', new ListValue(alerts, allAlerts.goType, allAlerts.methods))
+  return new StructValue(fields, data.goType, data)
 }
 
 /** The same data as a plain object for webhooks, which need no template values. */

@@ -4,7 +4,7 @@
 // (../receivers/markup.ts): for most services, annotations keep their formatting.
 
 /** Building blocks that the templates of several receivers call. */
-const shared = `
+const sharedTemplates = `
 {{ define "__alertmanager" }}Alertmanager{{ end }}
 {{ define "__alertmanagerURL" }}{{ .ExternalURL }}/#/alerts?receiver={{ urlquery .Receiver }}{{ end }}
 {{ define "__description" }}{{ end }}
@@ -34,30 +34,30 @@ Source: {{ __annotation .GeneratorURL }}
 `
 
 const states = ['Firing', 'Resolved']
-const annotations = '{{ .CommonAnnotations.Values.Join " " | __annotation }}'
+const commonAnnotations = '{{ .CommonAnnotations.Values.Join " " | __annotation }}'
 
-/**
- * Firing alerts, then resolved ones, with empty lines around each part.
- * @param first the first line
- * @param heading the markup before each part's heading
- * @param list the name of the template that lists the alerts
- */
-const spaced = (first: string, heading: string, list: string): string =>
-  `${first}\n${states.map((state) => `{{ with .Alerts.${state} }}\n${heading}Alerts ${state}:\n{{ template "${list}" . }}\n{{ end }}\n`).join('')}`
+/** Lists firing alerts, then resolved ones, with empty lines around each part. */
+function spacedBody({ firstLine = '', headingMarkup = '', listTemplate = '__text_alert_list' } = {}): string {
+  const part = (state: string): string =>
+    `{{ with .Alerts.${state} }}\n${headingMarkup}Alerts ${state}:\n{{ template "${listTemplate}" . }}\n{{ end }}\n`
+  return `${firstLine}\n${states.map(part).join('')}`
+}
 
-/** The same without the empty lines. */
-const dense = `${annotations}\n${states.map((state) => `{{ with .Alerts.${state} -}}\nAlerts ${state}:\n{{ template "__text_alert_list" . }}\n{{- end }}`).join('\n')}`
+const compactPart = (state: string): string =>
+  `{{ with .Alerts.${state} -}}\nAlerts ${state}:\n{{ template "__text_alert_list" . }}\n{{- end }}`
+/** Like `spacedBody`, without the empty lines. */
+const compactBody = `${commonAnnotations}\n${states.map(compactPart).join('\n')}`
 
 /** Template bodies, each with the names under which it is defined. */
-const texts: Readonly<Record<string, readonly string[]>> = {
-  [dense]: ['opsgenie.default.description', 'victorops.default.state_message'],
-  [spaced(annotations, '', '__text_alert_list')]: [
+const namesByBody: Readonly<Record<string, readonly string[]>> = {
+  [compactBody]: ['opsgenie.default.description', 'victorops.default.state_message'],
+  [spacedBody({ firstLine: commonAnnotations })]: [
     'pushover.default.message',
     'sns.default.message',
     'webex.default.message',
   ],
-  [spaced('', '', '__text_alert_list')]: ['telegram.default.message', 'discord.default.message'],
-  [spaced('', '# ', '__text_alert_list_markdown')]: [
+  [spacedBody()]: ['telegram.default.message', 'discord.default.message'],
+  [spacedBody({ headingMarkup: '# ', listTemplate: '__text_alert_list_markdown' })]: [
     'msteams.default.text', 'msteamsv2.default.text', 'jira.default.description', 'mattermost.default.text',
   ], // prettier-ignore
 }
@@ -82,7 +82,7 @@ const aliases: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Templates that are empty unless users define them. */
-const empty = [
+const emptyTemplateNames = [
   'slack.default.callbackid', 'slack.default.pretext', 'slack.default.iconemoji', 'slack.default.iconurl',
   'slack.default.text', 'slack.default.footer', 'wechat.default.to_user', 'wechat.default.to_party',
   'wechat.default.to_tag', 'wechat.default.agent_id', 'discord.default.content', 'rocketchat.default.emoji',
@@ -90,13 +90,13 @@ const empty = [
 ] // prettier-ignore
 
 /** Templates that belong to a single integration. */
-const own = `
+const integrationTemplates = `
 {{ define "slack.default.fallback" }}{{ template "slack.default.title" . }} | {{ template "slack.default.titlelink" . }}{{ end }}
 {{ define "slack.default.color" }}{{ if eq .Status "firing" }}danger{{ else }}good{{ end }}{{ end }}
 {{ define "mattermost.default.fallback" }}{{ template "mattermost.default.title" . }} | {{ template "mattermost.default.titlelink" . }}{{ end }}
 {{ define "mattermost.default.color" }}{{ if eq .Status "firing" }}danger{{ else }}good{{ end }}{{ end }}
 {{ define "wechat.default.message" }}{{ template "__subject" . }}
-${dense}
+${compactBody}
 AlertmanagerUrl:
 {{ template "__alertmanagerURL" . }}{{ end }}
 {{ define "googlechat.default.message" }}*{{ template "__subject" . }}*
@@ -115,7 +115,7 @@ AlertmanagerUrl:
 {{ end }}{{ $priority }}{{ end }}
 `
 
-const mail = `
+const mailTemplates = `
 {{ define "__html_alert" -}}
 <div style="margin:0 0 16px;padding:12px 16px;border:1px solid #ddd;border-radius:4px">
 <strong>{{ or .Labels.alertname "(no alertname)" }}</strong>
@@ -155,12 +155,14 @@ const mail = `
 `
 
 export const defaultTemplates: string = [
-  shared,
-  ...Object.entries(aliases).flatMap(([to, names]) =>
-    names.map((name) => `{{ define "${name}" }}{{ template "${to}" . }}{{ end }}\n`),
+  sharedTemplates,
+  ...Object.entries(aliases).flatMap(([target, names]) =>
+    names.map((name) => `{{ define "${name}" }}{{ template "${target}" . }}{{ end }}\n`),
   ),
-  ...Object.entries(texts).flatMap(([text, names]) => names.map((name) => `{{ define "${name}" }}${text}{{ end }}\n`)),
-  ...empty.map((name) => `{{ define "${name}" }}{{ end }}\n`),
-  own,
-  mail,
+  ...Object.entries(namesByBody).flatMap(([text, names]) =>
+    names.map((name) => `{{ define "${name}" }}${text}{{ end }}\n`),
+  ),
+  ...emptyTemplateNames.map((name) => `{{ define "${name}" }}{{ end }}\n`),
+  integrationTemplates,
+  mailTemplates,
 ].join('')

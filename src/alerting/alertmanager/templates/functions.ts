@@ -47,26 +47,27 @@ const variadic = (params: readonly GoType[], call: Call): TemplateFunction<Notif
   call,
 })
 /** Declares a template function with one string parameter. */
-const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> =>
+const textFunction = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> =>
   fixed(['string'], ([text]) => change(text as string))
-const escaping = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
+/** Declares a template function that escapes a string for the markup of the service. Other values pass unchanged. */
+const escapeFunction = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
   fixed(['interface {}'], ([value], { env }) =>
     typeof value === 'string' && env.escapes !== null ? env.escapes[kind](value) : value,
   )
 
 /** Functions that are the same in alerting rules. They depend only on their arguments. */
-const shared = ['toUpper', 'toLower', 'match', 'safeHtml', 'reReplaceAll', 'humanizeDuration'].map(
+const sharedFunctions = ['toUpper', 'toLower', 'match', 'safeHtml', 'reReplaceAll', 'humanizeDuration'].map(
   (name) => [name, prometheusFunctions.get(name) as unknown as TemplateFunction<NotificationEnv>] as const,
 )
 
 export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<string, TemplateFunction<NotificationEnv>>(
   [
-    ...shared,
-    ['title', onText((text) => titleWords(mapCase(text, (char) => char.toLowerCase())))],
-    ['trimSpace', onText((text) => text.replace(/^[\s\x85]+|[\s\x85]+$/g, ''))],
-    ['join', fixed(['string', 'interface {}'], ([by, list]) => join(by as string, list))],
-    ['safeUrl', onText((text) => new SafeText('URL', text))],
-    ['urlUnescape', onText(unescapeQuery)],
+    ...sharedFunctions,
+    ['title', textFunction((text) => titleWords(mapCase(text, (char) => char.toLowerCase())))],
+    ['trimSpace', textFunction(trimSpace)],
+    ['join', fixed(['string', 'interface {}'], ([separator, list]) => join(separator as string, list))],
+    ['safeUrl', textFunction((text) => new SafeText('URL', text))],
+    ['urlUnescape', textFunction(unescapeQuery)],
     ['stringSlice', variadic(['string'], (args) => new ListValue(args, '[]string'))],
     ['routeLabels', fixed(['string'], ([name], { env }) => env.routeLabel(name as string))],
     [
@@ -76,24 +77,17 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
       ),
     ],
     ['tz', fixed(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
-    ['now', fixed([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), env.localZone))],
+    ['now', fixed([], (_, { env }) => new TimeValue(msToNanos(env.nowMs), env.localZone))],
     [
       'since',
-      fixed(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos)),
+      fixed(['time.Time'], ([time], { env }) => new DurationValue(msToNanos(env.nowMs) - (time as TimeValue).nanos)),
     ],
     ['toDate', fixed(['string', 'string'], ([layout, text]) => toDate(layout as string, text as string))],
     ['mustToDate', fixed(['string', 'string'], ([layout, text]) => parseTime(layout as string, text as string))],
     ['addDuration', fixed(['string', 'time.Time'], ([text, time]) => addDuration(text as string, time as TimeValue))],
     ['toJson', fixed(['interface {}'], ([value]) => toJson(value))],
-    [
-      'base64encode',
-      onText((text) =>
-        btoa(binary(utf8Bytes(text)))
-          .replaceAll('+', '-')
-          .replaceAll('/', '_'),
-      ),
-    ],
-    ['base64decode', onText(decodeBase64)],
+    ['base64encode', textFunction(encodeBase64)],
+    ['base64decode', textFunction(decodeBase64)],
     ['list', variadic(['interface {}'], (args) => new ListValue(args))],
     [
       'append',
@@ -101,16 +95,22 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
     ],
     ['dict', variadic(['interface {}'], dict)],
     // only for default templates
-    ['__label', escaping('label')],
-    ['__annotation', escaping('annotation')],
+    ['__label', escapeFunction('label')],
+    ['__annotation', escapeFunction('annotation')],
   ],
 )
 
 const itemsOf = (list: unknown): readonly unknown[] => (list instanceof ListValue ? list.items : [])
+
+/** Go also counts U+0085 (next line) as white space. */
+function trimSpace(text: string): string {
+  return text.replace(/^[\s\x85]+|[\s\x85]+$/g, '')
+}
+
 /** Joins the items of a list of any type, each printed as `{{ . }}` prints it. */
-function join(by: string, list: unknown): string {
+function join(separator: string, list: unknown): string {
   if (list === null || list === undefined) return ''
-  if (list instanceof ListValue) return list.items.map(printValue).join(by)
+  if (list instanceof ListValue) return list.items.map(printValue).join(separator)
   throw new FunctionError(`join expects a slice or array, got ${typeName(list)}`)
 }
 
@@ -118,12 +118,14 @@ function join(by: string, list: unknown): string {
 function addDuration(text: string, { nanos }: TimeValue): bigint {
   const durationMs = readGoDuration(text)
   if (typeof durationMs !== 'number') throw new FunctionError(durationMs.problem)
-  const sum = nanos + BigInt(Math.round(durationMs * 1e6))
+  const sumNanos = nanos + BigInt(Math.round(durationMs * 1e6))
   // Rounds down to whole milliseconds, also before 1970, and overflows like Go's int64
-  return BigInt.asIntN(64, sum - (((sum % 1_000_000n) + 1_000_000n) % 1_000_000n)) / 1_000_000n
+  const excessNanos = ((sumNanos % nanosPerMs) + nanosPerMs) % nanosPerMs
+  return BigInt.asIntN(64, sumNanos - excessNanos) / nanosPerMs
 }
 
-const nanosOf = (ms: number): bigint => BigInt(Math.trunc(ms)) * 1_000_000n
+const nanosPerMs = 1_000_000n
+const msToNanos = (ms: number): bigint => BigInt(Math.trunc(ms)) * nanosPerMs
 
 function inZone(name: string, time: TimeValue, env: NotificationEnv): TimeValue {
   const zone = name === 'Local' ? env.localZone : timeZone(name)
@@ -143,39 +145,52 @@ function toDate(layout: string, text: string): TimeValue {
 
 function toJson(value: unknown): string {
   const json = goJson(value)
-  if (typeof json === 'string') return json
-  throw new FunctionError(json.error)
+  if (json.problem !== null) throw new FunctionError(json.problem)
+  return json.value
 }
+
+const percentSign = 0x25
 
 /** @see Go url.QueryUnescape */
 function unescapeQuery(text: string): string {
-  const bad = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text)
-  if (bad !== null) throw new FunctionError(`invalid URL escape ${quote(bad[0])}`)
+  const [invalidEscape] = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text) ?? []
+  if (invalidEscape !== undefined) throw new FunctionError(`invalid URL escape ${quote(invalidEscape)}`)
+
   const bytes = utf8Bytes(text.replaceAll('+', ' '))
-  const out: number[] = []
+  const decoded: number[] = []
   for (let i = 0; i < bytes.length; i++) {
-    if (bytes[i] !== 0x25) out.push(bytes[i]!)
+    if (bytes[i] !== percentSign) decoded.push(bytes[i]!)
     else {
-      out.push(Number.parseInt(String.fromCharCode(bytes[i + 1]!, bytes[i + 2]!), 16))
+      decoded.push(Number.parseInt(String.fromCharCode(bytes[i + 1]!, bytes[i + 2]!), 16))
       i += 2
     }
   }
-  return decode(Uint8Array.from(out))
+  return decodeUtf8(Uint8Array.from(decoded))
+}
+
+/** Uses the URL-safe alphabet. */
+function encodeBase64(text: string): string {
+  const standard = btoa(toBinaryString(utf8Bytes(text)))
+  return standard.replaceAll('+', '-').replaceAll('/', '_')
 }
 
 function decodeBase64(text: string): string {
   const packed = text.replace(/[\r\n]/g, '')
   // A character outside of the URL-safe alphabet, or padding that is too long or not at the end
-  const bad = packed.search(/[^A-Za-z0-9_=-]|=(?=[^=]|==)/)
-  if (bad >= 0 || packed.length % 4 !== 0)
-    throw new FunctionError(`illegal base64 data at input byte ${bad >= 0 ? bad : packed.length - (packed.length % 4)}`)
-  return decode(Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0)))
+  const illegalIndex = packed.search(/[^A-Za-z0-9_=-]|=(?=[^=]|==)/)
+  const illegalAt = (index: number) => new FunctionError(`illegal base64 data at input byte ${index}`)
+  if (illegalIndex >= 0) throw illegalAt(illegalIndex)
+  const leftoverChars = packed.length % 4
+  if (leftoverChars !== 0) throw illegalAt(packed.length - leftoverChars)
+
+  const standard = packed.replaceAll('-', '+').replaceAll('_', '/')
+  return decodeUtf8(Uint8Array.from(atob(standard), (char) => char.charCodeAt(0)))
 }
 
 /** One character for each byte, as `btoa` needs. */
-const binary = (bytes: Uint8Array): string => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
+const toBinaryString = (bytes: Uint8Array): string => Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-const decode = (bytes: Uint8Array): string => decoder.decode(bytes)
+const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes)
 
 function dict(args: readonly unknown[]): MapValue {
   if (args.length % 2 !== 0) throw new FunctionError('dict requires an even number of arguments')
@@ -185,5 +200,6 @@ function dict(args: readonly unknown[]): MapValue {
     if (typeof key !== 'string') throw new FunctionError('dict keys must be strings')
     entries.push([key, args[i + 1]])
   }
-  return new MapValue(new Map(entries), 'map[string]interface {}', null)
+  const valueOfMissingKey = null
+  return new MapValue(new Map(entries), 'map[string]interface {}', valueOfMissingKey)
 }

@@ -29,7 +29,7 @@ export interface Templates {
    * in `problems`.
    */
   routeLabels(
-    written: Labels,
+    configured: Labels,
     input: Omit<TemplateInput, 'routeLabels' | 'reason'>,
   ): Readonly<{ labels: Labels; problems: readonly string[] }>
 }
@@ -44,7 +44,10 @@ const expandLimits = { ...defaultExpandLimits, outputMax: 4 << 20, timeoutMs: 5_
 /**
  * The size of the cache of parsed templates. It needs a bound because URLs from files are templates, and can change.
  */
-const parsedMax = 2_000
+const cacheSizeMax = 2_000
+
+/** The template name of a text from the configuration. */
+const unnamed = ''
 
 type Parsed = ParsedTemplate<NotificationEnv>
 
@@ -56,16 +59,17 @@ export function openTemplates(
 ): OpenedTemplates {
   let defined: Template<NotificationEnv> | null = null
   for (const { path, text } of [{ path: 'default.tmpl', text: defaultTemplates }, ...files]) {
-    const parsed: Parsed = parseTemplate(path.slice(path.lastIndexOf('/') + 1), text, notificationFunctions, defined)
+    const fileName = path.slice(path.lastIndexOf('/') + 1)
+    const parsed: Parsed = parseTemplate(fileName, text, notificationFunctions, defined)
     if (parsed.kind === 'failed') return { kind: 'failed', path, message: parsed.message }
     defined = parsed.template
   }
+
   // The texts of the configuration can call all that the default templates and the files have defined
-  const onto = defined
-  const parse = (text: string): Parsed => parseTemplate('', text, notificationFunctions, onto)
-  // Two caches of parsed templates: `texts` for plain text, and `pages` for HTML
-  const texts = remembered(parse)
-  const pages = remembered((text): Parsed => {
+  const baseTemplate = defined
+  const parse = (text: string): Parsed => parseTemplate(unnamed, text, notificationFunctions, baseTemplate)
+  const parseText = withCache(parse)
+  const parseHtml = withCache((text): Parsed => {
     const parsed = parse(text)
     if (parsed.kind === 'failed') return parsed
     const escaped = escapeTemplate(parsed.template, { byName: false })
@@ -76,6 +80,7 @@ export function openTemplates(
       message: escaped.message,
     }
   })
+
   const run = (
     parsed: Parsed,
     data: unknown,
@@ -87,33 +92,37 @@ export function openTemplates(
     // never null, because no function of these templates is asynchronous
     return expandNow(parsed.template, { env, data, monotonicMs: () => clock.monotonicMs(), limits: expandLimits })!
   }
-  /** Returns a label of the notification, whose templates have already been executed. */
-  const labelOf =
-    (data: unknown): NotificationEnv['routeLabel'] =>
-    (name) => {
-      const labels = data instanceof StructValue ? data.fields.get('RouteLabels') : null
-      return labels instanceof MapValue ? ((labels.entries.get(name) as string | undefined) ?? '') : ''
-    }
+
   const templates: Templates = {
     text: (template, data, escapes) =>
-      template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data), escapes),
-    html: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(pages(template), data, labelOf(data))),
-    routeLabels(written, input) {
-      const data = templateData({ ...input, routeLabels: written, reason: 'unknown' })
-      return renderRouteLabels(written, (text, routeLabel) => run(texts(text), data, routeLabel))
+      template === '' ? { kind: 'ok', text: '' } : run(parseText(template), data, routeLabelReader(data), escapes),
+    html: (template, data) =>
+      template === '' ? { kind: 'ok', text: '' } : run(parseHtml(template), data, routeLabelReader(data)),
+    routeLabels(configured, input) {
+      const data = templateData({ ...input, routeLabels: configured, reason: 'unknown' })
+      return renderRouteLabels(configured, (text, routeLabel) => run(parseText(text), data, routeLabel))
     },
   }
   return { kind: 'ok', templates, warnings: files.flatMap(templateZoneWarnings) }
 }
 
-function remembered(parse: (text: string) => Parsed): (text: string) => Parsed {
-  const known = new Map<string, Parsed>()
+/** Reads the route labels in a notification's data, whose templates have already been executed. */
+function routeLabelReader(data: unknown): NotificationEnv['routeLabel'] {
+  return (name) => {
+    const labels = data instanceof StructValue ? data.fields.get('RouteLabels') : null
+    if (!(labels instanceof MapValue)) return ''
+    return (labels.entries.get(name) as string | undefined) ?? ''
+  }
+}
+
+function withCache(parse: (text: string) => Parsed): (text: string) => Parsed {
+  const cache = new Map<string, Parsed>()
   return (text) => {
-    const before = known.get(text)
-    if (before !== undefined) return before
-    if (known.size >= parsedMax) known.clear()
+    const cached = cache.get(text)
+    if (cached !== undefined) return cached
+    if (cache.size >= cacheSizeMax) cache.clear()
     const parsed = parse(text)
-    known.set(text, parsed)
+    cache.set(text, parsed)
     return parsed
   }
 }
@@ -122,31 +131,33 @@ function remembered(parse: (text: string) => Parsed): (text: string) => Parsed {
  * Executes each label's template once. A template reads another label through `routeLabel`, which executes it first.
  */
 function renderRouteLabels(
-  written: Labels,
+  configured: Labels,
   run: (text: string, routeLabel: NotificationEnv['routeLabel']) => Expansion,
 ): { labels: Labels; problems: string[] } {
   const texts = new Map<string, string>()
-  for (let i = 0; i < written.length; i += 2) texts.set(written[i]!, written[i + 1]!)
-  const done = new Map<string, Expansion>()
+  for (let i = 0; i < configured.length; i += 2) texts.set(configured[i]!, configured[i + 1]!)
+  const expansions = new Map<string, Expansion>()
   // The labels whose templates are being executed, to detect a cycle
-  const underWay: string[] = []
+  const executingNames: string[] = []
+
   const render = (name: string): Expansion => {
-    const known = done.get(name)
-    if (known !== undefined) return known
+    const cached = expansions.get(name)
+    if (cached !== undefined) return cached
     const text = texts.get(name) ?? ''
-    underWay.push(name)
-    const result: Expansion = text.includes('{{') ? run(text, value) : { kind: 'ok', text }
-    underWay.pop()
-    done.set(name, result)
+    executingNames.push(name)
+    const result: Expansion = text.includes('{{') ? run(text, readLabel) : { kind: 'ok', text }
+    executingNames.pop()
+    expansions.set(name, result)
     return result
   }
-  const value = (name: string): string => {
-    if (underWay.includes(name))
-      throw new FunctionError(`route label cycle detected: ${[...underWay, name].join(' -> ')}`)
+  const readLabel = (name: string): string => {
+    if (executingNames.includes(name))
+      throw new FunctionError(`route label cycle detected: ${[...executingNames, name].join(' -> ')}`)
     const result = render(name)
     if (result.kind === 'failed') throw new FunctionError(result.message)
     return result.text
   }
+
   const pairs: [string, string][] = []
   const problems: string[] = []
   for (const name of texts.keys()) {

@@ -3,14 +3,14 @@
 // commands accept such templates.
 import { unknownZone, zoneNameWarning } from '../muting/zone-names.ts'
 
-/** Within a quoted string of YAML, the quotes are escaped. */
-const call = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g
+/** Matches `tz "NAME"`, and captures the name. Within a quoted string of YAML, the quotes have a backslash. */
+const tzCall = /\btz +\\?["`]([\w+\-/]+)\\?["`]/g
 /** Only this many names are checked, because each is looked up in the machine's files. */
 const namesMax = 50
 
 /** One warning for each unknown name. @param file a template file, or a configuration, whose texts are templates. */
 export function templateZoneWarnings({ path, text }: Readonly<{ path: string; text: string }>): string[] {
-  const names = new Set(text.matchAll(call).map(([, name]) => name!))
+  const names = new Set(text.matchAll(tzCall).map(([, name]) => name!))
   return [...names].slice(0, namesMax).flatMap((name) => {
     const unknown = name === 'Local' ? null : unknownZone(name)
     if (unknown === null) return []

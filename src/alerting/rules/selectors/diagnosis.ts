@@ -33,43 +33,42 @@ const valueLengthMax = 100
 /** For a selector without a sample within the lookback. */
 export async function diagnose(stored: StoredSeries, selector: Selector): Promise<Diagnosis> {
   const targetLabels = await stored.targetLabels()
-  const ofTargets = withOnlyMatchers(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
-  const metric = withOnlyMatchers(ofTargets, ({ name }) => name === metricNameLabel)
+  const onTargets = withOnlyMatchers(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
+  const metricOnly = withOnlyMatchers(onTargets, ({ name }) => name === metricNameLabel)
 
   // Tries ever wider selectors until one has series. That one is `current`, which stays null if none has. `empty` is
   // the widest selector without series
   let empty = selector
   let current: Selector | null = null
-  for (const wider of [ofTargets, metric]) {
+  for (const wider of [onTargets, metricOnly]) {
     if (wider === empty || current !== null) continue
     if (await stored.isCurrent(wider)) current = wider
     else empty = wider
   }
 
   const lastOfEmptyMs = await stored.lastSampleMs(empty)
-  const premises = {
-    empty,
-    // The time of the last sample is rounded down to `precisionMs`
-    sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs,
-    current,
-  }
+  // `precisionMs` is added because the time of the last sample is rounded down
+  const emptySinceMs = lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs
+  const premises = { empty, sinceMs: emptySinceMs, current }
 
   // Finds when the series ended on the selector's own targets, because other jobs may have had the metric for longer
-  const ended = empty === metric ? ofTargets : empty
-  const endedMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
+  const ended = empty === metricOnly ? onTargets : empty
+  const needsOwnSearch = ended !== empty && lastOfEmptyMs !== null
+  const endedMs = needsOwnSearch ? await stored.lastSampleMs(ended) : lastOfEmptyMs
   const sources = endedMs === null ? [] : await expectedSources(stored, ended, endedMs)
-  const found = { lastSampleMs: endedMs ?? lastOfEmptyMs, sources, premises }
+  const findings = { lastSampleMs: endedMs ?? lastOfEmptyMs, sources, premises }
 
-  // The labels are the cause if the metric has series and no target has lost it, and if either such series never
-  // existed, or the selector's own targets still expose the metric
-  if (current !== null && sources.length === 0 && (endedMs === null || current === ofTargets))
-    return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
+  // If the metric has series and no target has lost it, the labels are the cause. The exception is a metric that the
+  // selector's own targets once had, and that only other targets have now.
+  const hasEndedOnTargets = endedMs !== null && current !== onTargets
+  if (current !== null && sources.length === 0 && !hasEndedOnTargets)
+    return { ...findings, reason: 'labels', message: await explainMismatch(stored, selector, current) }
 
   // The series existed once
-  if (found.lastSampleMs !== null) {
+  if (findings.lastSampleMs !== null) {
     const suggestion = suggestionOf(sources[0]?.newNames ?? [])
     return {
-      ...found,
+      ...findings,
       reason: 'ended',
       message: `${selectorText(endedMs === null ? empty : ended)} has ended.${suggestion}`,
     }
@@ -79,7 +78,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
   return {
-    ...found,
+    ...findings,
     reason: 'unknown',
     message: `${selectorText(empty)} is unknown: ${stored.storageName} has no sample of it.${suggestion}`,
   }
@@ -90,51 +89,56 @@ export async function stillHolds(
   stored: StoredSeries,
   { premises: { empty, sinceMs, current } }: Diagnosis,
 ): Promise<boolean> {
-  return !(await stored.hasSamples(empty, sinceMs)) && (current === null || (await stored.isCurrent(current)))
+  if (await stored.hasSamples(empty, sinceMs)) return false
+  return current === null || (await stored.isCurrent(current))
 }
 
 /** Drops the other matchers. Returns the same object if none is dropped, or if the rest would select everything. */
 function withOnlyMatchers(selector: Selector, isKept: (matcher: Matcher) => boolean): Selector {
-  const kept = selector.filter(isKept)
-  return kept.length < selector.length && compileMatchers(kept).some(({ isEmptyMatch }) => !isEmptyMatch)
-    ? kept
-    : selector
+  const remaining = selector.filter(isKept)
+  if (remaining.length === selector.length) return selector
+  const requiresLabel = compileMatchers(remaining).some(({ isEmptyMatch }) => !isEmptyMatch)
+  return requiresLabel ? remaining : selector
 }
 
 /**
  * Names the matcher that excludes everything.
  * @param current a part of the selector that has series.
  */
-async function mismatchOf(stored: StoredSeries, selector: Selector, current: Selector): Promise<string> {
-  const suspects = selector.filter((matcher) => !current.includes(matcher))
-  for (const suspect of suspects) {
+async function explainMismatch(stored: StoredSeries, selector: Selector, current: Selector): Promise<string> {
+  const suspectMatchers = selector.filter((matcher) => !current.includes(matcher))
+  for (const suspect of suspectMatchers) {
     const others = selector.filter((matcher) => matcher !== suspect)
     if (await stored.isCurrent(others)) return exclusionText(suspect, others, await stored.values(suspect.name, others))
   }
 
   // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause,
   // so matchers with empty values are tried last
-  for (const suspect of suspects.toSorted((a, b) => Number(a.value === '') - Number(b.value === ''))) {
+  const withValue = suspectMatchers.filter(({ value }) => value !== '')
+  const withoutValue = suspectMatchers.filter(({ value }) => value === '')
+  for (const suspect of [...withValue, ...withoutValue]) {
     const values = await stored.values(suspect.name, current)
     if (values.length > 0 && !(await stored.isCurrent([...current, suspect])))
       return exclusionText(suspect, current, values)
   }
 
-  return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
+  const conditions = suspectMatchers.map((matcher) => printMatcher(matcher)).join(' and ')
+  return `No series of ${selectorText(current)} has ${conditions}.`
 }
 
 function exclusionText(suspect: Matcher, others: Selector, values: readonly string[]): string {
   const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
-  const had =
+  const labelText =
     values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
-  const more = values.length > valuesShown ? ', among others' : ''
-  return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${more}.`
+  const moreText = values.length > valuesShown ? ', among others' : ''
+  return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${labelText}${moreText}.`
 }
 
 export function selectorText(selector: Selector): string {
+  // Only a name that needs no quotes can stand before the braces
   const name = isLegacyMetricName(exactName(selector)) ? exactName(selector) : ''
-  const texts = selector
-    .filter((one) => one.name !== metricNameLabel || one.kind !== '=' || name === '')
-    .map((one) => printMatcher(one))
+  const isExactName = (matcher: Matcher): boolean => matcher.name === metricNameLabel && matcher.kind === '='
+  const inBraces = name === '' ? selector : selector.filter((matcher) => !isExactName(matcher))
+  const texts = inBraces.map((matcher) => printMatcher(matcher))
   return texts.length === 0 ? name : `${name}{${texts.join(',')}}`
 }

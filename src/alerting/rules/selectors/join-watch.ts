@@ -22,20 +22,21 @@ export type JoinCheck = Readonly<{
 }>
 
 /** For each side, the distinct label sets by which its series are matched. */
-type Keys = readonly [left: readonly Labels[], right: readonly Labels[]]
+type Keys = Readonly<{ left: readonly Labels[]; right: readonly Labels[] }>
 /** Whether no, some or all series had a partner before the pairs ended. `never` includes pairs that came and went. */
 type Past = 'never' | 'partly' | 'fully'
 
 /** How far back the last pair is searched. It covers a server that was down for a weekend. */
-const searchedMs = 4 * 86_400_000
+const searchRangeMs = 4 * 86_400_000
 const periodMsMax = 1_800_000
 /** The precision of the search for the last pair. */
 const precisionMs = 1_000
 /** At this many times before the last pair, the join is tested for whether it had pairs throughout. */
 const steadinessProbes = 4
-const unknown: JoinVerdict = { kind: 'unknown' }
+const noVerdict: JoinVerdict = { kind: 'unknown' }
 
-const namesOf = (keys: readonly Labels[]): Set<string> =>
+/** The distinct lists of label names, each as a text such as `instance, job`. */
+const labelNameLists = (keys: readonly Labels[]): Set<string> =>
   new Set(keys.map((labels) => Array.from(labelPairs(labels), ([name]) => name).join(', ')))
 
 /** The time between the checks of a join. A check evaluates the join, so by default it is rarer than a selector's. */
@@ -67,39 +68,47 @@ export class JoinWatch {
 
   async check(query: JoinQuery, check: JoinCheck): Promise<JoinVerdict> {
     const { nowMs, lookbackMs, periodMs, isKnown } = check
-    const before = this.#unpaired
+    const previouslyUnpaired = this.#unpaired
     this.#unpaired = null
     this.#checked = { atMs: nowMs, waitMs: periodMs }
+
     if (await this.#isPaired(query, nowMs)) return { kind: 'paired' }
     if (isKnown) {
       // The join is listed as broken, so check again soon: somebody is probably repairing it
       this.#checked = { atMs: nowMs, waitMs: Math.min(lookbackMs, periodMs) }
-      return unknown
+      return noVerdict
     }
-    const left = await query(this.join.keysQueries[0], nowMs)
-    const right = left.length === 0 ? [] : await query(this.join.keysQueries[1], nowMs)
-    if (right.length === 0) return unknown
 
-    // During a rollout, one side may change some scrapes before the other
-    const unpaired = (this.#unpaired = before ?? { sinceMs: nowMs, past: null })
+    // If a side has no series, the lack of pairs means nothing
+    const left = await query(this.join.keysQueries.left, nowMs)
+    if (left.length === 0) return noVerdict
+    const right = await query(this.join.keysQueries.right, nowMs)
+    if (right.length === 0) return noVerdict
+
+    const unpaired = previouslyUnpaired ?? { sinceMs: nowMs, past: null }
+    this.#unpaired = unpaired
+    // Wait for a lookback, because during a rollout, one side may change some scrapes before the other
     if (nowMs - unpaired.sinceMs < lookbackMs) {
       this.#checked = { atMs: nowMs, waitMs: unpaired.sinceMs + lookbackMs - nowMs }
-      return unknown
+      return noVerdict
     }
-    unpaired.past ??= await this.#past(query, unpaired.sinceMs, check)
-    const verdict = this.#verdict([left, right], unpaired.past)
+
+    unpaired.past ??= await this.#findPastPairing(query, unpaired.sinceMs, check)
+    const verdict = this.#verdict({ left, right }, unpaired.past)
     if (verdict.kind === 'broken') this.#checked = { atMs: nowMs, waitMs: Math.min(lookbackMs, periodMs) }
     return verdict
   }
 
-  #verdict([left, right]: Keys, past: Past): JoinVerdict {
-    const leftNames = namesOf(left)
-    const rightNames = namesOf(right)
+  #verdict({ left, right }: Keys, past: Past): JoinVerdict {
+    const leftNames = labelNameLists(left)
+    const rightNames = labelNameLists(right)
     const haveOtherNames = leftNames.isDisjointFrom(rightNames)
-    if (past === 'never' || (past === 'partly' && !haveOtherNames)) return unknown
+    if (past === 'never' || (past === 'partly' && !haveOtherNames)) return noVerdict
 
+    const [leftExample] = leftNames
+    const [rightExample] = rightNames
     const difference = haveOtherNames
-      ? `the left has the labels (${[...leftNames][0]}), and the right (${[...rightNames][0]})`
+      ? `the left has the labels (${leftExample}), and the right (${rightExample})`
       : 'the values of their labels differ'
     return { kind: 'broken', text: `Both sides of ${this.join.text} have series, but no longer a pair: ${difference}.` }
   }
@@ -108,42 +117,50 @@ export class JoinWatch {
     return (await query(this.join.pairsQuery, timeMs)).length > 0
   }
 
-  async #keys(query: JoinQuery, timeMs: number): Promise<Keys> {
-    const [left, right] = this.join.keysQueries
-    return [await query(left, timeMs), await query(right, timeMs)]
+  async #matchingKeys(query: JoinQuery, timeMs: number): Promise<Keys> {
+    const { left, right } = this.join.keysQueries
+    return { left: await query(left, timeMs), right: await query(right, timeMs) }
   }
 
-  async #past(query: JoinQuery, unpairedMs: number, { lookbackMs, expectAfterMs }: JoinCheck): Promise<Past> {
+  async #findPastPairing(
+    query: JoinQuery,
+    unpairedMs: number,
+    { lookbackMs, expectAfterMs }: JoinCheck,
+  ): Promise<Past> {
     const lastMs = await this.#lastPairedMs(query, unpairedMs, lookbackMs)
     if (lastMs === null) return 'never'
 
-    const probes: boolean[] = []
+    let wereAllPaired = false
     for (let i = 1; i <= steadinessProbes; i++) {
-      const keys = await this.#keys(query, Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes))
-      const [left, right] = keys.map((side) => new Set(side.map(labelsKey))) as [Set<string>, Set<string>]
+      const probeMs = Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes)
+      const keys = await this.#matchingKeys(query, probeMs)
+      const left = new Set(keys.left.map(labelsKey))
+      const right = new Set(keys.right.map(labelsKey))
       // Skip a probe without any series, when the server was probably down. The oldest probe must have pairs.
-      if (left.size + right.size === 0 && i < steadinessProbes) continue
+      const isOldest = i === steadinessProbes
+      if (left.size === 0 && right.size === 0 && !isOldest) continue
       if (left.isDisjointFrom(right)) return 'never'
-      probes.push(left.symmetricDifference(right).size === 0)
+      wereAllPaired = left.symmetricDifference(right).size === 0
     }
     // The oldest probe decides. Later ones may see a rollout, in which old and new series exist side by side.
-    return probes.at(-1)! ? 'fully' : 'partly'
+    return wereAllPaired ? 'fully' : 'partly'
   }
 
   /** Goes back in growing steps until the join has a pair, and then bisects. Null if it finds none. */
   async #lastPairedMs(query: JoinQuery, unpairedMs: number, lookbackMs: number): Promise<number | null> {
-    let high = unpairedMs
-    let low = high - lookbackMs
-    while (!(await this.#isPaired(query, low))) {
-      if (unpairedMs - low > searchedMs) return null
-      high = low
-      low -= Math.max(lookbackMs, Math.floor((unpairedMs - low) / 2))
+    // The last pair is between these two times. `pairedMs` is only a guess until the first loop ends.
+    let withoutPairMs = unpairedMs
+    let pairedMs = withoutPairMs - lookbackMs
+    while (!(await this.#isPaired(query, pairedMs))) {
+      if (unpairedMs - pairedMs > searchRangeMs) return null
+      withoutPairMs = pairedMs
+      pairedMs -= Math.max(lookbackMs, Math.floor((unpairedMs - pairedMs) / 2))
     }
-    while (high - low > precisionMs) {
-      const middle = Math.floor((low + high) / 2)
-      if (await this.#isPaired(query, middle)) low = middle
-      else high = middle
+    while (withoutPairMs - pairedMs > precisionMs) {
+      const middleMs = Math.floor((pairedMs + withoutPairMs) / 2)
+      if (await this.#isPaired(query, middleMs)) pairedMs = middleMs
+      else withoutPairMs = middleMs
     }
-    return low
+    return pairedMs
   }
 }

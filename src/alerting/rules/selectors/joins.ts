@@ -15,7 +15,7 @@ export type Join = Readonly<{
   /** Has a result if the join has a pair. */
   pairsQuery: string
   /** For each side, a query for the distinct label sets by which its series are matched. */
-  keysQueries: readonly [left: string, right: string]
+  keysQueries: Readonly<{ left: string; right: string }>
 }>
 
 const textLengthMax = 200
@@ -34,12 +34,12 @@ export function neededJoins(expr: Expr): Join[] {
 
   const left = unfiltered(expr.left)
   const right = unfiltered(expr.right)
-  const inner = [...neededJoins(expr.left), ...neededJoins(expr.right)]
+  const innerJoins = [...neededJoins(expr.left), ...neededJoins(expr.right)]
   // With `on()`, any two series match, so there is nothing to check
   const hasLabels = !expr.matching.on || expr.matching.labels.length > 0
-  return hasLabels && !nodesOf(left).some(comesAndGoes) && !nodesOf(right).some(comesAndGoes)
-    ? [...inner, joinOf(expr, left, right)]
-    : inner
+  if (!hasLabels) return innerJoins
+  const hasUnsteadySide = nodesOf(left).some(comesAndGoes) || nodesOf(right).some(comesAndGoes)
+  return hasUnsteadySide ? innerJoins : [...innerJoins, buildJoin(expr, left, right)]
 }
 
 const isAbsence = ({ func }: Extract<Expr, { kind: 'call' }>): boolean =>
@@ -59,14 +59,18 @@ function comesAndGoes(expr: Expr): boolean {
 /** Removes the outer filters that leave the labels as they are. */
 function unfiltered(expr: Expr): Expr {
   if (expr.kind === 'paren') return unfiltered(expr.expr)
-  if (expr.kind !== 'binary' || !isFilter(expr) || (comparisons.has(expr.op) && expr.matching !== null)) return expr
+  if (expr.kind !== 'binary' || !isFilter(expr)) return expr
+  // A comparison of two vectors may change the labels
+  const comparesVectors = comparisons.has(expr.op) && expr.matching !== null
+  if (comparesVectors) return expr
   return unfiltered(valueType(expr.left) === 'scalar' ? expr.right : expr.left)
 }
 
-function joinOf(join: Binary, left: Expr, right: Expr): Join {
+function buildJoin(join: Binary, left: Expr, right: Expr): Join {
   const { on, labels } = join.matching!
-  const aggregate = (op: 'count' | 'group', expr: Expr, grouping: readonly string[], without: boolean): string =>
-    printExpr({ kind: 'aggregate', span, op, param: null, expr, grouping, without })
+  // `on (…)` becomes `group by (…)`, and `ignoring (…)` becomes `group without (…)`
+  const keysQuery = (expr: Expr): string =>
+    printExpr({ kind: 'aggregate', span, op: 'group', param: null, expr, grouping: labels, without: !on })
   // `and` with the same matching finds the pairs, and cannot fail because of duplicates
   const pairs: Binary = {
     ...join,
@@ -79,7 +83,15 @@ function joinOf(join: Binary, left: Expr, right: Expr): Join {
   const text = `${printExpr(left)} ${printOperator(join)} ${printExpr(right)}`
   return {
     text: text.length > textLengthMax ? `${text.slice(0, textLengthMax).toWellFormed()}…` : text,
-    pairsQuery: aggregate('count', pairs, [], false),
-    keysQueries: [aggregate('group', left, labels, !on), aggregate('group', right, labels, !on)],
+    pairsQuery: printExpr({
+      kind: 'aggregate',
+      span,
+      op: 'count',
+      param: null,
+      expr: pairs,
+      grouping: [],
+      without: false,
+    }),
+    keysQueries: { left: keysQuery(left), right: keysQuery(right) },
   }
 }

@@ -25,7 +25,7 @@ export const usuallyEmpty: ReadonlySet<string> = new Set([
   blindSpotMetricName,
 ])
 /** The need of an expression that can have a result without any series. */
-const nothing: SeriesNeed = { kind: 'all', parts: [] }
+const noNeed: SeriesNeed = { kind: 'all', parts: [] }
 
 /**
  * With the value "false", this annotation says that the metrics of an alerting rule may be missing. With "vanished",
@@ -46,16 +46,16 @@ export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
   switch (expr.kind) {
     case 'selector':
       // A selector with @ reads a fixed time, so it needs no current series
-      if (expr.at !== null || usuallyEmpty.has(exactName(expr.matchers))) return nothing
+      if (expr.at !== null || usuallyEmpty.has(exactName(expr.matchers))) return noNeed
       return { kind: 'selector', matchers: expr.matchers, reachMs: reachMs + msOf(expr.offset) }
     case 'matrix':
       return needOf(expr.selector, reachMs + msOf(expr.range))
     case 'subquery':
-      return expr.at === null ? needOf(expr.expr, reachMs + msOf(expr.range) + msOf(expr.offset)) : nothing
+      return expr.at === null ? needOf(expr.expr, reachMs + msOf(expr.range) + msOf(expr.offset)) : noNeed
     case 'binary':
       return needOfBinary(expr, needOf(expr.left, reachMs), needOf(expr.right, reachMs))
     case 'call':
-      if (expr.func === 'absent' || expr.func === 'absent_over_time') return nothing
+      if (expr.func === 'absent' || expr.func === 'absent_over_time') return noNeed
       if (expr.func === 'info') return needOf(expr.args[0]!, reachMs)
   }
 
@@ -63,6 +63,7 @@ export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
   return parts.length === 1 ? parts[0]! : { kind: 'all', parts }
 }
 
+/** A side is optional if the operation has a result without it: with `or`, `unless`, or a `fill` value for the side. */
 function needOfBinary({ op, matching }: Binary, left: SeriesNeed, right: SeriesNeed): SeriesNeed {
   const isLeftOptional = op === 'or' || (matching?.fillLeft ?? null) !== null
   const isRightOptional = op === 'or' || op === 'unless' || (matching?.fillRight ?? null) !== null
@@ -76,18 +77,19 @@ export function selectorNeeds(need: SeriesNeed): SelectorNeed[] {
 
 /**
  * The empty selectors that leave the expression without a result.
- * @param emptyOf gives null for a selector that has series.
+ * @param emptyOf describes an empty selector; it returns null for a selector that has series.
  */
 export function unmet<T>(need: SeriesNeed, emptyOf: (selector: SelectorNeed) => T | null): T[] {
   if (need.kind === 'selector') {
     const empty = emptyOf(need)
     return empty === null ? [] : [empty]
   }
-  const parts = need.parts.map((part) => unmet(part, emptyOf))
-  return need.kind === 'any' && parts.some(({ length }) => length === 0) ? [] : parts.flat()
+  const unmetByPart = need.parts.map((part) => unmet(part, emptyOf))
+  const isSomePartMet = unmetByPart.some(({ length }) => length === 0)
+  return need.kind === 'any' && isSomePartMet ? [] : unmetByPart.flat()
 }
 
-/** '' unless the selector names one metric. */
+/** The metric name that the selector requires with `=`; '' if there is none. */
 export function exactName(matchers: VectorSelector['matchers']): string {
   return matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value ?? ''
 }

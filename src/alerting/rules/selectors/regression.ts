@@ -12,13 +12,13 @@ import { matcherOfValues } from '../../../core/model/scope.ts'
 import type { RuleGroup, RuleOptions } from '../options.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { exactName } from './needs.ts'
-import type { Selector, StoredSeries } from './stored-series.ts'
+import { epochMs, type Selector, type StoredSeries } from './stored-series.ts'
 import { countsFailures, type ExpectedSource } from './vanishing.ts'
 
 export type Regression = Readonly<{
   cause: 'vanished' | 'label' | 'renamed'
   lost: Readonly<{ metric: string; label?: string }>
-  /** Whole sentences. */
+  /** The explanation for users, in whole sentences. */
   text: string
   /** The regression is over when one of these has series. */
   repairedBy: readonly Selector[]
@@ -29,12 +29,15 @@ export type RuleRegression = Readonly<{ group: RuleGroup; rule: RuleOptions; reg
 const seriesMax = 200
 /** The number of times at which `wasSteady` looks for series. */
 const steadinessProbes = 4
+/** The series that replace ended ones must begin within this many lookbacks. */
+const successorLookbacks = 2
 
-const named = (metric: string): Matcher => equals(metricNameLabel, metric)
-const having = (name: string): Matcher => ({ name, kind: '!=', value: '' })
-const valuesOf = (series: readonly Labels[], name: string): Matcher =>
+const metricMatcher = (metric: string): Matcher => equals(metricNameLabel, metric)
+const hasLabelMatcher = (name: string): Matcher => ({ name, kind: '!=', value: '' })
+/** Matches the values that a label has in these series. */
+const matcherOfValuesIn = (series: readonly Labels[], name: string): Matcher =>
   matcherOfValues(name, [...new Set(series.map((labels) => labelValue(labels, name)))])
-const namesOf = (series: readonly Labels[]): Set<string> =>
+const labelNames = (series: readonly Labels[]): Set<string> =>
   new Set(series.flatMap((labels) => Array.from(labelPairs(labels), ([name]) => name)))
 
 export function vanishedMetric(selector: Selector, { metric, job, instance, newNames }: ExpectedSource): Regression {
@@ -42,7 +45,7 @@ export function vanishedMetric(selector: Selector, { metric, job, instance, newN
     cause: 'vanished',
     lost: { metric },
     text: `The target ${instance} of job ${job} is up, but no longer has the metric ${metric}.${suggestionOf(newNames)}`,
-    repairedBy: [selector, [named(metric), equals('job', job), equals('instance', instance)]],
+    repairedBy: [selector, [metricMatcher(metric), equals('job', job), equals('instance', instance)]],
   }
 }
 
@@ -61,12 +64,11 @@ export async function findRegression(
     ({ name, isEmptyMatch }) => name !== metricNameLabel && !isEmptyMatch,
   )
   for (const name of new Set(required.map(({ name }) => name))) {
-    const found = await lostLabel(stored, selector, name, expectAfterMs)
-    if (found !== null) return found
+    const regression = await lostLabel(stored, selector, name, expectAfterMs)
+    if (regression !== null) return regression
   }
-  return reason === 'ended' && lastSampleMs !== null
-    ? renamedBySender(stored, selector, lastSampleMs, expectAfterMs)
-    : null
+  if (reason !== 'ended' || lastSampleMs === null) return null
+  return renamedBySender(stored, selector, lastSampleMs, expectAfterMs)
 }
 
 /**
@@ -81,17 +83,21 @@ async function lostLabel(
 ): Promise<Regression | null> {
   const metric = exactName(selector)
   const targetLabels = await stored.targetLabels()
-  const ofTargets = selector.filter(
+  // The matchers for the metric and its targets, except those for `label`
+  const onTargets = selector.filter(
     ({ name }) => name === metricNameLabel || (name !== label && targetLabels.has(name)),
   )
-  const withLabel = [...ofTargets, having(label)]
-  if ((await stored.isCurrent(withLabel)) || !(await stored.isCurrent(ofTargets))) return null
+  const withLabel = [...onTargets, hasLabelMatcher(label)]
+
+  // The metric must still exist, but only without the label, which it had steadily before
+  if (await stored.isCurrent(withLabel)) return null
+  if (!(await stored.isCurrent(onTargets))) return null
   const lastMs = await stored.lastSampleMs(withLabel)
   if (lastMs === null || !(await wasSteady(stored, withLabel, lastMs, expectAfterMs))) return null
 
   const former = await stored.seriesAt(withLabel, lastMs, seriesMax)
   if (former.length === 0) return null
-  const withoutLabel = [...ofTargets, valuesOf(former, 'job'), equals(label, '')]
+  const withoutLabel = [...onTargets, matcherOfValuesIn(former, 'job'), equals(label, '')]
   // A label that only some series had, such as `error`, ends with its last value
   if (await stored.existsAt(withoutLabel, lastMs - expectAfterMs)) return null
 
@@ -99,11 +105,11 @@ async function lostLabel(
   if (current.length === 0) return null
   // The series must come from the same targets, or from pods that have replaced them
   const isSuccessor =
-    (await stored.isCurrent([...withoutLabel, valuesOf(former, 'instance')])) ||
-    (await stored.hasSamples(withoutLabel, lastMs, lastMs + 2 * stored.lookbackMs))
+    (await stored.isCurrent([...withoutLabel, matcherOfValuesIn(former, 'instance')])) ||
+    (await stored.hasSamples(withoutLabel, lastMs, lastMs + successorLookbacks * stored.lookbackMs))
   if (!isSuccessor) return null
 
-  const newNames = [...namesOf(current).difference(namesOf(former))]
+  const newNames = [...labelNames(current).difference(labelNames(former))]
   return {
     cause: 'label',
     lost: { metric, label },
@@ -126,25 +132,30 @@ async function renamedBySender(
   const metric = exactName(selector)
   const former = await stored.seriesAt(selector, lastMs, seriesMax)
   if (former.length === 0) return null
-  const jobs = valuesOf(former, 'job')
-  const ofJobs = [named(metric), jobs]
+
+  const jobs = matcherOfValuesIn(former, 'job')
+  const inJobs = [metricMatcher(metric), jobs]
   const isOtlp =
-    (await stored.isCurrent([named('target_info'), jobs])) && !(await stored.isCurrent([named('up'), jobs]))
-  if (!isOtlp || (await stored.isCurrent(ofJobs)) || !(await wasSteady(stored, ofJobs, lastMs, expectAfterMs)))
-    return null
+    (await stored.isCurrent([metricMatcher('target_info'), jobs])) &&
+    !(await stored.isCurrent([metricMatcher('up'), jobs]))
+  if (!isOtlp) return null
+  if (await stored.isCurrent(inJobs)) return null
+  if (!(await wasSteady(stored, inJobs, lastMs, expectAfterMs))) return null
 
   const stem = `${metric.replace(/_total$/, '')}_`
   const newNames: string[] = []
   for (const name of await stored.values(metricNameLabel, [jobs])) {
     // A new name such as `…_errors` is no evidence, because such metrics are often created with the first failure
     if (!name.startsWith(stem) || countsFailures.test(name.slice(stem.length))) continue
-    const series = [named(name), jobs]
-    const isOlder = await stored.hasSamples(series, 0, lastMs - expectAfterMs)
-    if (!isOlder && (await stored.hasSamples(series, lastMs, lastMs + 2 * stored.lookbackMs))) newNames.push(name)
+    const series = [metricMatcher(name), jobs]
+    const existedBefore = await stored.hasSamples(series, epochMs, lastMs - expectAfterMs)
+    if (existedBefore) continue
+    const beganInTime = await stored.hasSamples(series, lastMs, lastMs + successorLookbacks * stored.lookbackMs)
+    if (beganInTime) newNames.push(name)
   }
   if (newNames.length === 0) return null
   const text = `Its senders no longer have the metric ${metric}.${suggestionOf(newNames)}`
-  return { cause: 'renamed', lost: { metric }, text, repairedBy: [ofJobs] }
+  return { cause: 'renamed', lost: { metric }, text, repairedBy: [inJobs] }
 }
 
 /** Whether the selector had series throughout `expectAfterMs` before its end. A downtime of the server is no break. */
@@ -154,14 +165,14 @@ async function wasSteady(
   lastMs: number,
   expectAfterMs: number,
 ): Promise<boolean> {
-  if (!(await stored.hasSamples(selector, 0, lastMs - expectAfterMs))) return false
-  const metric = [named(exactName(selector))]
+  if (!(await stored.hasSamples(selector, epochMs, lastMs - expectAfterMs))) return false
+  const metric = [metricMatcher(exactName(selector))]
   for (let i = 1; i <= steadinessProbes; i++) {
     const timeMs = Math.floor(lastMs - (expectAfterMs * i) / steadinessProbes)
     if (await stored.existsAt(selector, timeMs)) continue
     // If other series existed at that time, the server was running, and the break is real
-    for (const witness of [metric, [named('up')], [named('target_info')]])
-      if (await stored.existsAt(witness, timeMs)) return false
+    for (const otherSelector of [metric, [metricMatcher('up')], [metricMatcher('target_info')]])
+      if (await stored.existsAt(otherSelector, timeMs)) return false
   }
   return true
 }

@@ -10,12 +10,13 @@ import { lackingSource, type ExpectedSource } from './vanishing.ts'
 /** After this time, a diagnosis is made again, because its text may be outdated. */
 const diagnosisAgeMsMax = 3 * 3_600_000
 /** The wait for the next check, as a multiple of the time for which a selector has been empty or unreadable. */
-const backoff = 3
+const backoffFactor = 3
 
-/** The state of a selector without series. `sinceMs` and `expiresMs` (of the diagnosis) are on the monotonic clock. */
+/** The state of a selector without series. Its times are on the monotonic clock. */
 type Emptiness = Readonly<{
   sinceMs: number
   diagnosis: Diagnosis
+  /** When the diagnosis must be made again. */
   expiresMs: number
   /** A target that is up but no longer has the metric; null if there is none. */
   lacking: ExpectedSource | null
@@ -29,7 +30,7 @@ export class SelectorWatch {
   /** The monotonic time of the next check. */
   dueMs = 0
   /** Null while the selector has series, and before the first check. */
-  #empty: Emptiness | null = null
+  #emptiness: Emptiness | null = null
   /** Since when the storage has failed for this selector, on the monotonic clock; null if the last check worked. */
   #failingSinceMs: number | null = null
 
@@ -46,38 +47,42 @@ export class SelectorWatch {
    * @returns whether it has made a new diagnosis.
    */
   async check(stored: StoredSeries, monotonicMs: number, periodMs: number): Promise<boolean> {
-    const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(backoff * (monotonicMs - sinceMs), periodMs)
-    const before = this.#empty?.diagnosis
+    const backoffMs = (sinceMs: number): number => Math.min(backoffFactor * (monotonicMs - sinceMs), periodMs)
+    const previousDiagnosis = this.#emptiness?.diagnosis
     try {
-      this.#empty = await this.#emptiness(stored, monotonicMs)
+      this.#emptiness = await this.#readEmptiness(stored, monotonicMs)
     } catch (thrown) {
-      this.dueMs = dueAfter((this.#failingSinceMs ??= monotonicMs))
+      this.#failingSinceMs ??= monotonicMs
+      this.dueMs = monotonicMs + backoffMs(this.#failingSinceMs)
       throw thrown
     }
+
     this.#failingSinceMs = null
-    // A selector with series waits for the whole `periodMs`
-    this.dueMs = dueAfter(this.#empty?.sinceMs ?? -Infinity)
-    return this.#empty !== null && this.#empty.diagnosis !== before
+    const waitMs = this.#emptiness === null ? periodMs : backoffMs(this.#emptiness.sinceMs)
+    this.dueMs = monotonicMs + waitMs
+    return this.#emptiness !== null && this.#emptiness.diagnosis !== previousDiagnosis
   }
 
-  async #emptiness(stored: StoredSeries, monotonicMs: number): Promise<Emptiness | null> {
-    const known = this.#empty
+  async #readEmptiness(stored: StoredSeries, monotonicMs: number): Promise<Emptiness | null> {
+    const previous = this.#emptiness
     // The evidence for a vanished metric does not expire, because retention may remove the samples
-    const isFresh = known !== null && (monotonicMs < known.expiresMs || known.lacking !== null)
-    if (isFresh && (await stillHolds(stored, known.diagnosis))) {
-      const { diagnosis } = known
+    const isFresh = previous !== null && (monotonicMs < previous.expiresMs || previous.lacking !== null)
+    if (isFresh && (await stillHolds(stored, previous.diagnosis))) {
+      const { diagnosis } = previous
       // A selector such as `code="500"` may have been empty all along, and then lose its label
-      const mayHaveLostLabel = known.regression === null && diagnosis.reason === 'labels'
+      const mayHaveLostLabel = previous.regression === null && diagnosis.reason === 'labels'
       const regression = mayHaveLostLabel
         ? await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
-        : known.regression
-      return { ...known, lacking: await lackingSource(stored, diagnosis.sources), regression }
+        : previous.regression
+      return { ...previous, lacking: await lackingSource(stored, diagnosis.sources), regression }
     }
+
     if (await stored.isCurrent(this.selector)) return null
-    const sinceMs = known?.sinceMs ?? monotonicMs
+
+    const sinceMs = previous?.sinceMs ?? monotonicMs
     const diagnosis = await diagnose(stored, this.selector)
-    // Whether a metric has a new name shows only when its targets have been scraped again
-    const validMs = diagnosis.reason === 'ended' ? backoff * (monotonicMs - sinceMs) : Infinity
+    // The diagnosis of an ended metric expires soon, because a new name appears only with the next scrapes
+    const validMs = diagnosis.reason === 'ended' ? backoffFactor * (monotonicMs - sinceMs) : Infinity
     const expiresMs = monotonicMs + Math.min(validMs, diagnosisAgeMsMax)
     const lacking = await lackingSource(stored, diagnosis.sources)
     const regression = await findRegression(stored, this.selector, diagnosis, this.#expectAfterMs)
@@ -86,21 +91,23 @@ export class SelectorWatch {
 
   /** Why the selector no longer works; null if it does, never did, or may be empty for a good reason. */
   get regression(): Regression | null {
-    if (this.#empty === null) return null
-    const { lacking, regression } = this.#empty
+    if (this.#emptiness === null) return null
+    const { lacking, regression } = this.#emptiness
     return lacking === null ? regression : vanishedMetric(this.selector, lacking)
   }
 
   /**
-   * Null if the selector has series, or had some since `readFromMs` that a rule still reads.
+   * Describes the empty selector for a rule's status. Null if it has series, or if the rule still sees its last sample.
+   * @param readFromMs the oldest time that the rule reads.
    * @param isRecorded whether a rule records the metric. That rule is reported if its own inputs vanish, and may have
    * no result by design.
    */
   finding(readFromMs: number, isRecorded: boolean): EmptySelector | null {
-    if (this.#empty === null) return null
-    const { reason, message, lastSampleMs } = this.#empty.diagnosis
-    const lacking = isRecorded ? null : this.#empty.lacking
-    if (lacking === null && lastSampleMs !== null && lastSampleMs >= readFromMs) return null
+    if (this.#emptiness === null) return null
+    const { reason, message, lastSampleMs } = this.#emptiness.diagnosis
+    const lacking = isRecorded ? null : this.#emptiness.lacking
+    const isStillRead = lastSampleMs !== null && lastSampleMs >= readFromMs
+    if (lacking === null && isStillRead) return null
     return {
       selector: selectorText(this.selector),
       reason,

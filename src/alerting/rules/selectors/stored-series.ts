@@ -38,7 +38,15 @@ export type StoredSeriesOptions = Readonly<{
 /** The precision with which the times of the first and the last sample are determined. */
 export const precisionMs = 1_000
 /** Reads reach this far into the future, because senders with a fast clock date their samples ahead. */
-const aheadMs = 3_600_000
+const readAheadMs = 3_600_000
+/** A range that starts here covers the whole storage. */
+export const epochMs = 0
+const noLimit = 0
+const allSeries: Selector = []
+/** Makes `labelTexts` return the names of labels. */
+const labelNamesOnly = null
+/** The factor by which each step of the search for the last sample is longer than the one before. */
+const searchGrowth = 4
 
 /** The series that the rules of one tenant (`owner`), or those without a tenant, can read at one moment. */
 export class StoredSeries {
@@ -50,11 +58,12 @@ export class StoredSeries {
   readonly #scope: Selector
   readonly #nativeAsClassic: boolean
   /** Returns the names of the current metrics. They are read once, at the first call. */
-  readonly metricNames = onFirstUse(() => this.values(metricNameLabel, []))
+  readonly metricNames = onFirstUse(() => this.values(metricNameLabel, allSeries))
   /** The names of the labels that come from targets rather than from their metrics. */
   readonly targetLabels = onFirstUse(async () => {
     const selection = this.#selection([equals(metricNameLabel, 'up')], this.nowMs - this.lookbackMs)
-    return new Set([...(await this.#reads.labelTexts(null, selection)), 'job', 'instance'])
+    const labelsOfUp = await this.#reads.labelTexts(labelNamesOnly, selection)
+    return new Set([...labelsOfUp, 'job', 'instance'])
   })
 
   constructor(reads: SeriesReads, { nowMs, lookbackMs, owner, nativeAsClassic, storageName }: StoredSeriesOptions) {
@@ -68,9 +77,8 @@ export class StoredSeries {
 
   /** The values of a label in the series that had a sample within the lookback, sorted. */
   async values(name: string, selector: Selector): Promise<string[]> {
-    return [
-      ...new Set(await this.#reads.labelTexts(name, this.#selection(selector, this.nowMs - this.lookbackMs))),
-    ].sort()
+    const values = await this.#reads.labelTexts(name, this.#selection(selector, this.nowMs - this.lookbackMs))
+    return [...new Set(values)].sort()
   }
 
   /** Whether a series had a sample within the lookback. */
@@ -78,9 +86,10 @@ export class StoredSeries {
     return (await this.values(metricNameLabel, selector)).length > 0
   }
 
-  /** Without `endMs`, the range has no end except `aheadMs` from now. A start of 0 searches the whole storage. */
+  /** Without `endMs`, the range ends `readAheadMs` from now. */
   async hasSamples(selector: Selector, startMs: number, endMs?: number): Promise<boolean> {
-    return (await this.#reads.series({ ...this.#selection(selector, startMs, endMs), limit: 1 })).length > 0
+    const series = await this.#reads.series({ ...this.#selection(selector, startMs, endMs), limit: 1 })
+    return series.length > 0
   }
 
   /** Some of the series that had a sample within the lookback before a time. */
@@ -89,29 +98,31 @@ export class StoredSeries {
   }
 
   /** What an instant query would find, or a part of it. */
-  samplesAt(selector: Selector, timeMs: number, limit = 0): Promise<readonly InstantSample[]> {
+  samplesAt(selector: Selector, timeMs: number, limit = noLimit): Promise<readonly InstantSample[]> {
     return this.#reads.latest({ ...this.#selection(selector, timeMs - this.lookbackMs, timeMs), limit })
   }
 
   /** Whether an instant query would find anything. */
   async existsAt(selector: Selector, timeMs: number): Promise<boolean> {
-    return (await this.samplesAt(selector, timeMs, 1)).length > 0
+    const limit = 1
+    const samples = await this.samplesAt(selector, timeMs, limit)
+    return samples.length > 0
   }
 
   /** The time of the last sample or staleness marker, rounded down; null if there is none. */
   async lastSampleMs(selector: Selector): Promise<number | null> {
-    if (!(await this.hasSamples(selector, 0))) return null
+    if (!(await this.hasSamples(selector, epochMs))) return null
 
     // Going back in growing steps finds a recent end without reading old blocks again
     let startMs = this.nowMs - this.lookbackMs
     let endMs = this.nowMs
-    while (startMs > 0 && !(await this.hasSamples(selector, startMs))) {
+    while (startMs > epochMs && !(await this.hasSamples(selector, startMs))) {
       const lengthMs = endMs - startMs
       endMs = startMs
-      startMs -= 4 * lengthMs
+      startMs -= searchGrowth * lengthMs
     }
 
-    return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
+    return lastWhere(Math.max(startMs, epochMs), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
 
   /** The time of the first sample in a range, rounded down. */
@@ -119,11 +130,12 @@ export class StoredSeries {
     return lastWhere(startMs, endMs, async (timeMs) => !(await this.hasSamples(selector, startMs, timeMs)))
   }
 
-  #selection(selector: Selector, startMs: number, endMs = this.nowMs + aheadMs): Selection {
+  #selection(selector: Selector, startMs: number, endMs = this.nowMs + readAheadMs): Selection {
     const native = this.#nativeAsClassic ? nativeMatchers(selector) : null
-    const selectors = native === null ? [selector] : [selector, native]
-    const matchers = selectors.map((one) => (this.#scope.length === 0 ? one : narrowedSelector(one, this.#scope)))
-    return { matchers: matchers.filter(({ length }) => length > 0), startMs, endMs, limit: 0 }
+    const variants = native === null ? [selector] : [selector, native]
+    const hasTenant = this.#scope.length > 0
+    const matchers = hasTenant ? variants.map((variant) => narrowedSelector(variant, this.#scope)) : variants
+    return { matchers: matchers.filter(({ length }) => length > 0), startMs, endMs, limit: noLimit }
   }
 }
 

@@ -5,7 +5,7 @@
 //     counts for a target that has replaced the former ones, as the pods of a new version do;
 //   - and is up now, without any series of that name.
 // All of this is read from samples, so every process comes to the same result, whenever it starts.
-import { labelValue, metricName, metricNameLabel } from '../../../core/model/labels.ts'
+import { labelValue, metricName, metricNameLabel, type Labels } from '../../../core/model/labels.ts'
 import { equals } from '../../../core/model/matcher.ts'
 import { matcherOfValues } from '../../../core/model/scope.ts'
 import { exactName } from './needs.ts'
@@ -25,23 +25,33 @@ export type ExpectedSource = Readonly<{
 }>
 
 const hourMs = 3_600_000
-const weekMs = 7 * 24 * hourMs
+const dayMs = 24 * hourMs
+const weekMs = 7 * dayMs
+/** At this many times in the week before its end, a metric is tested for whether it was always there. */
 const sampledScrapes = 16
 /** How many of a selector's former series, jobs and targets of a job are examined. */
 const examinedMax = { series: 200, jobs: 3, instances: 3 } as const
 
+const failureWords = [
+  'errs?', 'errors?', 'exceptions?', 'fail[a-z]*', 'panics?', 'timeouts?', 'drop(s|ped)', 'refus[a-z]+',
+  'reject[a-z]+', 'evict[a-z]+', 'discard[a-z]+',
+] // prettier-ignore
 /** Matches the names of metrics that count failures, which many exporters create only with the first failure. */
-export const countsFailures =
-  /(^|_)(errs?|errors?|exceptions?|fail[a-z]*|panics?|timeouts?|drop(s|ped)|refus[a-z]+|reject[a-z]+|evict[a-z]+|discard[a-z]+)(_|$)/i
-/** Exporters such as those for MySQL and probes stay up while their subject is down, but omit its metrics. */
+export const countsFailures = new RegExp(`(^|_)(${failureWords.join('|')})(_|$)`, 'i')
+
+/**
+ * The metrics that must not be 0 for a target to be healthy. Exporters such as those for MySQL and probes stay up while
+ * their subject is down, but omit its metrics.
+ */
 const healthNames = 'up|probe_success|[a-z0-9]+_up'
 
-const named = (name: string): Selector => [equals(metricNameLabel, name)]
-const ofTargets = (job: string, instances: readonly string[]): Selector => [
+const metricSelector = (name: string): Selector => [equals(metricNameLabel, name)]
+const targetsSelector = (job: string, instances: readonly string[]): Selector => [
   equals('job', job),
   matcherOfValues('instance', instances),
 ]
-const instanceOf = ({ labels }: InstantSample): string => labelValue(labels, 'instance')
+const instanceLabel = (labels: Labels): string => labelValue(labels, 'instance')
+const instanceOf = ({ labels }: InstantSample): string => instanceLabel(labels)
 
 /**
  * The targets that should still expose the metric of a selector whose series have ended.
@@ -54,18 +64,14 @@ export async function expectedSources(
 ): Promise<ExpectedSource[]> {
   const metric = exactName(selector)
   if (metric === '') return []
-  const former = (await stored.seriesAt(selector, lastMs, examinedMax.series)).filter(
-    (labels) => labelValue(labels, 'instance') !== '',
-  )
+
+  const formerSeries = await stored.seriesAt(selector, lastMs, examinedMax.series)
+  const withInstance = formerSeries.filter((labels) => instanceLabel(labels) !== '')
+  const byJob = Map.groupBy(withInstance, (labels) => labelValue(labels, 'job'))
+
   const sources: ExpectedSource[] = []
-  for (const [job, series] of [...Map.groupBy(former, (labels) => labelValue(labels, 'job'))].slice(
-    0,
-    examinedMax.jobs,
-  )) {
-    const instances = [...new Set(series.map((labels) => labelValue(labels, 'instance')))].slice(
-      0,
-      examinedMax.instances,
-    )
+  for (const [job, series] of [...byJob].slice(0, examinedMax.jobs)) {
+    const instances = [...new Set(series.map(instanceLabel))].slice(0, examinedMax.instances)
     for (const source of await sourcesInJob(stored, { metric, job, instances, lastMs })) sources.push(source)
   }
   return sources
@@ -76,25 +82,28 @@ type Ending = Readonly<{ metric: string; job: string; instances: readonly string
 
 async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<ExpectedSource[]> {
   const { metric, job, instances, lastMs } = ending
-  const targets = ofTargets(job, instances)
-  const series = [...named(metric), ...targets]
+  const targets = targetsSelector(job, instances)
+  const series = [...metricSelector(metric), ...targets]
+  const upSeries = [...metricSelector('up'), ...targets]
   // The metric still has samples on these targets, so only some of its label values have ended
   if (await stored.hasSamples(series, lastMs + precisionMs)) return []
+
   // `lastMs` may be the time of the staleness markers, so the last samples are read just before it
-  const last = await stored.samplesAt(series, lastMs - 1, examinedMax.series)
-  const scrapes = await stored.samplesAt([...named('up'), ...targets], lastMs - 1)
+  const lastSamples = await stored.samplesAt(series, lastMs - 1, examinedMax.series)
+  const scrapes = await stored.samplesAt(upSeries, lastMs - 1)
   // Without `up`, the samples were pushed, and there is no target to check
   if (scrapes.length === 0) return []
   // A failure counter that never had a series at 0 is created on first use, so it may well be missing
-  if (countsFailures.test(metric) && last.every(({ value }) => value !== 0)) return []
+  if (countsFailures.test(metric) && lastSamples.every(({ value }) => value !== 0)) return []
+
   // Samples with their own timestamps may just be late, so wait an hour before judging them missing
-  const isScrapeTime = last.some(({ timeMs }) => scrapes.some((scrape) => scrape.timeMs === timeMs))
+  const isScrapeTime = lastSamples.some(({ timeMs }) => scrapes.some((scrape) => scrape.timeMs === timeMs))
   const sinceMs = lastMs + (isScrapeTime ? precisionMs : hourMs)
-  // The first scrape of these targets in the week before
-  const firstMs = await stored.firstSampleMs([...named('up'), ...targets], lastMs - weekMs, lastMs)
-  const newNames = await newNamesOf(stored, ending)
-  const renaming = newNames.length === 0 ? [] : await renamingInstances(stored, ending, newNames, firstMs)
-  const expected = renaming.length > 0 ? renaming : await steadyInstances(stored, ending, firstMs)
+
+  const firstScrapeMs = await stored.firstSampleMs(upSeries, lastMs - weekMs, lastMs)
+  const newNames = await findNewNames(stored, ending)
+  const renaming = newNames.length === 0 ? [] : await renamingInstances(stored, ending, newNames, firstScrapeMs)
+  const expected = renaming.length > 0 ? renaming : await steadyInstances(stored, ending, firstScrapeMs)
   return expected.map((instance) => ({ job, instance, metric, sinceMs, newNames }))
 }
 
@@ -102,28 +111,36 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
 async function steadyInstances(
   stored: StoredSeries,
   { metric, job, instances, lastMs }: Ending,
-  firstMs: number,
+  firstScrapeMs: number,
 ): Promise<string[]> {
   // Once retention has removed most of the week, a metric that came and went would look steady
-  if (stored.nowMs - lastMs > weekMs && lastMs - firstMs < weekMs / 7) return []
+  const endedLongAgo = stored.nowMs - lastMs > weekMs
+  const hasShortHistory = lastMs - firstScrapeMs < dayMs
+  if (endedLongAgo && hasShortHistory) return []
+
+  const historyMs = lastMs - 1 - firstScrapeMs
   const steady = new Set(instances)
   for (let i = 1; i <= sampledScrapes; i++) {
-    const timeMs = Math.floor(firstMs + ((lastMs - 1 - firstMs) * i) / sampledScrapes)
+    const timeMs = Math.floor(firstScrapeMs + (historyMs * i) / sampledScrapes)
     for (const instance of steady) {
-      const target = ofTargets(job, [instance])
-      if (await stored.existsAt([...named(metric), ...target], timeMs)) continue
-      if ((await healthyInstances(stored, target, timeMs)).size > 0) steady.delete(instance)
+      const target = targetsSelector(job, [instance])
+      if (await stored.existsAt([...metricSelector(metric), ...target], timeMs)) continue
+      const healthy = await healthyInstances(stored, target, timeMs)
+      if (healthy.size > 0) steady.delete(instance)
     }
   }
   return [...steady]
 }
 
 /** The job's current metrics with a similar name that the former targets lacked. */
-async function newNamesOf(stored: StoredSeries, { metric, job, instances, lastMs }: Ending): Promise<string[]> {
+async function findNewNames(stored: StoredSeries, { metric, job, instances, lastMs }: Ending): Promise<string[]> {
   const similar = renamedNames(metric, await stored.values(metricNameLabel, [equals('job', job)]))
   const names: string[] = []
-  for (const name of similar)
-    if (!(await stored.existsAt([...named(name), ...ofTargets(job, instances)], lastMs - 1))) names.push(name)
+  for (const name of similar) {
+    const series = [...metricSelector(name), ...targetsSelector(job, instances)]
+    const existedBefore = await stored.existsAt(series, lastMs - 1)
+    if (!existedBefore) names.push(name)
+  }
   return names
 }
 
@@ -132,16 +149,18 @@ async function renamingInstances(
   stored: StoredSeries,
   ending: Ending,
   newNames: readonly string[],
-  firstMs: number,
+  firstScrapeMs: number,
 ): Promise<string[]> {
   const { job, instances, lastMs } = ending
-  const ofJob = equals('job', job)
-  // During a rollout, new targets run beside the former ones
-  const beforeRolloutMs = Math.floor(Math.max(lastMs - hourMs, (firstMs + lastMs) / 2))
-  const older = new Set((await stored.samplesAt([...named('up'), ofJob], beforeRolloutMs)).map(instanceOf))
-  const exposing = await stored.values('instance', [matcherOfValues(metricNameLabel, newNames), ofJob])
+  const jobMatcher = equals('job', job)
+  // During a rollout, new targets run beside the former ones. So a target is new unless it was there an hour before the
+  // end, or halfway through the former targets' scrapes if that is later.
+  const beforeRolloutMs = Math.floor(Math.max(lastMs - hourMs, (firstScrapeMs + lastMs) / 2))
+  const upBeforeRollout = await stored.samplesAt([...metricSelector('up'), jobMatcher], beforeRolloutMs)
+  const olderInstances = new Set(upBeforeRollout.map(instanceOf))
+  const exposing = await stored.values('instance', [matcherOfValues(metricNameLabel, newNames), jobMatcher])
   return exposing
-    .filter((instance) => instances.includes(instance) || !older.has(instance))
+    .filter((instance) => instances.includes(instance) || !olderInstances.has(instance))
     .slice(0, examinedMax.instances)
 }
 
@@ -156,8 +175,9 @@ async function healthyInstances(
     [{ name: metricNameLabel, kind: '=~', value: healthNames }, ...targets],
     timeMs,
   )
-  const up = samples.filter((sample) => metricName(sample.labels) === 'up' && sample.timeMs >= sinceMs)
-  return new Set(up.map(instanceOf)).difference(new Set(samples.filter(({ value }) => value === 0).map(instanceOf)))
+  const scraped = samples.filter((sample) => metricName(sample.labels) === 'up' && sample.timeMs >= sinceMs)
+  const down = samples.filter(({ value }) => value === 0)
+  return new Set(scraped.map(instanceOf)).difference(new Set(down.map(instanceOf)))
 }
 
 /** The first of the sources that is up and lacks its metric; null if none is. */
@@ -166,12 +186,13 @@ export async function lackingSource(
   sources: readonly ExpectedSource[],
 ): Promise<ExpectedSource | null> {
   for (const source of sources) {
-    const target = ofTargets(source.job, [source.instance])
+    const target = targetsSelector(source.job, [source.instance])
     const isUpAt = async (timeMs: number): Promise<boolean> =>
       (await healthyInstances(stored, target, timeMs, source.sinceMs)).size > 0
     // A target that has only just come back does not count, because its samples may reach their shards after its `up`
-    const isUp = (await isUpAt(stored.nowMs)) && (await isUpAt(stored.nowMs - Math.ceil(stored.lookbackMs / 5)))
-    if (isUp && !(await stored.isCurrent([...named(source.metric), ...target]))) return source
+    const settlingMs = Math.ceil(stored.lookbackMs / 5)
+    const isUp = (await isUpAt(stored.nowMs)) && (await isUpAt(stored.nowMs - settlingMs))
+    if (isUp && !(await stored.isCurrent([...metricSelector(source.metric), ...target]))) return source
   }
   return null
 }

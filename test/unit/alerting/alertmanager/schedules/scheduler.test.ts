@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from 'vitest'
 import { readRecord, recordOf } from '../../../../../protocols/alertmanager/schedule.ts'
 import { encodeSilence } from '../../../../../protocols/alertmanager/silence.ts'
 import { occurrenceId } from '../../../../../protocols/http/schedules.ts'
-import { meshOf } from '../../../../../src/alerting/alertmanager/schedules/occurrences.ts'
+import { toMeshSilence } from '../../../../../src/alerting/alertmanager/schedules/occurrences.ts'
 import { checkRoom } from '../../../../../src/alerting/alertmanager/schedules/schedule-limits.ts'
 import { equals } from '../../../../../src/core/model/matcher.ts'
 import { promisesOnly, simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
@@ -153,7 +153,7 @@ it('forgets an ended schedule after a year, also one that release 0.9 would keep
   await peer.schedules.end(id)
   const oldId = '1f0c2a9e-77b1-8c3d-9a10-000000000000'
   const record = recordOf({ ...scheduleDraft(), id: oldId, createdAtMs: mondayMs })
-  const old = meshOf({ ...record, comment: 'Promhive schedule, ended' }, Date.UTC(2250, 0))
+  const old = toMeshSilence({ ...record, comment: 'Promhive schedule, ended' }, Date.UTC(2250, 0))
   peer.silences.merge(encodeSilence(old), false)
   await clock.settle()
   await exchange(peer.silences, stock)
@@ -247,14 +247,14 @@ it('reads the record as it was first stored, and ignores one that it cannot read
     'Promhive schedule: {"cron":"0 2 * * SUN","durationMs":7200000,"timezone":"UTC","comment":"backup","createdAtMs":1}',
   )
   expect(readRecord(record)).toEqual({ kind: 'running', schedule })
-  peer.silences.merge(encodeSilence(meshOf({ ...record, comment: 'Promhive schedule: []' }, sundayMs)), false)
+  peer.silences.merge(encodeSilence(toMeshSilence({ ...record, comment: 'Promhive schedule: []' }, sundayMs)), false)
   expect([await peer.schedules.list(), [...peer.silences.all()]]).toEqual([[], []])
 })
 
 it('lists a schedule whose time zone this peer lacks, and mutes nothing for it', async () => {
   const id = '1f0c2a9e-77b1-8c3d-9a10-000000000000'
   const record = recordOf({ ...scheduleDraft({ timezone: 'Mars/Olympus' }), id, createdAtMs: 1 })
-  peer.silences.merge(encodeSilence(meshOf(record, sundayMs)), false)
+  peer.silences.merge(encodeSilence(toMeshSilence(record, sundayMs)), false)
   expect([await peer.schedules.list(), [...peer.silences.all()]]).toMatchObject([[{ id, next: [] }], []])
   await peer.schedules.end(id)
   expect(await peer.schedules.list()).toEqual([])
@@ -276,7 +276,7 @@ it('updates many schedules with the same times', async () => {
   for (const [i, instance] of instances.entries()) {
     const id = `${String(i).padStart(8, '0')}-77b1-8c3d-9a10-000000000000`
     const record = recordOf({ ...scheduleDraft({ matchers: [equals('instance', instance)] }), id, createdAtMs: 1 })
-    peer.silences.merge(encodeSilence(meshOf(record, sundayMs + 9 * weekMs)), false)
+    peer.silences.merge(encodeSilence(toMeshSilence(record, sundayMs + 9 * weekMs)), false)
   }
   await reach(sundayMs + weekMs)
   expect(instances.filter((instance) => peer.mutes(instance))).toEqual(instances)
@@ -290,7 +290,7 @@ it.each([
   [2_000, false, 'a', 'a tenant may have at most 2000 schedules, including ended ones'],
 ])('with %i schedules of a (running: %s), judges one of %s', (count, isRunning, team, why) => {
   const recordFor = (name) =>
-    meshOf(recordOf({ ...scheduleDraft({ matchers: [equals('team', name)] }), id: 'x', createdAtMs: 1 }), 1)
+    toMeshSilence(recordOf({ ...scheduleDraft({ matchers: [equals('team', name)] }), id: 'x', createdAtMs: 1 }), 1)
   const others = Array(count).fill({ mesh: recordFor('a'), memoryBytes: 3_000, isRunning })
   const check = () => checkRoom(recordFor(team), others, { tenantLabel: 'team', memoryBytesMax: Infinity })
   if (why === null) expect(check).not.toThrow()

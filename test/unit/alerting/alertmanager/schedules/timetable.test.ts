@@ -3,7 +3,11 @@ import { beforeEach, expect, it } from 'vitest'
 import { recordOf } from '../../../../../protocols/alertmanager/schedule.ts'
 import { encodeSilence } from '../../../../../protocols/alertmanager/silence.ts'
 import { occurrenceId } from '../../../../../protocols/http/schedules.ts'
-import { expired, meshOf, occurrenceOf } from '../../../../../src/alerting/alertmanager/schedules/occurrences.ts'
+import {
+  expiredVersion,
+  toMeshSilence,
+  createOccurrence,
+} from '../../../../../src/alerting/alertmanager/schedules/occurrences.ts'
 import { promisesOnly, simulatedClock } from '../../../../../src/core/ports/simulated/clock.ts'
 import { dayMs, openSchedulingPeer, scheduleDraft } from '../../../../support/alertmanager/schedules.ts'
 import { hourMs } from '../../../../support/alertmanager/shared-state.ts'
@@ -27,8 +31,11 @@ function scheduleOf(hours: number, otherHour: number, timezone = 'UTC') {
   const timing = { cron: '0 4 * * *', durationMs: hours * hourMs, firstDay: '2027-01-04', timezone }
   const schedule = { ...scheduleDraft(timing), id, createdAtMs: mondayMs }
   const startMs = mondayMs + otherHour * hourMs
-  const other = occurrenceOf(schedule, { startMs, endMs: startMs + schedule.durationMs })
-  return { record: meshOf(recordOf(schedule), mondayMs + 99 * dayMs), other: meshOf(other, mondayMs + 9 * dayMs) }
+  const other = createOccurrence(schedule, { startMs, endMs: startMs + schedule.durationMs })
+  return {
+    record: toMeshSilence(recordOf(schedule), mondayMs + 99 * dayMs),
+    other: toMeshSilence(other, mondayMs + 9 * dayMs),
+  }
 }
 
 /** The hours in whose middle the peer mutes. */
@@ -65,7 +72,7 @@ it.each([
 it('shows no skip if release 0.9 has replaced its occurrence, and creates no further ones', async () => {
   const { record, other } = scheduleOf(2, 5)
   await receive(record)
-  await receive(expired(peer.silences.version(occurrenceId(id, mondayMs + 4 * hourMs)), mondayMs), other)
+  await receive(expiredVersion(peer.silences.version(occurrenceId(id, mondayMs + 4 * hourMs)), mondayMs), other)
   expect((await peer.schedules.list())[0]).toMatchObject({
     skipped: [],
     next: [{ silenceId: other.silence.id }, {}, {}],
@@ -91,7 +98,7 @@ it("skips the current window while only the other peer's occurrence is left", as
 
 it('keeps a window skipped that was skipped before the data changed', async () => {
   const { record, other } = scheduleOf(2, 5)
-  await receive(record, expired(other, mondayMs))
+  await receive(record, expiredVersion(other, mondayMs))
   expect(await mutedHours(30)).toEqual([28, 29])
 })
 
