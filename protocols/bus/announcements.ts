@@ -15,8 +15,9 @@ export class AnnouncementReader {
   ref = -1
   /** When the series was created; 0 if this is not known. */
   createdUs = 0
-  /** The encoded labels (src/core/model/label-bytes.ts) are labels[0, to). Only valid until the next call. */
+  /** A buffer that begins with the encoded labels (src/core/model/label-bytes.ts). `next` overwrites it. */
   labels = new Uint8Array(1024)
+  /** The offset in `labels` at which the encoded labels end. */
   to = 0
   #view = viewOf(this.labels)
   readonly #reader: ByteReader
@@ -34,46 +35,50 @@ export class AnnouncementReader {
     if (reader.remaining() <= 0) return false
     this.ref += reader.varint() + 1
     this.createdUs += reader.varint()
-    const prefix = reader.uvarint()
-    const suffix = reader.uvarint()
-    const middle = reader.uvarint()
-    reader.need(middle)
-    if (prefix + suffix > this.to || this.ref < 0) throw corrupt('an announcement repeats more than there was')
-    this.#edit(prefix, suffix, middle)
+
+    const prefixBytes = reader.uvarint()
+    const suffixBytes = reader.uvarint()
+    const middleBytes = reader.uvarint()
+    reader.need(middleBytes)
+    if (prefixBytes + suffixBytes > this.to || this.ref < 0)
+      throw corrupt('an announcement repeats more than there was')
+    this.#updateLabels(prefixBytes, suffixBytes, middleBytes)
     return true
   }
 
   /**
-   * Turns the previous label bytes into the next ones: keeps the first `prefix` and the last `suffix` bytes, and reads
-   * `middle` new bytes between them.
+   * Turns the previous label bytes into the next ones: keeps the prefix and the suffix that they share, and reads the
+   * new bytes between them.
    */
-  #edit(prefix: number, suffix: number, middle: number): void {
+  #updateLabels(prefixBytes: number, suffixBytes: number, middleBytes: number): void {
     const { view, position } = this.#reader
-    const length = this.to
-    const next = prefix + middle + suffix
-    if (next > limits.labelBytesPerSeriesMax + replicaTagBytesMax) throw corrupt(`labels of ${next} bytes`)
-    if (next > this.labels.length) {
-      const grown = new Uint8Array(next * 2)
+    const previousLength = this.to
+    const nextLength = prefixBytes + middleBytes + suffixBytes
+    if (nextLength > limits.labelBytesPerSeriesMax + replicaTagBytesMax) throw corrupt(`labels of ${nextLength} bytes`)
+    if (nextLength > this.labels.length) {
+      const grown = new Uint8Array(nextLength * 2)
       grown.set(this.labels)
       this.labels = grown
       this.#view = viewOf(grown)
     }
+
     const { labels } = this
-    if (next !== length) labels.copyWithin(next - suffix, length - suffix, length)
-    copyRange(view, position, this.#view, prefix, middle)
-    this.#reader.position = position + middle
-    this.to = next
+    if (nextLength !== previousLength)
+      labels.copyWithin(nextLength - suffixBytes, previousLength - suffixBytes, previousLength)
+    copyRange(view, position, this.#view, prefixBytes, middleBytes)
+    this.#reader.position = position + middleBytes
+    this.to = nextLength
   }
 }
 
 /**
- * Calls `each` for every announced ref, with its label bytes, which are only valid during the call, and the creation
- * time of its series, 0 = not known.
+ * Calls `onAnnouncement` for every announced ref. The labels are bytes[from, to), and only valid during the call.
+ * `createdUs` is 0 if the creation time of the series is not known.
  */
 export function readAnnouncements(
   announcements: Uint8Array,
-  each: (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number) => void,
+  onAnnouncement: (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number) => void,
 ): void {
   const reader = new AnnouncementReader(announcements)
-  while (reader.next()) each(reader.ref, reader.labels, 0, reader.to, reader.createdUs)
+  while (reader.next()) onAnnouncement(reader.ref, reader.labels, 0, reader.to, reader.createdUs)
 }

@@ -2,7 +2,8 @@
 // (src/storage/shards/shared/isolation.ts).
 //
 // An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have
-// applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
+// applied their parts. A publisher is a writing node's process, from its start to its end. It numbers the records that
+// it writes to a shard, and a record's number is its sequence. The shard sends an ack when it has applied a record.
 import type { ShardId } from '../../src/core/model/ids.ts'
 
 /** Identifies a record that its writer still keeps, usually in its spool: on its own disk, while the log is down. */
@@ -18,7 +19,10 @@ export type HiddenAppends = Readonly<{
   sequences: readonly number[]
   /** The entries of unfinished appends, which are hidden too. */
   unfinished: readonly EntryRange[]
-  /** The newest record of each shard whose appends have stopped waiting for its ack. Releases up to 0.5 omit it. */
+  /**
+   * For each shard, the newest record whose ack has not arrived, although its appends have stopped waiting for it.
+   * Releases up to 0.5 omit this field.
+   */
   unacked?: readonly (readonly [shard: number, sequence: number])[]
   /**
    * Whether the publisher has so many spooled records that replicas may lack them for long. Releases up to 0.6 omit it.
@@ -31,13 +35,15 @@ export type HiddenAppends = Readonly<{
   unapplied?: readonly SpooledId[]
 }>
 
-/**
- * One node's part of a read index: the offsets that replicas must have applied before they answer the query.
- * `offsets`: by shard, the newest record that the node has written or, as the leader, knows of.
- * `led`: the shards for which the node has all acknowledged records.
- * `revision`: the revision of the hive's table for which both hold.
- */
-export type ShardProgress = Readonly<{ revision: number; offsets: readonly number[]; led: readonly number[] }>
+/** What one node knows about the log offsets that replicas must have applied before they answer the query. */
+export type ShardProgress = Readonly<{
+  /** The revision of the hive's table for which `offsets` and `led` are valid. */
+  revision: number
+  /** By shard: the offset of the newest record that the node has written or, as the shard's leader, knows of. */
+  offsets: readonly number[]
+  /** The shards for which the node, as their leader, has all acknowledged records. */
+  led: readonly number[]
+}>
 
 /** Release 0.3 sends no `progress`. */
 export type AppendReport = HiddenAppends & Readonly<{ progress?: ShardProgress | null | undefined }>

@@ -9,28 +9,45 @@
 //   values   a tag of four bits per value, two in a byte, then the data that the tags require (little-endian, integers
 //            signed):
 //
-//     0       the same bits as the previous value (0.0 at the start)
-//     1 … 5   integer, as the difference from the previous value if that is an integer too, else from 0:  1, 2, 3, 4, 6 bytes
-//     6 … 10  integer:                                                                                    1, 2, 3, 4, 6 bytes
-//     11, 12  hundredths, as the difference from the previous value in hundredths:                        2, 4 bytes
-//     13      hundredths:                                                                                 4 bytes
-//     14      thousandths:                                                                                4 bytes
-//     15      the bits:                                                                                   8 bytes
+//     tag     the data is                                                                     bytes of data
+//     0       nothing: the value has the same bits as the previous one (0.0 at the start)     0
+//     1 … 5   the difference from the previous value if that is an integer too, else from 0   1, 2, 3, 4, 6
+//     6 … 10  the value as an integer                                                         1, 2, 3, 4, 6
+//     11, 12  the difference from the previous value, in hundredths                           2, 4
+//     13      the value in hundredths                                                         4
+//     14      the value in thousandths                                                        4
+//     15      the value's bits                                                                8
 //
 // Every value is decoded to the same bits; values for which this is impossible are written as their bits.
 import { unZigZag, type ByteWriter } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
+// The tags of the table above. An integer's tag is the first of its group, plus the index of its size in `integerBytes`
+const repeatedTag = 0
+const firstIntegerDeltaTag = 1
+const firstIntegerTag = 6
+const hundredthsDelta16Tag = 11
+const hundredthsDelta32Tag = 12
+const hundredthsTag = 13
+const thousandthsTag = 14
+const rawBitsTag = 15
+const tagMask = 0xf
+
+/** The upper 32 bits of −0, as a signed integer. */
+const negativeZeroHigh = -0x80000000
+/** The weight of the eighth byte of a varint, which is the last that this format uses. */
+const varintScaleMax = 2 ** 49
+
 /** Integers up to this size stay exact in a float64 even after one is subtracted from another and zig-zag encoded. */
-const wholeMax = 2 ** 50
+const exactIntegerMax = 2 ** 50
 
 /**
- * Appends column[0, n) as runs. @returns false, without appending, if the column contains fractions or the runs would
- * need more than `bytesMax`.
+ * Appends column[0, n) as runs.
+ * @returns false, without appending, if the column contains fractions or the runs would need more than `bytesMax`.
  */
 export function packRuns(column: Uint32Array | Float64Array, n: number, out: ByteWriter, bytesMax: number): boolean {
   const start = out.length
-  let before = 0
+  let previous = 0
   for (let i = 0; i < n;) {
     const first = column[i]!
     let step = 0
@@ -40,21 +57,23 @@ export function packRuns(column: Uint32Array | Float64Array, n: number, out: Byt
       let last = column[end]!
       end++
       while (end < n && column[end]! - last === step) last = column[end++]!
-      // a run of only two numbers before another run: it is cheaper to leave the second number to that one
+      // If the run has only two numbers and more follow, it is cheaper to leave its second number to the next run
       if (end === i + 2 && end < n) {
         end = i + 1
         step = 0
       }
     }
-    const difference = first - before
-    if (!isWhole(first) || !isWhole(step) || !isWhole(column[end - 1]!) || out.length - start > bytesMax) {
+
+    const difference = first - previous
+    const isExact = isExactInteger(first) && isExactInteger(step) && isExactInteger(column[end - 1]!)
+    if (!isExact || out.length - start > bytesMax) {
       out.length = start
       return false
     }
     out.uvarint(end - i)
     out.varint(difference)
     if (end - i > 1) out.varint(step)
-    before = column[end - 1]!
+    previous = column[end - 1]!
     i = end
   }
   if (out.length - start <= bytesMax) return true
@@ -62,45 +81,45 @@ export function packRuns(column: Uint32Array | Float64Array, n: number, out: Byt
   return false
 }
 
-function isWhole(value: number): boolean {
-  return Math.trunc(value) === value && value <= wholeMax && value >= -wholeMax && !Object.is(value, -0)
+function isExactInteger(value: number): boolean {
+  return Math.trunc(value) === value && value <= exactIntegerMax && value >= -exactIntegerMax && !Object.is(value, -0)
 }
 
 /**
- * Fills column[0, n) from runs in bytes[at, end). Throws PromhiveError STORAGE_CORRUPT if these are not exactly n
+ * Fills column[0, n) from runs in bytes[offset, end). Throws PromhiveError STORAGE_CORRUPT if these are not exactly n
  * numbers.
  */
 export function unpackRuns(
   bytes: Uint8Array,
-  at: number,
+  offset: number,
   end: number,
   column: Uint32Array | Float64Array,
   n: number,
 ): void {
-  const reader = { bytes, at, end }
-  let before = 0
+  const reader = { bytes, offset, end }
+  let previous = 0
   for (let i = 0; i < n;) {
     const count = readUvarint(reader)
-    let value = before + readVarint(reader)
+    let value = previous + readVarint(reader)
     const step = count > 1 ? readVarint(reader) : 0
     if (count < 1 || count > n - i) throw corrupt('a run is longer than its column')
     for (const to = i + count; i < to; i++) {
       column[i] = value
       value += step
     }
-    before = value - step
+    previous = value - step
   }
-  if (reader.at !== end) throw corrupt(`${end - reader.at} bytes behind the runs`)
+  if (reader.offset !== end) throw corrupt(`${end - reader.offset} bytes behind the runs`)
 }
 
-export type VarintReader = { readonly bytes: Uint8Array; at: number; readonly end: number }
+type VarintReader = { readonly bytes: Uint8Array; offset: number; readonly end: number }
 
 function readUvarint(reader: VarintReader): number {
   const { bytes, end } = reader
   let value = 0
   let scale = 1
-  while (reader.at < end && scale <= 2 ** 49) {
-    const byte = bytes[reader.at++]!
+  while (reader.offset < end && scale <= varintScaleMax) {
+    const byte = bytes[reader.offset++]!
     value += (byte & 0x7f) * scale
     if (byte < 0x80) return value
     scale *= 128
@@ -112,108 +131,118 @@ function readVarint(reader: VarintReader): number {
   return unZigZag(readUvarint(reader))
 }
 
-const wholeBytes = [1, 2, 3, 4, 6] as const
-/** By tag: the bytes of data that a value takes. */
-const payloadBytes = Uint8Array.from([0, ...wholeBytes, ...wholeBytes, 2, 4, 4, 4, 8])
+const integerBytes = [1, 2, 3, 4, 6] as const
+/** The last column of the table at the head of this file. */
+const dataBytesByTag = Uint8Array.from([0, ...integerBytes, ...integerBytes, 2, 4, 4, 4, 8])
 
-/** Appends the tags of values[0, n), and then their data. `bits` is the same memory as `values`. */
+/**
+ * Appends the tags of values[0, n), and then their data. `bits` is the same memory as `values`, with the low and the
+ * high half of each. This loop runs for every sample, so its steps are not divided into functions.
+ */
 export function packValues(values: Float64Array, bits: Uint32Array, n: number, out: ByteWriter): void {
   const tagBytes = (n + 1) >> 1
-  out.reserve(tagBytes + n * 8 + 8)
+  out.reserve(tagBytes + n * 8 + 8) // The worst case, and room for a write that is wider than its value
   const { bytes, view } = out
-  const tagsAt = out.length
-  bytes.fill(0, tagsAt, tagsAt + tagBytes)
-  let at = tagsAt + tagBytes
-  let before = 0
-  let beforeWhole = 0
-  let lowBefore = 0
-  let highBefore = 0
+  const tagsOffset = out.length
+  bytes.fill(0, tagsOffset, tagsOffset + tagBytes)
+  let offset = tagsOffset + tagBytes
+  let previous = 0
+  let previousInteger = 0
+  let previousLow = 0
+  let previousHigh = 0
   for (let i = 0; i < n; i++) {
     // signed, because V8 would make objects for the larger unsigned numbers until it has fully optimized this loop
     const low = bits[i * 2]! | 0
     const high = bits[i * 2 + 1]! | 0
     // The tag of a repeated value is 0, which the `fill` above has written
-    if (low === lowBefore && high === highBefore) continue
-    lowBefore = low
-    highBefore = high
+    if (low === previousLow && high === previousHigh) continue
+    previousLow = low
+    previousHigh = high
+
     const value = values[i]!
-    let tag = 15
-    // The last condition excludes −0, which an integer would turn into 0
-    if (Math.floor(value) === value && value <= wholeMax && value >= -wholeMax && high !== -0x80000000) {
-      let number = value - beforeWhole
-      tag = 1
-      if ((value < 0 ? -value : value) <= (number < 0 ? -number : number)) {
-        number = value
-        tag = 6
+    let tag = rawBitsTag
+    const isInteger = Math.floor(value) === value && value <= exactIntegerMax && value >= -exactIntegerMax
+    // An integer would turn −0 into 0
+    if (isInteger && high !== negativeZeroHigh) {
+      // Write the difference or the value itself, whichever is closer to 0
+      let integer = value - previousInteger
+      tag = firstIntegerDeltaTag
+      const valueMagnitude = value < 0 ? -value : value
+      const deltaMagnitude = integer < 0 ? -integer : integer
+      if (valueMagnitude <= deltaMagnitude) {
+        integer = value
+        tag = firstIntegerTag
       }
-      beforeWhole = value
-      if (number >= -0x80 && number < 0x80) bytes[at++] = number
-      else if (number >= -0x8000 && number < 0x8000) {
-        view.setInt16(at, number, true)
-        at += 2
+      previousInteger = value
+
+      // Use the first size of `integerBytes` that can hold it
+      if (integer >= -0x80 && integer < 0x80) bytes[offset++] = integer
+      else if (integer >= -0x8000 && integer < 0x8000) {
+        view.setInt16(offset, integer, true)
+        offset += 2
         tag += 1
-      } else if (number >= -0x800000 && number < 0x800000) {
-        view.setInt32(at, number, true) // the fourth byte is written over
-        at += 3
+      } else if (integer >= -0x800000 && integer < 0x800000) {
+        view.setInt32(offset, integer, true) // The next value overwrites the fourth byte
+        offset += 3
         tag += 2
-      } else if (number >= -0x80000000 && number < 0x80000000) {
-        view.setInt32(at, number, true)
-        at += 4
+      } else if (integer >= -0x80000000 && integer < 0x80000000) {
+        view.setInt32(offset, integer, true)
+        offset += 4
         tag += 3
-      } else if (number >= -0x800000000000 && number < 0x800000000000) {
-        const upper = Math.floor(number / 0x100000000)
-        view.setUint32(at, number - upper * 0x100000000, true)
-        view.setInt16(at + 4, upper, true)
-        at += 6
+      } else if (integer >= -0x800000000000 && integer < 0x800000000000) {
+        const upper = Math.floor(integer / 0x100000000)
+        view.setUint32(offset, integer - upper * 0x100000000, true)
+        view.setInt16(offset + 4, upper, true)
+        offset += 6
         tag += 4
-      } else tag = 15
+      } else tag = rawBitsTag
     } else {
-      beforeWhole = 0
+      previousInteger = 0
       const hundredths = Math.round(value * 100)
-      if (hundredths / 100 === value && hundredths <= wholeMax && hundredths >= -wholeMax && hundredths !== 0) {
-        const difference = hundredths - hundredthsOf(before)
+      const isInRange = hundredths <= exactIntegerMax && hundredths >= -exactIntegerMax
+      if (hundredths / 100 === value && isInRange && hundredths !== 0) {
+        const difference = hundredths - toHundredths(previous)
         if (difference >= -0x8000 && difference < 0x8000) {
-          view.setInt16(at, difference, true)
-          at += 2
-          tag = 11
+          view.setInt16(offset, difference, true)
+          offset += 2
+          tag = hundredthsDelta16Tag
         } else if (hundredths >= -0x80000000 && hundredths < 0x80000000) {
-          view.setInt32(at, hundredths, true)
-          at += 4
-          tag = 13
+          view.setInt32(offset, hundredths, true)
+          offset += 4
+          tag = hundredthsTag
         } else if (difference >= -0x80000000 && difference < 0x80000000) {
-          view.setInt32(at, difference, true)
-          at += 4
-          tag = 12
+          view.setInt32(offset, difference, true)
+          offset += 4
+          tag = hundredthsDelta32Tag
         }
       } else {
         const thousandths = Math.round(value * 1000)
-        if (
-          thousandths / 1000 === value &&
-          thousandths !== 0 &&
-          thousandths >= -0x80000000 &&
-          thousandths < 0x80000000
-        ) {
-          view.setInt32(at, thousandths, true)
-          at += 4
-          tag = 14
+        const fitsInt32 = thousandths >= -0x80000000 && thousandths < 0x80000000
+        if (thousandths / 1000 === value && thousandths !== 0 && fitsInt32) {
+          view.setInt32(offset, thousandths, true)
+          offset += 4
+          tag = thousandthsTag
         }
       }
     }
-    if (tag === 15) {
-      view.setUint32(at, low, true)
-      view.setUint32(at + 4, high, true)
-      at += 8
+
+    if (tag === rawBitsTag) {
+      view.setUint32(offset, low, true)
+      view.setUint32(offset + 4, high, true)
+      offset += 8
     }
-    before = value
-    bytes[tagsAt + (i >> 1)]! |= tag << ((i & 1) << 2)
+    previous = value
+    // A value with an even index has the low four bits of its byte, and the next value has the high four
+    const tagShift = (i & 1) << 2
+    bytes[tagsOffset + (i >> 1)]! |= tag << tagShift
   }
-  out.length = at
+  out.length = offset
 }
 
 /** A value in hundredths; 0 if it is too large or not a number. */
-function hundredthsOf(value: number): number {
+function toHundredths(value: number): number {
   const hundredths = Math.round(value * 100)
-  return hundredths <= wholeMax && hundredths >= -wholeMax ? hundredths : 0
+  return hundredths <= exactIntegerMax && hundredths >= -exactIntegerMax ? hundredths : 0
 }
 
 /**
@@ -231,52 +260,70 @@ export function unpackValues(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const tagBytes = (n + 1) >> 1
   if (from + tagBytes > end) throw corrupt('values without tags')
-  let at = from + tagBytes
-  let payload = 0
-  for (let i = 0; i < n; i++) payload += payloadBytes[(bytes[from + (i >> 1)]! >> ((i & 1) << 2)) & 15]!
-  if (at + payload !== end) throw corrupt(`values take ${payload} bytes, not ${end - at}`)
-  let before = 0
+  let offset = from + tagBytes
+  let dataBytes = 0
+  for (let i = 0; i < n; i++) {
+    const tagShift = (i & 1) << 2
+    const tag = (bytes[from + (i >> 1)]! >> tagShift) & tagMask
+    dataBytes += dataBytesByTag[tag]!
+  }
+  if (offset + dataBytes !== end) throw corrupt(`values take ${dataBytes} bytes, not ${end - offset}`)
+
+  let previous = 0
   let low = 0
   let high = 0
   for (let i = 0; i < n; i++) {
-    const tag = (bytes[from + (i >> 1)]! >> ((i & 1) << 2)) & 15
-    if (tag === 0) {
+    const tagShift = (i & 1) << 2
+    const tag = (bytes[from + (i >> 1)]! >> tagShift) & tagMask
+    if (tag === repeatedTag) {
       // Copied as bits, because a staleness marker is a NaN whose exact bits a JavaScript number may not preserve
       bits[i * 2] = low
       bits[i * 2 + 1] = high
       continue
     }
-    if (tag === 15) {
-      low = bits[i * 2] = view.getInt32(at, true)
-      high = bits[i * 2 + 1] = view.getInt32(at + 4, true)
-      at += 8
-      before = values[i]!
+    if (tag === rawBitsTag) {
+      low = view.getInt32(offset, true)
+      high = view.getInt32(offset + 4, true)
+      bits[i * 2] = low
+      bits[i * 2 + 1] = high
+      offset += 8
+      previous = values[i]!
       continue
     }
+
     let value: number
-    if (tag <= 10) {
-      const size = payloadBytes[tag]!
-      if (size === 1) value = view.getInt8(at)
-      else if (size === 2) value = view.getInt16(at, true)
-      else if (size === 3) value = view.getUint16(at, true) + view.getInt8(at + 2) * 0x10000
-      else if (size === 4) value = view.getInt32(at, true)
-      else value = view.getUint32(at, true) + view.getInt16(at + 4, true) * 0x100000000
-      at += size
-      if (tag <= 5) value += Math.floor(before) === before && before <= wholeMax && before >= -wholeMax ? before : 0
-    } else if (tag === 11) {
-      value = (hundredthsOf(before) + view.getInt16(at, true)) / 100
-      at += 2
+    const isInteger = tag < hundredthsDelta16Tag
+    if (isInteger) {
+      const size = dataBytesByTag[tag]!
+      if (size === 1) value = view.getInt8(offset)
+      else if (size === 2) value = view.getInt16(offset, true)
+      else if (size === 3) value = view.getUint16(offset, true) + view.getInt8(offset + 2) * 0x10000
+      else if (size === 4) value = view.getInt32(offset, true)
+      else value = view.getUint32(offset, true) + view.getInt16(offset + 4, true) * 0x100000000
+      offset += size
+      const isDelta = tag < firstIntegerTag
+      if (isDelta) {
+        const followsInteger =
+          Math.floor(previous) === previous && previous <= exactIntegerMax && previous >= -exactIntegerMax
+        value += followsInteger ? previous : 0
+      }
+    } else if (tag === hundredthsDelta16Tag) {
+      value = (toHundredths(previous) + view.getInt16(offset, true)) / 100
+      offset += 2
     } else {
-      const number = view.getInt32(at, true)
-      at += 4
-      value = tag === 14 ? number / 1000 : (tag === 12 ? hundredthsOf(before) + number : number) / 100
+      const integer = view.getInt32(offset, true)
+      offset += 4
+      if (tag === thousandthsTag) value = integer / 1000
+      else if (tag === hundredthsDelta32Tag) value = (toHundredths(previous) + integer) / 100
+      else value = integer / 100
     }
-    before = values[i] = value
+    values[i] = value
+    previous = value
     low = bits[i * 2]! | 0
     high = bits[i * 2 + 1]! | 0
   }
 }
 
-export function corrupt(why: string): PromhiveError {
-  return new PromhiveError('STORAGE_CORRUPT', `cannot decode write batch: ${why}`)
+export function corrupt(reason: string): PromhiveError {
+  return new PromhiveError('STORAGE_CORRUPT', `cannot decode write batch: ${reason}`)
 }

@@ -32,17 +32,20 @@ export type BatchDeletion = Readonly<{
   request?: DeletionRequest
   /** If set, a shard skips the deletion if its ledger (its list of applied deletions) already covers the request. */
   isRepeat?: boolean
-  /** Applies all requests in the shard's ledger again, within these times, except those whose ids are in `known`. */
+  /** Applies all requests in the shard's ledger again, within these times. `known` has the ids of those to skip. */
   reapplies?: Readonly<{ startMs: number; endMs: number; known: readonly string[] }>
 }>
-/** A deletion as it is known outside the log. `endMs` is capped, so that samples that come later are not deleted. */
+/**
+ * A user's request to delete samples, in the form that ledgers, backups and the bucket keep. `endMs` is capped, so that
+ * samples that come later are not deleted.
+ */
 export type DeletionRequest = Readonly<{
   id: string
   startMs: number
   endMs: number
   /** Whether it also applies to the blocks that other servers have uploaded to the bucket. */
   ofAllServers: boolean
-  /** The external labels of its server; missing if that had no bucket. */
+  /** The external labels of the server that received the request; missing if that server had no bucket. */
   owner?: readonly string[] | undefined
   /** The address of the bucket that it was made for; '' if there was none. Missing before release 0.8. */
   bucket?: string | undefined
@@ -56,8 +59,8 @@ export type DeletionRequest = Readonly<{
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 
 /**
- * A decoded batch. The columns and the buckets of histograms are views: of the record, or of the BatchColumns it was
- * decoded into, and then only valid until those are used again.
+ * A decoded batch. The columns and the buckets of histograms are not copies. They are views of the record, or of the
+ * `BatchColumns` that the record was decoded into; these are overwritten when the next record is decoded.
  */
 export type WriteBatch = Readonly<{
   /** When the record was written. */
@@ -76,12 +79,13 @@ export type WriteBatch = Readonly<{
   times: Float64Array
   /** Null if no sample has a start time. */
   startTimes: Float64Array | null
-  /** For readAnnouncements. */
+  /** The encoded labels of new refs; announcements.ts reads them. */
   announcements: Uint8Array
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
   /**
-   * The origin (src/core/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain.
+   * The origin of each float, then of each histogram. An origin is the kind of a sample's sender, such as a tenant
+   * (src/core/model/senders/sample-origin.ts). Null if all samples have the default, `origin.plain`.
    */
   origins: Uint8Array | null
   /** The refs that the writer will not use until it announces them again. */
@@ -93,14 +97,16 @@ export type WriteBatch = Readonly<{
   cutStaleSeries: boolean
 }>
 
-const noSeries = -1
-const nothing = new Uint8Array(0)
+/** The ref of the exemplar that carries limits and origins. No series has it. */
+const carrierRef = -1
+const noBytes = new Uint8Array(0)
 const codec = msgpackCodec()
 
-export function packed(items: readonly unknown[]): Uint8Array {
-  return items.length === 0 ? nothing : codec.pack(items)
+export function packList(items: readonly unknown[]): Uint8Array {
+  return items.length === 0 ? noBytes : codec.pack(items)
 }
-export function unpacked<T>(bytes: Uint8Array): readonly T[] {
+
+export function unpackList<T>(bytes: Uint8Array): readonly T[] {
   if (bytes.length === 0) return []
   let items: unknown
   try {
@@ -116,14 +122,14 @@ export function unpacked<T>(bytes: Uint8Array): readonly T[] {
  * Limits and origins are stored as a last exemplar that belongs to no series. Older releases ignore that exemplar, and
  * so can still replay the log. A new section in the record would make them skip the whole record.
  */
-export function packedExemplars(
+export function packExemplars(
   exemplars: readonly BatchExemplar[],
   limits: BatchLimits | null,
   origins: readonly OriginRun[],
 ): Uint8Array {
-  if (limits === null && origins.length === 0) return packed(exemplars)
-  const last = {
-    ref: noSeries,
+  if (limits === null && origins.length === 0) return packList(exemplars)
+  const carrier = {
+    ref: carrierRef,
     labels: [],
     value: 0,
     timeMs: 0,
@@ -131,27 +137,31 @@ export function packedExemplars(
     limits,
     ...(origins.length > 0 && { origins: origins.map(encodeOriginRun) }),
   }
-  return packed([...exemplars, last])
+  return packList([...exemplars, carrier])
 }
-export function unpackedExemplars(
+
+type StoredExemplar = BatchExemplar & { limits?: BatchLimits | null; origins?: readonly StoredOriginRun[] }
+
+export function unpackExemplars(
   bytes: Uint8Array,
-  floats: number,
-  histograms: number,
+  floatCount: number,
+  histogramCount: number,
 ): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins'> {
-  const items = unpacked<BatchExemplar & { limits?: BatchLimits | null; origins?: readonly StoredOriginRun[] }>(bytes)
+  const items = unpackList<StoredExemplar>(bytes)
   const last = items.at(-1)
-  if (last?.ref !== noSeries) return { exemplars: items, limits: null, origins: null }
+  if (last?.ref !== carrierRef) return { exemplars: items, limits: null, origins: null }
   const origins =
-    last.origins === undefined ? null : originColumn(last.origins.map(decodeOriginRun), floats, histograms)
+    last.origins === undefined ? null : originColumn(last.origins.map(decodeOriginRun), floatCount, histogramCount)
   return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
 }
 
 /** Expands the runs into one origin for each sample: first those of the floats, then those of the histograms. */
-function originColumn(runs: readonly OriginRun[], floats: number, histograms: number): Uint8Array {
-  const column = new Uint8Array(floats + histograms)
+function originColumn(runs: readonly OriginRun[], floatCount: number, histogramCount: number): Uint8Array {
+  const column = new Uint8Array(floatCount + histogramCount)
   runs.forEach(([floatFrom, histogramFrom, origin], i) => {
-    const [floatTo, histogramTo] = runs[i + 1] ?? [floats, histograms]
-    column.fill(origin, floatFrom, floatTo).fill(origin, floats + histogramFrom, floats + histogramTo)
+    const [floatTo, histogramTo] = runs[i + 1] ?? [floatCount, histogramCount]
+    column.fill(origin, floatFrom, floatTo)
+    column.fill(origin, floatCount + histogramFrom, floatCount + histogramTo)
   })
   return column
 }

@@ -1,4 +1,4 @@
-// Start times of the samples of a write batch.
+// Encodes the start times of the samples of a write batch (one record of a shard's log). In memory, 0 means none.
 // Gauges have none, and most counters of a target share one start time, so the column is run-length encoded.
 //
 // The column is a sequence of tokens (uvarint):
@@ -11,6 +11,10 @@
 import { ByteReader, type ByteWriter } from '../../src/core/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
 
+const noStartToken = 0
+const repeatToken = 1
+const firstDifferenceToken = 2
+
 /** Up to this size, the token for the difference between two start times is a safe integer. */
 const startMsMax = 2 ** 50
 
@@ -22,38 +26,39 @@ function packableStart(startMs: number): number {
 }
 
 export function packStarts(starts: Float64Array, n: number, out: ByteWriter): void {
-  let last = 0
+  let previousMs = 0
   for (let i = 0; i < n; i++) {
-    const start = packableStart(starts[i]!)
-    if (start !== 0 && start !== last) {
-      const change = start - last
-      out.uvarint(Math.abs(change) * 2 - (change < 0 ? 1 : 0) + 2)
-      last = start
+    const startMs = packableStart(starts[i]!)
+    if (startMs !== 0 && startMs !== previousMs) {
+      const differenceMs = startMs - previousMs
+      const zigZag = Math.abs(differenceMs) * 2 - (differenceMs < 0 ? 1 : 0)
+      out.uvarint(zigZag + firstDifferenceToken)
+      previousMs = startMs
       continue
     }
-    const from = i
-    while (i + 1 < n && starts[i + 1] === start) i++
-    out.uvarint(start === 0 ? 0 : 1)
-    out.uvarint(i - from)
+    const runStart = i
+    while (i + 1 < n && starts[i + 1] === startMs) i++
+    out.uvarint(startMs === 0 ? noStartToken : repeatToken)
+    out.uvarint(i - runStart)
   }
 }
 
 export function unpackStarts(bytes: Uint8Array, n: number): Float64Array {
   const starts = new Float64Array(n)
   const reader = new ByteReader(bytes)
-  let last = 0
+  let previousMs = 0
   let i = 0
   while (i < n) {
     const token = reader.uvarint()
-    if (token >= 2) {
-      const code = token - 2
-      last += code % 2 === 0 ? code / 2 : -(code + 1) / 2
-      starts[i++] = last
+    if (token >= firstDifferenceToken) {
+      const zigZag = token - firstDifferenceToken
+      previousMs += zigZag % 2 === 0 ? zigZag / 2 : -(zigZag + 1) / 2
+      starts[i++] = previousMs
       continue
     }
     const end = i + 1 + reader.uvarint()
     if (end > n) throw corrupt(`${end} start times for ${n} samples`)
-    if (token === 1) starts.fill(last, i, end)
+    if (token === repeatToken) starts.fill(previousMs, i, end)
     i = end
   }
   if (reader.remaining() > 0) throw corrupt(`${reader.remaining()} bytes behind the start times`)

@@ -5,7 +5,7 @@
 // such as a sender, a job or a rule:
 //
 //   new ──▶ expected ──▶ missing ──▶ open ──▶ dismissed        any state ──▶ ended
-//              ▲────────────┴──────────┴──────────┘ it returns
+//              ▲────────────┴──────────┴──────────┘ the subject is seen again
 import type { Labels } from '../../src/core/model/labels.ts'
 import type { Matcher } from '../../src/core/model/matcher.ts'
 import type { BlindSpotKind } from '../http/blind-spots.ts'
@@ -27,6 +27,7 @@ export type SubjectState =
   | Readonly<{ state: 'new' | 'expected' }>
   /** One node no longer sees the subject. Any node that still sees it sets the state back to `expected`. */
   | Readonly<{ state: 'missing'; sinceMs: number }>
+  /** The subject is a blind spot. It is `open` until a user dismisses it. */
   | Readonly<{ state: 'open' | 'dismissed'; sinceMs: number; report: Report }>
 
 type RecordHead = Readonly<{
@@ -46,11 +47,11 @@ export type SubjectRecord = RecordHead &
   }>
 export type ReportedRecord = SubjectRecord & Readonly<{ state: 'open' | 'dismissed' }>
 
-/** Keeps older versions on other nodes from bringing the subject back. */
+/** A tombstone: it keeps older versions of the record on other nodes from bringing the subject back. */
 export type EndedRecord = RecordHead & Readonly<{ state: 'ended'; expiresMs: number }>
 
 export type BlindSpotRecord = SubjectRecord | EndedRecord
 
 export const encodeBlindSpotRecord = (record: BlindSpotRecord): Uint8Array => encodeChecked(record)
-/** @param message without its length. Throws if it is damaged. */
+/** Decodes an entry whose length prefix has been removed. Throws if it is damaged. */
 export const decodeBlindSpotRecord = (message: Uint8Array): BlindSpotRecord => decodeChecked(message) as BlindSpotRecord

@@ -15,16 +15,16 @@ import { modulusOf } from './shard-numbers.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2
-/** The format of a new hive. A table needs it if it has `foundedMs` or `split`. */
+/** The format of a new hive. A table needs this format if it has `foundedMs` or `split`. */
 export const tableFormat = 3
-/** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
-const needs = '0.2.0'
+/** The first release that reads `tableFormat`. Older releases quote it when they refuse the table. */
+const tableFormatRelease = '0.2.0'
 /**
  * The newest format. It adds no field, but keeps older releases out of a hive that may have dense blocks, whose more
  * compact encoding they cannot read.
  */
 export const denseTableFormat = 4
-const denseNeeds = '0.8.0'
+const denseFormatRelease = '0.8.0'
 
 export type ClusterNode = Readonly<{
   /** Numbers start at 1 and never change. */
@@ -40,7 +40,7 @@ export type ClusterNode = Readonly<{
    * SHA-256 of the certificate of its HTTP server, '' if it has none; missing if an older version registered the node.
    */
   certificate?: string | undefined
-  /** The newest format of records that the node can apply; missing: 1. */
+  /** The newest format that the node reads, which tells its capabilities (older-members.ts). Missing means 1. */
   reads?: number | undefined
   /** The node's memory for series, 0 for no limit; missing if its release has no series limits. */
   headBytes?: number | undefined
@@ -79,14 +79,15 @@ export type Incarnation = Readonly<{ epoch: number; id: string }>
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
 
 /**
- * Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to
- * that log.
+ * After a log was lost and replaced: the nodes that may hold samples from before `toMs` that the new log lacks. A node
+ * is listed until it has appended these samples to the new log.
  */
 export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
 
 /**
- * Replicas that have the lost log up to offset `base`. The new log first continued from there, but while their nodes
- * were down, it was made to continue from a replica with fewer records. So they have records that the hive lacks.
+ * Replicas that have applied a lost log up to offset `base`, and so have records that the hive lacks. The new log
+ * first continued from `base`, but while their nodes were down, it was made to continue from a replica with fewer
+ * records.
  */
 export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
 
@@ -98,11 +99,10 @@ export type LaterLog = Readonly<{
   base: Offset
   gone?: GoneRecords | undefined
   owed?: OwedSamples | undefined
-  /** The diverged replicas. */
   stray?: DivergedReplicas | undefined
   /**
-   * The time of the split, if the log does not replace a lost one but is the first of a new shard. It continues its
-   * parent's log.
+   * The time of the split, if this log does not replace a lost one but is the first of a new shard. It then continues
+   * the log of the shard that has split.
    */
   splitMs?: number | undefined
   /** Set if the previous log was not lost, but left behind by a planned move of NATS. Releases up to 0.8 drop it. */
@@ -173,77 +173,76 @@ export type ClusterTable = Readonly<{
   nats?: Generation | undefined
 }>
 
-const state = textOf(
+// The shapes validate the JSON of a table, and drop the fields that they do not list.
+
+const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
+
+const stateShape = textOf(
   (value) => ['member', 'draining', 'left'].includes(value),
   'member, draining or left',
 ) as Shape<NodeState>
-const node = object({
+const nodeShape = object({
   number: count,
   name: text,
-  formerNames: withDefault<readonly string[] | undefined>(list(text), undefined),
+  formerNames: optional(list(text)),
   zone: text,
   address: text,
-  certificate: withDefault<string | undefined>(text, undefined),
-  reads: withDefault<number | undefined>(count, undefined),
-  headBytes: withDefault<number | undefined>(count, undefined),
-  receivesWrites: withDefault<boolean | undefined>(flag, undefined),
-  retentionRules: withDefault<StatedRules | undefined>(
-    object({
-      digest: text,
-      isInForce: flag,
-      isCancelled: withDefault<boolean | undefined>(flag, undefined),
-      hasOtherFile: withDefault<boolean | undefined>(flag, undefined),
-    }),
-    undefined,
+  certificate: optional(text),
+  reads: optional(count),
+  headBytes: optional(count),
+  receivesWrites: optional(flag),
+  retentionRules: optional(
+    object({ digest: text, isInForce: flag, isCancelled: optional(flag), hasOtherFile: optional(flag) }),
   ),
-  state,
-  incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
+  state: stateShape,
+  incarnation: optional(object({ epoch: count, id: text })),
 })
-const gone = object({ records: count, fromMs: count, toMs: count })
-const owed = object({ nodes: list(count), toMs: count })
-const laterLogs = list(
-  object({
-    first: count,
-    base: count,
-    gone: withDefault<GoneRecords | undefined>(gone, undefined),
-    owed: withDefault<OwedSamples | undefined>(owed, undefined),
-    stray: withDefault<DivergedReplicas | undefined>(object({ nodes: list(count), base: count }), undefined),
-    splitMs: withDefault<number | undefined>(count, undefined),
-    isPlanned: withDefault<boolean | undefined>(flag, undefined),
-  }),
-)
-const row = object({
+const laterLogShape = object({
+  first: count,
+  base: count,
+  gone: optional(object({ records: count, fromMs: count, toMs: count })),
+  owed: optional(object({ nodes: list(count), toMs: count })),
+  stray: optional(object({ nodes: list(count), base: count })),
+  splitMs: optional(count),
+  isPlanned: optional(flag),
+})
+const rowShape = object({
   ready: list(count),
   learning: list(count),
-  partial: withDefault<readonly number[] | undefined>(list(count), undefined),
-  verified: withDefault<readonly number[] | undefined>(list(count), undefined),
-  lost: withDefault<readonly number[] | undefined>(list(count), undefined),
-  logs: withDefault<LaterLog[] | undefined>(laterLogs, undefined),
+  partial: optional(list(count)),
+  verified: optional(list(count)),
+  lost: optional(list(count)),
+  logs: optional(list(laterLogShape)),
 })
 export const namedOwnerShape = object({ name: text, formerNames: list(text), hashes: list(count) })
-const table = object({
+const tableShape = object({
   format: count,
   revision: count,
   hive: text,
-  foundedMs: withDefault<number | undefined>(count, undefined),
+  foundedMs: optional(count),
   secret: text,
   copies: count,
-  nodes: list(node),
-  rows: list(row),
-  split: withDefault<ClusterTable['split']>(object({ from: count, to: count }), undefined),
+  nodes: list(nodeShape),
+  rows: list(rowShape),
+  split: optional(object({ from: count, to: count })),
   work: list(count),
-  localInstances: withDefault<LocalInstance[] | undefined>(list(object({ hash: count, node: count })), undefined),
-  awaitedOwners: withDefault<readonly NamedOwner[] | undefined>(list(namedOwnerShape), undefined),
-  nats: withDefault<Generation | undefined>(generationShape, undefined),
+  localInstances: optional(list(object({ hash: count, node: count }))),
+  awaitedOwners: optional(list(namedOwnerShape)),
+  nats: optional(generationShape),
 })
 
 /** Raises the format only if the table uses newer features, so that older releases can read it until then. */
-export function encodeTable(value: ClusterTable): Uint8Array {
-  if (value.format === denseTableFormat) return utf8Bytes(JSON.stringify({ ...value, needs: denseNeeds }))
-  if (value.foundedMs !== undefined || value.split !== undefined)
-    return utf8Bytes(JSON.stringify({ ...value, format: Math.max(value.format, tableFormat), needs }))
-  const hasLaterLogs = value.rows.some(({ logs }) => logs !== undefined)
-  return utf8Bytes(JSON.stringify(hasLaterLogs ? { ...value, format: formatOfLaterLogs } : value))
+export function encodeTable(table: ClusterTable): Uint8Array {
+  return utf8Bytes(JSON.stringify(withRequiredFormat(table)))
+}
+
+/** `needs` is the first release that reads the format. */
+function withRequiredFormat(table: ClusterTable): ClusterTable & Readonly<{ needs?: string }> {
+  if (table.format === denseTableFormat) return { ...table, needs: denseFormatRelease }
+  if (table.foundedMs !== undefined || table.split !== undefined)
+    return { ...table, format: Math.max(table.format, tableFormat), needs: tableFormatRelease }
+  const hasLaterLogs = table.rows.some(({ logs }) => logs !== undefined)
+  return hasLaterLogs ? { ...table, format: formatOfLaterLogs } : table
 }
 
 /** Throws DECODE if the bytes are not a table, and STORAGE_NEWER if the table's format is too new for this version. */
@@ -251,7 +250,8 @@ export function decodeTable(bytes: Uint8Array): ClusterTable {
   try {
     const json: unknown = JSON.parse(utf8Text(bytes))
     refuseNewer(json)
-    return table(json, '')
+    const rootPath = ''
+    return tableShape(json, rootPath)
   } catch (thrown) {
     if (thrown instanceof PromhiveError) throw thrown
     throw new PromhiveError(
@@ -267,12 +267,10 @@ export function decodeTable(bytes: Uint8Array): ClusterTable {
 function refuseNewer(json: unknown): void {
   const { format, needs: release } = (json ?? {}) as { format?: unknown; needs?: unknown }
   if (typeof format !== 'number' || format <= denseTableFormat) return
-  const wanted = typeof release === 'string' ? ` to Promhive ${release} or newer` : ''
-  throw new PromhiveError(
-    'STORAGE_NEWER',
-    `cannot read the table of the hive: it has format ${format} and this program reads ${denseTableFormat}: update this node${wanted} first`,
-    { format },
-  )
+  const releaseHint = typeof release === 'string' ? ` to Promhive ${release} or newer` : ''
+  const reason = `it has format ${format} and this program reads ${denseTableFormat}`
+  const message = `cannot read the table of the hive: ${reason}: update this node${releaseHint} first`
+  throw new PromhiveError('STORAGE_NEWER', message, { format })
 }
 
 /**
@@ -284,20 +282,22 @@ export const offsetsPerLog = 2 ** 32
 
 /**
  * Picks the first offset of a replacement log.
- * @param chance random in [0, 1), so that two nodes never start the same log.
+ * @param random a random number in [0, 1), so that two nodes never start the same log.
  */
-export function nextLog(offset: Offset, chance: number): Offset {
+export function nextLog(offset: Offset, random: number): Offset {
   // Rounding up from the middle of a range leaves a gap of at least half a range after `offset`. `isLaterLog`
   // recognizes a new log by that gap, and rebuilt records use its offsets (src/replication/sending/stored-records.ts).
-  return (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
+  const rangeStart = (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog
+  return rangeStart + Math.floor(random * (offsetsPerLog / 2))
 }
 
 /**
- * Whether `offset` belongs to a later log than `before`. Being in a later range is not enough, because a log may
- * outgrow its range. But within one log, no replica falls behind by a quarter of a range.
+ * Whether `offset` belongs to a later log than `earlierOffset`. Being in a later range is not enough, because a log
+ * may outgrow its range. But within one log, no replica falls behind by a quarter of a range.
  */
-export function isLaterLog(offset: Offset, before: Offset): boolean {
-  return Math.floor(offset / offsetsPerLog) > Math.floor(before / offsetsPerLog) && offset - before >= offsetsPerLog / 4
+export function isLaterLog(offset: Offset, earlierOffset: Offset): boolean {
+  const isInLaterRange = Math.floor(offset / offsetsPerLog) > Math.floor(earlierOffset / offsetsPerLog)
+  return isInLaterRange && offset - earlierOffset >= offsetsPerLog / 4
 }
 
 /** First offset of a shard's current log, which also identifies this log. */
@@ -308,21 +308,21 @@ export function logOf({ logs }: TableRow): Offset {
 /**
  * The memory for the series of one shard. Each node's memory is divided among its replicas, and the smallest share
  * counts. Infinity if no node has a limit; null if a member runs a release without limits.
- * @param shard matters only during a split. It owns 1 / `modulusOf(shard)` of all series.
+ * @param shard matters only during a split, when shards differ in size. A shard has 1 / modulus of all series.
  */
 export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
   // While shards split, some have twice the series of others. So each replica counts by its size relative to `shard`.
-  const sizeOf = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
-  let least = Infinity
+  const relativeSize = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
+  let smallestShareBytes = Infinity
   for (const { number, headBytes } of currentNodes({ nodes })) {
     if (headBytes === undefined) return null
-    const replicas = rows.reduce(
-      (sum, { ready, learning }, i) => sum + (ready.includes(number) || learning.includes(number) ? sizeOf(i) : 0),
-      0,
-    )
-    if (headBytes > 0 && replicas > 0) least = Math.min(least, headBytes / replicas)
+    let replicaCount = 0
+    for (const [other, { ready, learning }] of rows.entries())
+      if (ready.includes(number) || learning.includes(number)) replicaCount += relativeSize(other)
+    const hasLimit = headBytes > 0
+    if (hasLimit && replicaCount > 0) smallestShareBytes = Math.min(smallestShareBytes, headBytes / replicaCount)
   }
-  return least
+  return smallestShareBytes
 }
 
 /** The number of shards that the hive was founded with. */
@@ -335,8 +335,8 @@ export function totalOf({ split, rows }: ClusterTable): number | undefined {
   return split === undefined ? undefined : rows.length
 }
 
-export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefined {
-  return from.nodes.find((one) => one.number === number)
+export function nodeOf(table: ClusterTable, number: NodeId): ClusterNode | undefined {
+  return table.nodes.find((node) => node.number === number)
 }
 
 /**
@@ -351,8 +351,9 @@ export function scopeOf({ hive, foundedMs }: ClusterTable): string {
  * Whether a hive was founded before another one. All nodes get the same result, even if the founders' clocks were
  * wrong.
  */
-export function isOlder(one: ClusterTable, other: ClusterTable): boolean {
-  // Hives of release 0.1 have no time, and count as the oldest. The ids break a tie.
+export function isOlder(table: ClusterTable, other: ClusterTable): boolean {
+  // Hives of release 0.1 have no time, and count as the oldest
   if (other.foundedMs === undefined) return false
-  return one.foundedMs === other.foundedMs ? one.hive < other.hive : (one.foundedMs ?? -Infinity) < other.foundedMs
+  if (table.foundedMs === other.foundedMs) return table.hive < other.hive // The ids break a tie
+  return (table.foundedMs ?? -Infinity) < other.foundedMs
 }

@@ -1,4 +1,5 @@
-// Requests and commands to nodes over the Bus. Samples, records and parts of queries use other connections.
+// Requests and commands to nodes over the message bus. A channel is one kind of request, with the type of its response.
+// Samples, records and parts of queries use other connections.
 //
 //   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its response
 //
@@ -24,17 +25,16 @@ import type { HistoryWork } from '../http/history-responses.ts'
 import type { Labels } from '../../src/core/model/labels.ts'
 import { requestSubject, streamSubject, type RequestSubject, type StreamSubject } from './subject.ts'
 
-/** A request of type Q that is answered by an A. */
-export interface Channel<Q, A> {
+export interface Channel<Request, Response> {
   readonly name: string
   /** How long a response may take. */
   readonly deadlineMs: number
   /** Always undefined: it only carries the types. */
-  readonly shape?: (request: Q) => A
+  readonly shape?: (request: Request) => Response
 }
 
 /** Requests of status pages are answered from memory, so the usual deadline is plenty. */
-export function channel<Q, A>(name: string, deadlineMs = 10_000): Channel<Q, A> {
+export function channel<Request, Response>(name: string, deadlineMs = 10_000): Channel<Request, Response> {
   return { name, deadlineMs }
 }
 
@@ -42,12 +42,17 @@ export function channel<Q, A>(name: string, deadlineMs = 10_000): Channel<Q, A> 
 export type TargetAddress = Readonly<{ scrapePool: string; scrapeUrl: string }>
 /** `file` '' stands for any file. The folder is ignored, because nodes may keep their files in different folders. */
 export type RuleGroupAddress = Readonly<{ file: string; name: string }>
-/**
- * An order to pause targets or a rule group. `of`: their scrape pool, or the name of the group.
- * `one`: the URL of a target or the name of the group's file; '' stands for any.
- * An order whose `untilMs` has passed ends a pause.
- */
-export type Pause = Readonly<{ kind: 'target' | 'group'; of: string; one: string; untilMs: number; orderedMs: number }>
+/** An order to pause targets or a rule group. Its field names are those on the wire. */
+export type Pause = Readonly<{
+  kind: 'target' | 'group'
+  /** The scrape pool of the targets, or the name of the rule group. */
+  of: string
+  /** Narrows the order to the target with this URL, or to the group in the file of this name; '' does not narrow it. */
+  one: string
+  /** An order with a time in the past ends a pause. */
+  untilMs: number
+  orderedMs: number
+}>
 /** No pause lasts longer. */
 export const pauseMsMax = 7 * 86_400_000
 
@@ -55,11 +60,14 @@ export const pauseMsMax = 7 * 86_400_000
 const orderDeadlineMs = 120_000
 
 /** @param node must be one word of a subject, without dots. */
-export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): RequestSubject<Q, A> {
+export function subjectOf<Request, Response>(
+  node: string,
+  { name }: Channel<Request, Response>,
+): RequestSubject<Request, Response> {
   return requestSubject(`node.${node}.${name}`)
 }
 
-/** What status pages ask every node, and orders to its actors. Each node answers about its own share. */
+/** What status pages ask every node, and orders to its actors. Each node answers only about its own work. */
 export const channels = {
   /** Nodes of release 0.1 ignore the selection. */
   activeTargets: channel<TargetSelection | null, readonly ActiveTarget[]>('scrape.active'),
@@ -88,7 +96,7 @@ export const channels = {
   pauseTargets: channel<Pause, readonly ActiveTarget[]>('scrape.pause'),
   /** Pauses a rule group in the same way. */
   pauseGroup: channel<Pause, readonly RuleGroupStatus[]>('rules.pause'),
-  /** The pauses that a node knows, for one that was down when they were ordered. */
+  /** The pauses that a node knows. A node that was down asks for them, because it may have missed orders. */
   pauses: channel<null, readonly Pause[]>('pauses'),
   /** The routes of the embedded Alertmanager. Only members of a hive answer, since release 0.3. */
   routes: channel<null, readonly RouteStatus[]>('routes.status'),
@@ -111,9 +119,9 @@ export const channels = {
  * The subject on which a node of a hive responds to a channel's requests from other nodes. The response comes in
  * pieces, each with some items of the list.
  */
-export function statusSubject<Q, Item>(
+export function statusSubject<Request, Item>(
   node: number,
-  { name }: Channel<Q, readonly Item[]>,
-): StreamSubject<Q, readonly Item[]> {
+  { name }: Channel<Request, readonly Item[]>,
+): StreamSubject<Request, readonly Item[]> {
   return streamSubject(`status.${node}.${name}`)
 }

@@ -34,8 +34,8 @@ export type DiskReport = Readonly<{
 }>
 
 /**
- * The cost of a target or rule group, with the hash of its key. Heartbeats have the number of a work slot in place of
- * the hash. Costs of targets and of groups have different units.
+ * The cost of a target or rule group, with the hash of its key. In a heartbeat, it is the cost of a whole slot, and
+ * `keyHash` is the slot's number. Costs of targets and of groups have different units.
  */
 export type ItemCost = readonly [keyHash: number, cost: number]
 export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
@@ -56,11 +56,12 @@ export type LatencyReport = Readonly<{
   slow?: SlowPart | undefined
 }>
 
-/**
- * `failing`: all of the sender's scrapes outside of the hive fail, unlike those of a peer. `handed-over`: it has left
- * jobs to nodes that reach their targets. See actors/scrape-pool/reach-check.ts.
- */
-export type ScrapeTrouble = 'failing' | 'handed-over'
+/** See actors/scrape-pool/reach-check.ts. */
+export type ScrapeTrouble =
+  /** All of the sender's scrapes of targets outside the hive fail, while those of another node succeed. */
+  | 'failing'
+  /** The sender has left some jobs to nodes that can reach their targets. */
+  | 'handed-over'
 
 /** A heartbeat as this release uses it. */
 export type Heartbeat = ClockReading &
@@ -73,13 +74,14 @@ export type Heartbeat = ClockReading &
     targets?: number
     /**
      * Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their
-     * targets. A node with `isBacklogged` lists its other jobs too, and '' for its rule groups and tasks.
+     * targets. A node with `isBacklogged` gives up all of its work: it lists all jobs, and the entry '', which stands
+     * for its rule groups and tasks.
      */
     unseen?: readonly string[]
     scrapes?: ScrapeTrouble
     /** In some heartbeats: the costs of this node's work, by slot. */
     costs?: WorkCosts
-    /** The shards that this node believes it leads. */
+    /** The shards that this node believes it leads, as the first live node among their in-sync replicas. */
     firsts: readonly ShardId[]
     /** Grows with each start of the sender's process. Missing while the process is starting. */
     epoch?: number

@@ -5,16 +5,20 @@
 type Timed = Readonly<{ timeMs: number }>
 
 const noIndexes = new Int32Array(0)
+const endOfList = -1
 
 /**
- * The number under which the entries of a ref (a writer's number for a series) are ordered. A series has several refs
- * in a record if its line has changed between two scrapes. The servers of an HA pair stay apart, because each is in
- * order only on its own. `~ref` is negative, so it differs from every `series`.
- * @param series a number from 0 on that the refs of one series share.
+ * Returns the key of the group within which the samples of a ref must be in time order. A ref is a writer's number for
+ * a series.
+ * @param series a non-negative number for the ref's series. One series has several refs in a record if its line in the
+ * exposition has changed between two scrapes, and their samples are ordered together.
  * @param replicas by ref: which server of an HA pair has sent the series; 0 if it is not from a pair.
  */
 export function orderKey(ref: number, series: number | undefined, replicas: Uint32Array | undefined): number {
-  return series === undefined || replicas?.[ref] ? ~ref : series
+  // Each server of an HA pair is in order only on its own, so its refs are not grouped by series
+  const isOrderedAlone = series === undefined || replicas?.[ref]
+  // `~ref` is negative, so it differs from every `series`
+  return isOrderedAlone ? ~ref : series
 }
 
 /** Tracks which histograms of a batch are still to be appended while the caller iterates over its floats. */
@@ -23,14 +27,14 @@ export class HistogramOrder {
   readonly #seriesOf: (index: number) => number
   readonly #oldestMs: number
   /**
-   * By series, the index of the next histogram. Null until a float is newer than some histogram, which in a scrape none
-   * is.
+   * For each series, the index of its next histogram to append. It is built only when a float is newer than some
+   * histogram. That does not happen in a scrape, whose samples share one time.
    */
-  #next: Map<number, number> | null = null
-  /** By index, the index of the same series' next histogram, or −1. */
-  #following = noIndexes
+  #nextBySeries: Map<number, number> | null = null
+  /** Linked lists: for each histogram, the index of the same series' next histogram, or `endOfList`. */
+  #nextByIndex = noIndexes
   /** By index: 1 if `before` has already handed out the histogram. */
-  #taken: Uint8Array | null = null
+  #isVisited: Uint8Array | null = null
 
   /** @param seriesOf returns a number for the series of a histogram. */
   constructor(histograms: readonly Timed[], seriesOf: (index: number) => number) {
@@ -41,36 +45,36 @@ export class HistogramOrder {
     this.#oldestMs = oldestMs
   }
 
-  /** Fills `#following`, and returns the index of each series' first histogram. */
-  #link(): Map<number, number> {
-    const next = new Map<number, number>()
-    this.#following = new Int32Array(this.#histograms.length)
+  /** Fills `#nextByIndex`, and returns the index of each series' first histogram. */
+  #linkHistograms(): Map<number, number> {
+    const firstBySeries = new Map<number, number>()
+    this.#nextByIndex = new Int32Array(this.#histograms.length)
     for (let index = this.#histograms.length - 1; index >= 0; index--) {
       const series = this.#seriesOf(index)
-      this.#following[index] = next.get(series) ?? -1
-      next.set(series, index)
+      this.#nextByIndex[index] = firstBySeries.get(series) ?? endOfList
+      firstBySeries.set(series, index)
     }
-    return next
+    return firstBySeries
   }
 
-  /** Calls `each` with the index of every histogram of a series that is older than its float at `timeMs`. */
-  before(series: number, timeMs: number, each: (index: number) => void): void {
+  /** Call this before appending a float at `timeMs`. It hands out the indexes of the series' older histograms. */
+  before(series: number, timeMs: number, onHistogram: (index: number) => void): void {
     if (timeMs <= this.#oldestMs) return
-    this.#next ??= this.#link()
-    let position = this.#next.get(series)
-    if (position === undefined) return
-    this.#taken ??= new Uint8Array(this.#histograms.length)
-    while (position >= 0 && this.#histograms[position]!.timeMs < timeMs) {
-      this.#taken[position] = 1
-      each(position)
-      position = this.#following[position]!
+    this.#nextBySeries ??= this.#linkHistograms()
+    let index = this.#nextBySeries.get(series)
+    if (index === undefined) return
+    this.#isVisited ??= new Uint8Array(this.#histograms.length)
+    while (index !== endOfList && this.#histograms[index]!.timeMs < timeMs) {
+      this.#isVisited[index] = 1
+      onHistogram(index)
+      index = this.#nextByIndex[index]!
     }
-    if (position < 0) this.#next.delete(series)
-    else this.#next.set(series, position)
+    if (index === endOfList) this.#nextBySeries.delete(series)
+    else this.#nextBySeries.set(series, index)
   }
 
-  /** Calls `each` with the indexes of all remaining histograms, in order. */
-  rest(each: (index: number) => void): void {
-    for (let index = 0; index < this.#histograms.length; index++) if (this.#taken?.[index] !== 1) each(index)
+  /** Call this after the last float. It hands out the indexes of all remaining histograms, in order. */
+  rest(onHistogram: (index: number) => void): void {
+    for (let index = 0; index < this.#histograms.length; index++) if (this.#isVisited?.[index] !== 1) onHistogram(index)
   }
 }

@@ -26,7 +26,7 @@ export type IncidentStatus = Readonly<{
   end: IncidentEnd | null
 }>
 
-/** Details of a higher rank replace those of a lower one. */
+/** The rank says where an incident's details come from. Details of a higher rank replace those of a lower one. */
 export const detailRanks = { ofAlertmanager: 0, ofPendingAlert: 1, ofFiringAlert: 2 } as const
 
 export type IncidentDetails = Readonly<{
@@ -36,16 +36,19 @@ export type IncidentDetails = Readonly<{
   rule: Readonly<{ expr: string; forMs: number; group: string; file: string; value: string }> | null
 }>
 
-/**
- * One version of a silence: `name` is its author, and `note` its comment. `named` has the names of the alert's labels
- * for which the silence lists explicit values. A tenant sees author and comment only if its tenant label is among them.
- */
+/** One version of a silence. */
 type SilenceFields = Readonly<{
   silenceId: string
+  /** The silence's author. */
   name: string
+  /** The silence's comment. */
   note: string
   untilMs: number
   updatedMs: number
+  /**
+   * The names of the alert's labels for which the silence lists explicit values. A tenant sees author and comment only
+   * if its tenant label is among them.
+   */
   named: readonly string[]
 }>
 
@@ -79,8 +82,8 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
 export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
 
 /**
- * Says that the alert resolved at `endMs` because its data ended. It does not apply to a later end of an incident that
- * was reopened.
+ * Says that the alert resolved at `endMs` only because its series had no more samples, for example after its target
+ * went down. If the incident is reopened, this says nothing about its later end.
  */
 export type RecordedDataEnd = Readonly<{
   endMs: number
@@ -112,15 +115,20 @@ export type IncidentRecord = Readonly<{
    * event, but ignores further elements of a row.
    */
   deployments?: readonly RecordedDeployment[]
-  /** Follows the status in a row, where release 0.8 ignores it. That release fails on an unknown kind of event too. */
+  /** Kept apart from `events` for the same reason. It is appended to the `StatusRow`, where release 0.8 ignores it. */
   dataEnd?: RecordedDataEnd
 }>
 
-/**
- * `beganMs`: when the recording of incidents began. `floors`: for each tenant or rule (a `group`), the incidents that
- * ended up to this time were evicted to save space (src/analysis/incidents/eviction.ts).
- */
-export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
+/** From when on the incidents are complete. */
+export type IncidentBounds = Readonly<{
+  /** When the recording of incidents began. */
+  beganMs: number
+  /**
+   * For each tenant or rule (a `group`): its incidents that ended up to `endMs` were evicted to save space
+   * (src/analysis/incidents/eviction.ts).
+   */
+  floors: readonly (readonly [group: string, endMs: number])[]
+}>
 
 /**
  * Lets nodes find out where their incidents differ. Incidents fall into buckets by the first byte of the hash of their
@@ -149,7 +157,7 @@ const eventFields: Readonly<Record<RecordedEvent['kind'], readonly string[]>> = 
   muted: ['intervals'],
 }
 
-type EventRow = readonly [number, RecordedEvent['kind'], ...unknown[]]
+type EventRow = readonly [atMs: number, kind: RecordedEvent['kind'], ...fields: unknown[]]
 type RuleRow = readonly [expr: string, forMs: number, group: string, file: string, value: string]
 type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: string, rule: RuleRow | null]
 type DataEndRow = readonly [endMs: number, cause: DataEnd['cause'], target: Labels, hasOtherTargets: boolean]
@@ -176,7 +184,8 @@ type IncidentRow = readonly [
 ]
 
 export function eventRow(event: RecordedEvent): EventRow {
-  return [event.atMs, event.kind, ...eventFields[event.kind].map((field) => (event as Record<string, unknown>)[field])]
+  const values = eventFields[event.kind].map((field) => (event as Record<string, unknown>)[field])
+  return [event.atMs, event.kind, ...values]
 }
 
 export function detailsRow({ rank, annotations, generatorUrl, rule }: IncidentDetails): DetailsRow {
@@ -187,7 +196,7 @@ export function dataEndRow({ endMs, cause, target, hasOtherTargets }: RecordedDa
   return [endMs, cause, target, hasOtherTargets]
 }
 
-function rowOf({
+function incidentRow({
   labels,
   startMs,
   source,
@@ -201,9 +210,15 @@ function rowOf({
   deployments = [],
   dataEnd,
 }: IncidentRecord): IncidentRow {
-  const statusFields = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0] as const
+  const endReason = status.end?.reason ?? null
+  const endMs = status.end?.atMs ?? 0 // Readers ignore it if there is no reason
+  const statusFields = [status.version, status.ruleKey, endReason, endMs] as const
   const statusRow: StatusRow = dataEnd === undefined ? statusFields : [...statusFields, dataEndRow(dataEnd)]
-  const deploymentRows = deployments.map((one): DeploymentRow => [one.atMs, one.text, one.labels])
+  const deploymentRows = deployments.map((deployment): DeploymentRow => [
+    deployment.atMs,
+    deployment.text,
+    deployment.labels,
+  ])
   return [
     labels,
     startMs,
@@ -219,42 +234,44 @@ function rowOf({
   ]
 }
 
-function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
+function eventFromRow([atMs, kind, ...values]: EventRow): RecordedEvent {
   const event: Record<string, unknown> = { atMs, kind }
-  eventFields[kind].forEach((field, i) => (event[field] = values[i]))
+  eventFields[kind].forEach((field, i) => {
+    event[field] = values[i]
+  })
   return event as RecordedEvent
 }
 
-const deploymentOf = ([atMs, text, labels]: DeploymentRow): RecordedDeployment => ({ atMs, text, labels })
+const deploymentFromRow = ([atMs, text, labels]: DeploymentRow): RecordedDeployment => ({ atMs, text, labels })
 
-function dataEndOf([endMs, cause, target, hasOtherTargets]: DataEndRow): RecordedDataEnd {
+function dataEndFromRow([endMs, cause, target, hasOtherTargets]: DataEndRow): RecordedDataEnd {
   return { endMs, cause, target, hasOtherTargets }
 }
 
-function recordOf([
+function detailsFromRow([rank, annotations, generatorUrl, ruleRow]: DetailsRow): IncidentDetails {
+  return { rank, annotations, generatorUrl, rule: ruleRow && ruleFromRow(ruleRow) }
+}
+
+function ruleFromRow([expr, forMs, group, file, value]: RuleRow): IncidentDetails['rule'] {
+  return { expr, forMs, group, file, value }
+}
+
+function incidentFromRow([
   labels,
   startMs,
   source,
   tenant,
   firedMs,
   statusRow,
-  row,
+  storedDetails,
   addedLabels,
   events,
   isShortened,
   ...deploymentRows
 ]: IncidentRow): IncidentRecord {
   const [version, ruleKey, reason, atMs, dataEnd] = statusRow
-  const [rank, annotations, generatorUrl, ruleRow] = row
-  const rule = ruleRow && {
-    expr: ruleRow[0],
-    forMs: ruleRow[1],
-    group: ruleRow[2],
-    file: ruleRow[3],
-    value: ruleRow[4],
-  }
   const status = { version, ruleKey, end: reason && { reason, atMs } }
-  const details = { rank, annotations, generatorUrl, rule }
+  const details = detailsFromRow(storedDetails)
   const record = {
     labels,
     startMs,
@@ -264,36 +281,43 @@ function recordOf([
     status,
     details,
     addedLabels,
-    events: events.map(eventOf),
+    events: events.map(eventFromRow),
     isShortened,
-    ...(dataEnd !== undefined && { dataEnd: dataEndOf(dataEnd) }),
+    ...(dataEnd !== undefined && { dataEnd: dataEndFromRow(dataEnd) }),
   }
-  return deploymentRows.length === 0 ? record : { ...record, deployments: deploymentRows.map(deploymentOf) }
+  return deploymentRows.length === 0 ? record : { ...record, deployments: deploymentRows.map(deploymentFromRow) }
 }
 
 const magic = Buffer.from([0xff, 0x50, 0x49, 0x31])
 const lengthBytes = 4
+const checksumOffset = 8
 const headerBytes = 12
 /** A longer frame is treated as damage. */
 export const frameBytesMax = 2 << 20
 
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 export function encodeFrame(message: IncidentMessage): Uint8Array {
-  const body = utf8Bytes(JSON.stringify(message.kind === 'incident' ? rowOf(message.record) : message))
+  const body = utf8Bytes(JSON.stringify(message.kind === 'incident' ? incidentRow(message.record) : message))
   const frame = Buffer.alloc(headerBytes + body.length)
   // The padded varint: seven bits in each byte, and the continuation bit in all but the last
-  for (let i = 0; i < lengthBytes; i++)
-    frame[i] = (((frame.length - lengthBytes) >> (7 * i)) & 0x7f) | (i < lengthBytes - 1 ? 0x80 : 0)
+  const lengthOfRest = frame.length - lengthBytes
+  for (let i = 0; i < lengthBytes; i++) {
+    const continuationBit = i < lengthBytes - 1 ? 0x80 : 0
+    frame[i] = ((lengthOfRest >> (7 * i)) & 0x7f) | continuationBit
+  }
   frame.set(magic, lengthBytes)
-  frame.writeUInt32LE(crc32c(body), 8)
+  frame.writeUInt32LE(crc32c(body), checksumOffset)
   frame.set(body, headerBytes)
   return frame
 }
 
 /** The checksum in a frame's header, as a signed 32-bit integer, which V8 stores without an allocation. */
 export const checksumOf = (frame: Uint8Array): number =>
-  frame[8]! | (frame[9]! << 8) | (frame[10]! << 16) | (frame[11]! << 24)
+  frame[checksumOffset]! |
+  (frame[checksumOffset + 1]! << 8) |
+  (frame[checksumOffset + 2]! << 16) |
+  (frame[checksumOffset + 3]! << 24)
 
 export const isIntact = (frame: Uint8Array): boolean =>
   frame.length > headerBytes && (crc32c(frame, headerBytes) | 0) === checksumOf(frame)
@@ -301,22 +325,23 @@ export const isIntact = (frame: Uint8Array): boolean =>
 /** @param frame must be intact. */
 export function decodeFrame(frame: Uint8Array): IncidentMessage {
   const body = JSON.parse(utf8Text(frame.subarray(headerBytes))) as IncidentRow | IncidentMessage
-  return 'kind' in body ? body : { kind: 'incident', record: recordOf(body) }
+  return 'kind' in body ? body : { kind: 'incident', record: incidentFromRow(body) }
 }
 
-/** The intact frames that begin before `until`, as views with their offsets. Everything between them is skipped. */
+/** The intact frames that begin before `endOffset`, as views with their offsets. Damaged bytes are skipped. */
 export function* framesIn(
   bytes: Uint8Array,
-  until = bytes.length,
+  endOffset = bytes.length,
 ): Generator<Readonly<{ frame: Uint8Array; offset: number }>> {
-  const buffer = bufferOf(bytes)
-  for (let at = buffer.indexOf(magic, lengthBytes); at >= 0 && at - lengthBytes < until;) {
-    const offset = at - lengthBytes
+  const buffer = asBuffer(bytes)
+  let magicOffset = buffer.indexOf(magic, lengthBytes)
+  while (magicOffset >= 0 && magicOffset - lengthBytes < endOffset) {
+    const offset = magicOffset - lengthBytes
     let length = lengthBytes
     for (let i = 0; i < lengthBytes; i++) length += (bytes[offset + i]! & 0x7f) << (7 * i)
     const frame = bytes.subarray(offset, offset + length)
     const isValid = length <= frameBytesMax && frame.length === length && isIntact(frame)
     if (isValid) yield { frame, offset }
-    at = buffer.indexOf(magic, at + (isValid ? length : 1))
+    magicOffset = buffer.indexOf(magic, magicOffset + (isValid ? length : 1))
   }
 }

@@ -9,11 +9,11 @@ import type { ServerRoute } from '../../src/core/model/net/server-route.ts'
 import type { ClusterStatus } from '../http/cluster-responses.ts'
 import type { Generation } from './nats-generation.ts'
 
-/** The name of a message follows this path. */
+/** The URL of a request is this path, followed by the request's name in `MemberMessages`. */
 export const memberPath = '/promhive/member/'
 /**
- * In the requests of peer-message.ts: the sender's lineage, an id that changes when an operator orders the hive to
- * continue without dead nodes. Only nodes with the same lineage may exchange tables and samples.
+ * The header in which the requests of peer-message.ts carry the sender's lineage. That is an id which changes when an
+ * operator orders the hive to continue without dead nodes. Only nodes of one lineage may exchange tables and samples.
  */
 export const lineageHeader = 'x-promhive-lineage'
 
@@ -40,15 +40,15 @@ export type Greeting = Readonly<{
   routeVariablesDigest?: string
 }>
 
-/** What a new node needs for its checks. */
+/** What a member tells a new node, so that the node can check whether it can join. */
 export type Introduction = Readonly<{
   greeting: Greeting
-  /** The result of `encodeTable`. */
+  /** The hive's table, as `encodeTable` writes it. */
   table: string
   /** Whether the member has just read that table from NATS. */
   hasQuorum: boolean
   alive: readonly NodeId[]
-  /** --cluster.hive */
+  /** The value of the member's flag --cluster.hive. */
   hiveName: string
   release: string
   nowMs: number
@@ -69,7 +69,10 @@ export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boo
 export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>
 /** A file with jobs, rules or routes outside the service's directory, as after `promhive migrate`. */
 export type FileElsewhere = Readonly<{ path: string; digest: string }>
-/** The absolute paths in a server's flags and configuration. `certificates` include their keys. It writes to `logs`. */
+/**
+ * The absolute paths in a server's flags and configuration. `certificates` include their keys, and `logs` are the files
+ * that the server writes.
+ */
 export type NamedPaths = Readonly<Record<'files' | 'certificates' | 'globs' | 'logs', readonly string[]>>
 
 /**
@@ -81,15 +84,17 @@ export type ServiceVariables = Readonly<{ proxy: Readonly<Record<string, string>
 export type ServiceConfiguration = ServiceFiles &
   Readonly<{
     elsewhere: readonly FileElsewhere[]
-    /** Release 0.7 sends neither of these. `outside` has the named files outside the directory, by absolute paths. */
+    /** Absent in release 0.7. */
     named?: NamedPaths
+    /** The files of `named` that are outside the service's directory, by absolute paths. Absent in release 0.7. */
     outside?: ServiceFiles
     /** Absent before release 0.9. */
     variables?: ServiceVariables
   }>
 
 /**
- * An address that the hive scrapes successfully, or a `receiver` of notifications or alerts that accepts connections.
+ * An address that a joining node must be able to reach: one that the hive scrapes successfully, or a `receiver` of
+ * notifications or alerts that accepts connections.
  * Probers and node exporters are on loopback, and each node needs its own. The address is the one that the member
  * dials, so it may be that of a proxy.
  */
@@ -100,7 +105,10 @@ export type Endpoint = Address &
     route?: ServerRoute
   }>
 
-/** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */
+/**
+ * The requests by name, with their responses. Two fields let nodes find their own addresses: `dialed` is the host to
+ * which the request was sent, and `seenAs` is the IP address from which it came.
+ */
 export type MemberMessages = {
   greet: (request: Readonly<{ greeting: Greeting; dialed: string }>) => Readonly<{ greeting: Greeting; seenAs: string }>
   introduce: (request: Readonly<{ dialed: string }>) => Introduction

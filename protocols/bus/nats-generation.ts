@@ -19,14 +19,14 @@ export type Generation = Readonly<{
   takeovers: readonly Takeover[]
 }>
 
-const id = textOf((value) => /^[\da-f]{16}$/.test(value), '16 hexadecimal digits')
+const idShape = textOf((value) => /^[\da-f]{16}$/.test(value), '16 hexadecimal digits')
 
 export const generationShape: Shape<Generation> = object({
-  root: id,
-  id,
+  root: idShape,
+  id: idShape,
   number: count,
   servers: list(object({ node: count, name: text })),
-  takeovers: list(object({ id, dead: list(count) })),
+  takeovers: list(object({ id: idShape, dead: list(count) })),
 })
 
 /**
@@ -36,22 +36,27 @@ export const generationShape: Shape<Generation> = object({
 export type Relation = 'same' | 'newer' | 'older' | 'diverged' | 'foreign'
 
 /**
- * Compares `other` with `own`. The generation with more takeovers is newer whatever its number, because the nodes that
- * were declared dead may have made further generations among themselves.
+ * Compares `other` with `local`. The generation with more takeovers is newer whatever its number, because the nodes
+ * that were declared dead may have made further generations among themselves.
  */
-export function relationOf(other: Generation, own: Generation): Relation {
-  if (other.root !== own.root) return 'foreign'
-  if (other.id === own.id) return 'same'
-  // Compares the takeovers that both have: one that `own` lacks is compared with itself
-  if (other.takeovers.some((takeover, i) => takeover.id !== (own.takeovers[i] ?? takeover).id)) return 'diverged'
+export function relationOf(other: Generation, local: Generation): Relation {
+  if (other.root !== local.root) return 'foreign'
+  if (other.id === local.id) return 'same'
 
-  const lead = other.takeovers.length - own.takeovers.length || other.number - own.number
+  const sharedCount = Math.min(other.takeovers.length, local.takeovers.length)
+  for (let i = 0; i < sharedCount; i++) if (other.takeovers[i]!.id !== local.takeovers[i]!.id) return 'diverged'
+
+  if (other.takeovers.length !== local.takeovers.length)
+    return other.takeovers.length > local.takeovers.length ? 'newer' : 'older'
+  if (other.number !== local.number) return other.number > local.number ? 'newer' : 'older'
   // The numbers are equal only if NATS has lost a change of the table. Any choice that all nodes make alike will do
-  const isNewer = lead === 0 ? other.id > own.id : lead > 0
-  return isNewer ? 'newer' : 'older'
+  return other.id > local.id ? 'newer' : 'older'
 }
 
-/** The same for all generations between two takeovers. Only nodes of one lineage may exchange tables and samples. */
+/**
+ * A lineage is an id that all generations between two takeovers share. Only nodes of one lineage may exchange tables
+ * and samples.
+ */
 export const lineageOf = ({ root, takeovers }: Generation): string => takeovers.at(-1)?.id ?? root
 
 export const runsNats = (generation: Generation | undefined, node: NodeId): boolean =>

@@ -7,7 +7,8 @@ import { denseTableFormat, nodeOf, type ClusterNode, type ClusterTable } from '.
 
 /**
  * For each capability, the first format that has it. A node has a capability if `reads` in its entry of the table is at
- * least this number. The comments say what a hive does while a member lacks it.
+ * least this number. Each comment says what a hive does while some member lacks the capability. "Such a node" is a
+ * member that lacks it.
  */
 export const firstFormats = {
   // Release 0.2
@@ -15,7 +16,7 @@ export const firstFormats = {
   replicaTags: 2,
   /** Shards do not split. */
   splits: 2,
-  /** Queries are planned with plain leaves: such a node cannot run further operations, such as joins, with a leaf. */
+  /** The parts of a query that run on the shards (its leaves) include no further operations, such as joins. */
   leafOperations: 2,
   /** Nodes send all their targets and metadata, instead of counts and metadata by job. */
   targetCounts: 2,
@@ -30,7 +31,7 @@ export const firstFormats = {
    * its blocks to all others.
    */
   blockImports: 3,
-  /** The planner does not wait for the disk report of such a node. */
+  /** The node that assigns replicas does not wait for the disk report of such a node. */
   diskReports: 3,
   /** Samples do not say what kind of sender they come from, and the servers of HA pairs are not elected. */
   origins: 3,
@@ -40,7 +41,7 @@ export const firstFormats = {
   writtenMetadata: 3,
 
   // Release 0.5
-  /** The stored state of rules is not published, and only what this process has written is up to date. */
+  /** The stored state of rules is not published, and only what this process has written counts as up to date. */
   ruleRecords: 4,
   /** Such a node is not asked for incidents. */
   incidents: 4,
@@ -54,15 +55,21 @@ export const firstFormats = {
   denseBlocks: 6,
 
   // Release 0.9
-  /** The machines of local targets (such as localhost) are also recorded by labels, and probes are placed by slot. */
+  /**
+   * The table records which node scrapes a local target (such as localhost) also by the target's labels, not only by
+   * its `instance`. Probes are assigned to nodes by their hash, like other targets.
+   */
   localInstances: 7,
   /** Samples of HA pairs are judged by the rule of releases 0.3 to 0.8 (older-origins.ts). */
   pairLookups: 7,
-  /** Incidents do not say that their data ended. Such a node drops that fact, and would fetch them again and again. */
+  /**
+   * Incidents do not record that an alert resolved because its series ended. Such a node would drop that field, find
+   * that its copy differs, and fetch the incident again and again.
+   */
   dataEnds: 7,
   /** Retention rules remove nothing. */
   retentionRules: 7,
-  /** No time counts as observed for unused metrics, because such a node keeps no record of its reads. */
+  /** The time for which a metric has been unused does not grow, because such a node keeps no record of its reads. */
   metricUse: 7,
   /** Nodes return the samples for /federate as columns, and the main thread of the requested node writes them. */
   writtenFederation: 7,
@@ -72,7 +79,7 @@ export const firstFormats = {
   nodeLabels: 8,
   /** Such a node is not asked for its local targets before an operator assigns them to a node. */
   localTargetLists: 8,
-  /** All newer nodes check for silent senders, because such a node may own that task. */
+  /** All newer nodes check for silent senders, because the task may be assigned to such a node. */
   blindSpots: 8,
   /** `join` refuses a machine with old samples, because such a node applies retention rules to imports at once. */
   arrivals: 8,
@@ -81,7 +88,7 @@ export const firstFormats = {
 } as const
 export type Capability = keyof typeof firstFormats
 
-/** What this release reads. */
+/** The format that this release states in the table. */
 export const newestFormat = 8
 
 /** Release 0.1 states no format. A node that is not in the table counts as one of that release. */
@@ -120,28 +127,31 @@ export function repairingNodes(table: ClusterTable, nodes: readonly NodeId[]): N
   return nodes.filter((node) => nodeSupports(table, node, 'repairs'))
 }
 
+/** Tells the operator to upgrade the members that lack a capability; null if all have it. */
+function upgradeAdvice(table: ClusterTable, capability: Capability, firstRelease: string): string | null {
+  const names = membersWithout(table, capability).map(({ name }) => name)
+  if (names.length === 0) return null
+  return `upgrade or drain the nodes that run a release before ${firstRelease}: ${names.join(', ')}`
+}
+
 /** What the operator must do before shards can split; null if nothing. */
 export function upgradeForSplits(table: ClusterTable): string | null {
-  const names = membersWithout(table, 'splits').map(({ name }) => name)
-  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.2.0: ${names.join(', ')}`
+  return upgradeAdvice(table, 'splits', '0.2.0')
 }
 
 /** What the operator must do before the hive can write dense blocks; null if nothing. */
 export function upgradeForDenseBlocks(table: ClusterTable): string | null {
-  const names = membersWithout(table, 'denseBlocks').map(({ name }) => name)
-  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.8.0: ${names.join(', ')}`
+  return upgradeAdvice(table, 'denseBlocks', '0.8.0')
 }
 
 /** What the operator must do before retention rules can act; null if nothing. */
 export function upgradeForRetentionRules(table: ClusterTable): string | null {
-  const names = membersWithout(table, 'retentionRules').map(({ name }) => name)
-  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.9.0: ${names.join(', ')}`
+  return upgradeAdvice(table, 'retentionRules', '0.9.0')
 }
 
 /** What the operator must do before imported samples get the delay of retention rules on all nodes; null if nothing. */
 export function upgradeForArrivals(table: ClusterTable): string | null {
-  const names = membersWithout(table, 'arrivals').map(({ name }) => name)
-  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.10.0: ${names.join(', ')}`
+  return upgradeAdvice(table, 'arrivals', '0.10.0')
 }
 
 /**

@@ -1,9 +1,12 @@
-// How a record tells which rule judges the samples of HA pairs. Releases 0.3 to 0.8 have written the origins `elected`
-// and `standby` for their rule (src/ingest/ha-pairs/older-elected-rule.ts). A run for today's rule has a fourth
-// element, which those releases ignore, so they can still replay the log.
+// Stores the origins of a record's samples in a form that old and new releases both read. A sample's origin is the kind
+// of its sender. Of the two servers of an HA pair, one is `elected` for a target, and the other is the `standby`.
 //
-// A sample's origin is the kind of its sender. Of the two servers of an HA pair, one is elected for a target, and the
-// other is the standby. In memory, `olderElected` and `olderStandby` mark the samples that the older rule judges.
+// There are two rules for which samples of a pair are kept: today's, and that of releases 0.3 to 0.8
+// (src/ingest/ha-pairs/older-elected-rule.ts). A record must say which rule applies:
+//
+//   rule      origin in memory               stored as
+//   older     olderElected, olderStandby     elected, standby
+//   today's   elected, standby               elected, standby, and a fourth element, which older releases ignore
 import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 
 /** The floats and histograms from these indexes on have this origin, up to the next run. */
@@ -11,7 +14,7 @@ export type OriginRun = readonly [floatFrom: number, histogramFrom: number, orig
 export type StoredOriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin, pairRule?: number]
 
 /** The version of today's rule. Readers only check whether it is present. */
-const pairRule = 2
+const currentPairRule = 2
 
 /** The origin that a sample gets while a hive has nodes of releases 0.3 to 0.8. */
 export function olderOrigin(current: Origin): Origin {
@@ -20,12 +23,14 @@ export function olderOrigin(current: Origin): Origin {
 }
 
 export function encodeOriginRun(run: OriginRun): StoredOriginRun {
-  const [floatFrom, histogramFrom, role] = run
-  if (role === origin.olderElected) return [floatFrom, histogramFrom, origin.elected]
-  if (role === origin.olderStandby) return [floatFrom, histogramFrom, origin.standby]
-  return role === origin.elected || role === origin.standby ? [floatFrom, histogramFrom, role, pairRule] : run
+  const [floatFrom, histogramFrom, runOrigin] = run
+  if (runOrigin === origin.olderElected) return [floatFrom, histogramFrom, origin.elected]
+  if (runOrigin === origin.olderStandby) return [floatFrom, histogramFrom, origin.standby]
+  return runOrigin === origin.elected || runOrigin === origin.standby
+    ? [floatFrom, histogramFrom, runOrigin, currentPairRule]
+    : run
 }
 
-export function decodeOriginRun([floatFrom, histogramFrom, role, rule]: StoredOriginRun): OriginRun {
-  return [floatFrom, histogramFrom, rule === undefined ? olderOrigin(role) : role]
+export function decodeOriginRun([floatFrom, histogramFrom, runOrigin, rule]: StoredOriginRun): OriginRun {
+  return [floatFrom, histogramFrom, rule === undefined ? olderOrigin(runOrigin) : runOrigin]
 }

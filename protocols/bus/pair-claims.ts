@@ -1,7 +1,10 @@
 // The request and the result of an election between the two servers of an HA pair (src/ingest/ha-pairs/election/).
 // Both scrape the same targets and send them by remote write. For each target and time, one is elected as the leader.
 
-/** Describes the samples that one remote-write request has of one target from one server (a source). */
+/**
+ * Describes the samples that one remote-write request has of one target from one server. The combination of a target
+ * and a server is called a source.
+ */
 export type Claim = Readonly<{
   /** The tenant's labels. */
   tenant: string
@@ -15,23 +18,24 @@ export type Claim = Readonly<{
   times: readonly number[]
   /** The newest of `times` that has a sample other than a staleness marker; null if there is none. */
   sampleMs: number | null
-  /**
-   * One series of the source: that with the lowest rank, which is a hash of its labels that puts `up` first. Its
-   * samples show the scrape interval, and its rank shows which servers send equal series.
-   */
+  /** One series of the source. Its samples show the scrape interval, and its rank which servers send equal series. */
   probe: Probe | null
-  /** The samples have waited for so long that the leader is no longer expected to send its own for these times. */
+  /** Whether these samples have waited for so long that the leader is no longer expected to send any for `times`. */
   isOverdue: boolean
   /**
-   * The last result that the receiver has for this source. It lets an election continue after a restart, or on another
-   * node.
+   * The last result for this source, as the node that has received the samples knows it. It lets an election continue
+   * after a restart, or on another node.
    */
   known?: Timeline | undefined
 }>
+
+/** Of a source's series, the one with the lowest rank. The rank is a hash of a series' labels, and lowest for `up`. */
 export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
 
-/** The closed range from a server's first elected scrape to its last. */
+/** A period in which one server is the leader: from its first elected scrape to its last, inclusive. */
 export type Term = { readonly replica: string; fromMs: number; toMs: number }
+
+/** The result of an election: which server is the leader for a target at which times. */
 export type Timeline = Readonly<{
   /** Sorted, and without overlaps. */
   terms: readonly Readonly<Term>[]

@@ -38,7 +38,7 @@ export type ReadOptions = Readonly<{
   offsets: readonly Offset[]
   /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
   isLookedUp: boolean
-  /** `offsets` cover all acknowledged records, so a replica need not be the leader to respond once it has them. */
+  /** Set if `offsets` cover all acknowledged records, so that any replica that has applied them may respond. */
   isIndexed?: boolean
   /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
   isLastAttempt: boolean
@@ -102,7 +102,7 @@ export type PeerRequest =
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
   | Readonly<{ kind: 'release'; copy: string }>
-  /** Makes a node fetch the blocks that node `from` had before it joined the hive. */
+  /** Makes the receiver fetch the blocks that node `from` had before it joined the hive. */
   | Readonly<{ kind: 'bring'; from: number; files: readonly CopiedFile[] }>
   /**
    * Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there.
@@ -131,7 +131,7 @@ export type PeerView = Readonly<{
   ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
   places: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
-  /** The offset of the newest applied record that the node wrote and can no longer resend; 0 if there is none. */
+  /** The offset of the node's newest own record that is applied, and that it can no longer resend; 0 if none. */
   applied: readonly Offset[]
   /**
    * The offset of the newest record that the node wrote and a replica has acked. If the log is lost, the node resends
@@ -147,8 +147,8 @@ export type PeerView = Readonly<{
   /** The wall time up to which the replica has all records; 0 if unknown. */
   completeMs: readonly number[]
   /**
-   * The newest spooled record of each shard that has unapplied ones: acknowledged to a client, but not yet acked by a
-   * replica. Other shards have no entry.
+   * For each shard, the newest spooled record that was acknowledged to a client, but that no replica has acked yet.
+   * Shards without such a record have no entry.
    */
   kept: readonly SpooledId[]
   /** The members that the node is in contact with. Set only if its NATS servers lack the hive's table. */
@@ -169,11 +169,16 @@ export type GossipRequest = Readonly<{
   parts: readonly StatePart[]
   pull: GossipPull
 }>
-/**
- * `name` is that of the peer; '' if the node lacks this state. `leftInRevision` is the revision of the responder's
- * table, if that lists the requesting node as one that has left. Older versions do not send it.
- */
-export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[]; leftInRevision?: number }>
+export type GossipResponse = Readonly<{
+  /** The responding peer's name; '' if the node lacks this kind of state. */
+  name: string
+  parts: readonly StatePart[]
+  /**
+   * Set if the responder's table says that the requesting node has left the hive: the revision of that table. Older
+   * releases do not send it.
+   */
+  leftInRevision?: number
+}>
 
 export type { SpooledId }
 
@@ -268,16 +273,9 @@ export type ShardTransfer = FileTransfer & Readonly<{ until: Offset }>
 export type ExtractResponse = FileTransfer & Readonly<{ lacking: readonly TimeSpan[] }>
 
 /** Finds the Maps anywhere in a type. Messages must have none, because msgpack would decode them as plain objects. */
-export type MapsIn<T> =
-  T extends ReadonlyMap<unknown, unknown>
-    ? T
-    : T extends ArrayBufferView
-      ? never
-      : T extends readonly (infer Item)[]
-        ? MapsIn<Item>
-        : T extends object
-          ? { [Key in keyof T]-?: MapsIn<T[Key]> }[keyof T]
-          : never
+export type MapsIn<T> = T extends ReadonlyMap<unknown, unknown> ? T : T extends ArrayBufferView ? never : MapsInParts<T>
+type MapsInParts<T> = T extends readonly (infer Item)[] ? MapsIn<Item> : MapsInFields<T>
+type MapsInFields<T> = T extends object ? { [Key in keyof T]-?: MapsIn<T[Key]> }[keyof T] : never
 
 const codec = msgpackCodec()
 
@@ -301,14 +299,13 @@ export function decodePeerMessage(bytes: Uint8Array): unknown {
 
 export const decodePeerRequest = (bytes: Uint8Array) => decodePeerMessage(bytes) as PeerRequest
 
-/**
- * `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica
- * refuses.
- */
+/** The body of a response that reports an error. */
 export type PeerFailure = Readonly<{
   code: ErrorCode
   message: string
+  /** Set if the request may succeed once other queries on the responding node have ended. */
   isWaitingForMemory?: boolean
+  /** The losses because of which a replica refuses to respond. */
   losses?: unknown
   /** The shards whose replica lacks a record that `ReadOptions` requires. */
   lackingShards?: unknown
@@ -317,9 +314,10 @@ export type PeerFailure = Readonly<{
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
-  const isWaitingForMemory = thrown instanceof PromhiveError && thrown.detail['isWaitingForMemory'] === true
-  const losses = thrown instanceof PromhiveError ? thrown.detail['losses'] : undefined
-  const lackingShards = thrown instanceof PromhiveError ? thrown.detail['lackingShards'] : undefined
+  const detail = thrown instanceof PromhiveError ? thrown.detail : undefined
+  const isWaitingForMemory = detail?.['isWaitingForMemory'] === true
+  const losses = detail?.['losses']
+  const lackingShards = detail?.['lackingShards']
   return encodePeerMessage({
     code,
     message: messageOf(thrown),

@@ -15,15 +15,23 @@ import type {
 import type { ImportState } from './repair-messages.ts'
 
 /**
- * The valid refs (the numbers that stand for series) of one publisher, which is one run of a writing node. `records`
- * give the labels of its series and hold at most one sample for each, with the series' newest timestamp. `sequence` is
- * the sequence number of the publisher's last record.
+ * The series that one publisher has announced up to a checkpoint. A publisher is a writing node's process. It announces
+ * the labels of a series once, and later names the series only by a number, the ref.
  */
-export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
-/** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
+export type AnnouncedBefore = Readonly<{
+  publisher: number
+  /** The sequence number of the publisher's last record. */
+  sequence: number
+  /** Write batches that announce the valid refs. They have at most one sample per series, with its newest timestamp. */
+  records: readonly Uint8Array[]
+}>
+/** A checkpoint from which a reader of a shard's log can start: the refs that are valid after `offset`. */
 export type Base = Readonly<{ offset: number; publishers: readonly AnnouncedBefore[] }>
 
-/** `groups` is null if the digests are equal, the node runs no Pushgateway, or its groups may be outdated. */
+/**
+ * A digest of each group in a node's Pushgateway. `groups` is null if the requesting node has the same digests, if the
+ * responding node runs no Pushgateway, or if its groups may be outdated.
+ */
 export type GroupDigests = Readonly<{
   groups: readonly (readonly [key: string, digest: number])[] | null
   drains?: Drains
@@ -34,9 +42,12 @@ export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8
 /** Whether the responding node reaches the requesting one, and whether it is available itself (/-/available). */
 export type Reachability = Readonly<{ isReached: boolean; isAvailable: boolean }>
 
-/** The response to each kind of request, as this release sends it. Callers get this form from older releases too. */
+/**
+ * The response to each `kind` of `PeerRequest`, as this release sends it. Responses of older releases are converted to
+ * this form before callers get them. The keys are names on the wire, which peer-message.ts explains.
+ */
 export type PeerResponses = Readonly<{
-  /** One response of the operation for each storage worker that has run it. */
+  /** The results of a storage operation: one for each storage worker that has run it. */
   ask: unknown[]
   /** The shards that have refused hints: records that are sent directly to replicas while NATS is down. */
   early: readonly ShardId[]
@@ -59,15 +70,17 @@ export type PeerResponses = Readonly<{
   window: FileTransfer
   read: Uint8Array
   release: null
+  /** The node was asked to fetch the blocks of a node that has joined. */
   bring: null
   base: Base | null
-  /** Encoded as on NATS (src/replication/sending/sent-positions.ts). Null if the node knows none. */
+  /** The progress of remote write, encoded by src/replication/sending/sent-positions.ts. Null if it is not known. */
   sent: Uint8Array | null
   /** The node's uptime in milliseconds. */
   ping: number
-  /** Undefined from releases before 0.8. */
+  /** The result of a ping back to the requesting node. Undefined from releases before 0.8. */
   reach: Reachability | undefined
   appends: HiddenAppends
+  /** The state of the hive as the responding node sees it. */
   look: PeerView
 }>
 
@@ -82,7 +95,8 @@ export type OlderResponses = Readonly<{
   Partial<Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends'>>
 
 /**
- * Gives a request to run an operation the type of that operation's response. `response` exists only for the compiler.
+ * Attaches the type of an operation's response to an `ask` request, so that `PeerResponse` can find it. The field
+ * `response` exists only for the compiler.
  */
 export type RespondedBy<Response> = Readonly<{ response: Response }>
 

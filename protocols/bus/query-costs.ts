@@ -1,4 +1,5 @@
-// The totals of queries that a node keeps (src/storage/query/costs/), as it sends them to other nodes.
+// What queries have cost a node, in the form in which it tells other nodes. A node keeps several tables of totals, each
+// of which groups its queries in another way (src/storage/query/costs/).
 import type { CostGrouping, CostRange } from '../http/usage/query-costs.ts'
 
 export type CostTableName = CostGrouping | 'panel'
@@ -8,7 +9,9 @@ export type CostEntry = Readonly<{
   /** What the totals belong to; see src/storage/query/costs/keys.ts. */
   key: string
   title: string
+  /** The number of queries. */
   queries: number
+  /** Their total time. */
   ms: number
   samples: number
   /**

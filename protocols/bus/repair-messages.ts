@@ -1,7 +1,8 @@
 // What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know
 // none of it.
 //
-// A foreign block has series of all shards, such as one that Prometheus wrote. Each replica imports its own from it.
+// A foreign block has series of all shards, such as one that Prometheus wrote. Each replica imports the series of
+// its own shard from such a block.
 import type { Offset, ShardId } from '../../src/core/model/ids.ts'
 import type { Cutoffs } from '../../src/core/model/retention/cutoffs.ts'
 import type { BatchDeletion } from './batch-parts.ts'
@@ -20,7 +21,7 @@ export type Loss = TimeSpan &
     block?: string
     /** Set if the replica has yet to import its series from a foreign block. `id` is that block's key. */
     isImport?: boolean
-    /** That foreign block is intact on this node, so reads lack nothing. */
+    /** Set if the foreign block to import is intact on this node, so that reads lack nothing meanwhile. */
     isCovered?: boolean
   }>
 
@@ -63,7 +64,7 @@ export type ImportState = Readonly<{
   imported: readonly (readonly [shard: ShardId, keys: readonly string[]])[]
   /** The keys of the blocks that some of its replicas have yet to import. */
   pending: readonly string[]
-  /** For nodes that follow no log, or have missed a part of it: the deletions that name foreign blocks. */
+  /** The deletions that apply to foreign blocks. Nodes that have not read them from a shard's log learn them here. */
   deletions: readonly BatchDeletion[]
 }>
 

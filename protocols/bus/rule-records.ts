@@ -16,13 +16,13 @@ export type Alert = {
   state: 'inactive' | 'pending' | 'firing'
   readonly labels: Labels
   annotations: Labels
-  /** The value at the last evaluation that returned it; 0 for a histogram. */
+  /** The value at the last evaluation that returned the alert's series; 0 for a histogram. */
   value: number
-  /** When it began. Time that does not count towards `for` is added to this. */
+  /** When the alert began. It is moved forward by times that must not count towards `for`. */
   activeAtMs: number
   /** Like `activeAtMs`, but never changed, because it identifies the incident. */
   readonly beganAtMs: number
-  /** The last evaluation that confirmed it. */
+  /** The time of the last evaluation that confirmed the alert. */
   seenAtMs: number
   firedAtMs: number | null
   resolvedAtMs: number | null
@@ -55,7 +55,7 @@ export type RuleRecord = Readonly<{
 export type RuleAddress = Readonly<{
   /** The rule's tenant, kind, name and labels. */
   identity: string
-  /** Its file, its group, and its position among rules of that group with the same identity. */
+  /** The rule's file, its group, and its position among rules of that group with the same identity. */
   place: string
   exprHash: number
 }>
@@ -111,19 +111,22 @@ export function encodeChecked(value: object): Uint8Array {
   return encodeDelimited(checksum, packed)
 }
 
-/** @param message without its length. Throws if it is damaged. */
+/** Reverses `encodeChecked` for a message whose length prefix has been removed. Throws if it is damaged. */
 export function decodeChecked(message: Uint8Array): unknown {
   const packed = message.subarray(checksumBytes)
-  if (packed.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(packed))
-    throw new Error('the checksum of an entry is wrong')
+  const isIntact = packed.length > 0 && storedChecksum(message) === crc32c(packed)
+  if (!isIntact) throw new Error('the checksum of an entry is wrong')
   return codec.unpack(packed)
 }
+
+const storedChecksum = (message: Uint8Array): number =>
+  new DataView(message.buffer, message.byteOffset).getUint32(0, true)
 
 export const encodeEntry = (entry: StateEntry): Uint8Array => encodeChecked(entry)
 
 /** Like `decodeChecked`. */
 export function decodeEntry(message: Uint8Array): StateEntry {
   const entry = decodeChecked(message) as StateEntry
-  // A view would keep the whole file or message in memory
+  // The body is copied, because a view would keep the whole file or message in memory
   return entry.kind === 'record' ? { ...entry, body: new Uint8Array(entry.body) } : entry
 }

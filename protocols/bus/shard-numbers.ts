@@ -22,19 +22,22 @@ export function powerOfTwoAbove(n: number): number {
   return n <= 1 ? 1 : 2 * powerOfTwoBelow(n - 1)
 }
 
-/** The modulus of a shard while there are `total` shards. */
-export function modulusOf(shard: ShardId, total: number): number {
-  const level = powerOfTwoBelow(total)
-  // The first `total - level` shards have split, and those from `level` on are their children
-  return shard < total - level || shard >= level ? 2 * level : level
+/** The modulus of a shard while the hive has this number of shards. */
+export function modulusOf(shard: ShardId, shardCount: number): number {
+  const unsplitModulus = powerOfTwoBelow(shardCount)
+  // Each shard beyond the power of two is a child, and as many of the first shards are their parents
+  const isParent = shard < shardCount - unsplitModulus
+  const isChild = shard >= unsplitModulus
+  return isParent || isChild ? 2 * unsplitModulus : unsplitModulus
 }
 
-/** The shard that has the series with this placement hash while there are `total` shards. */
-export function shardOfHash(hash: number, total: number): ShardId {
-  const level = powerOfTwoBelow(total)
-  const shard = hash & (2 * level - 1)
+/** The shard that has the series with this placement hash while the hive has this number of shards. */
+export function shardOfHash(hash: number, shardCount: number): ShardId {
+  const unsplitModulus = powerOfTwoBelow(shardCount)
+  // The hash modulo the doubled modulus
+  const shard = hash & (2 * unsplitModulus - 1)
   // If that child does not exist yet, its parent still has the series
-  return shard < total ? shard : shard - level
+  return shard < shardCount ? shard : shard - unsplitModulus
 }
 
 /** The shard whose split creates this one. */
@@ -47,6 +50,7 @@ export function firstModulusOf(child: ShardId): number {
   return 2 * powerOfTwoBelow(child)
 }
 
+/** `placementHash` reads only from a writer, so the labels are copied into this one. */
 const scratch = new ByteWriter(1024)
 
 /** The placement hash of the series with the canonical label bytes[from, to). */

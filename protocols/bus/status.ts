@@ -1,5 +1,5 @@
-// What status pages show of targets, rules and alerts: plain data, as nodes answer it over the Bus.
-// Times and durations in ms; time 0 = never or not set.
+// What status pages show of targets, rules and alerts: plain data, as nodes send it over the message bus.
+// Times and durations are in milliseconds. The time 0 means never, or not set.
 import type { Labels } from '../../src/core/model/labels.ts'
 import type { Matcher } from '../../src/core/model/matcher.ts'
 import type { Metadata, MetricType } from '../../src/core/model/metadata.ts'
@@ -27,7 +27,7 @@ export type ActiveTarget = Readonly<{
   ownerReason?: string
 }>
 export type TargetFilter = Readonly<{
-  /** Default and '': all pools. */
+  /** Selects all pools if it is missing or ''. */
   pool?: string
   /** Words that must all occur in the target's pool, URL, label values or error. */
   search?: string
@@ -38,7 +38,7 @@ export type TargetFilter = Readonly<{
 }>
 export type TargetSelection = TargetFilter &
   Readonly<{
-    /** Default and empty: all states. */
+    /** Selects all states if it is missing or empty. */
     health?: readonly string[]
     /** Only these pools, each with at most this number of targets. */
     limits?: readonly (readonly [pool: string, limit: number])[]
@@ -49,15 +49,13 @@ export type TargetSelection = TargetFilter &
  * node knows to be moving.
  */
 export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly number[] }>
-/**
- * `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is
- * moving.
- */
 export type TargetCount = Readonly<{
   scrapePool: string
   health: TargetHealth
+  /** The scrape error without its addresses; '' unless the targets are down. */
   reason: string
   count: number
+  /** Set if this entry counts a single target that is moving between nodes. */
   moving?: Readonly<{ key: string; lastScrapeMs: number }>
 }>
 export type DroppedTarget = Readonly<{ scrapePool: string; discoveredLabels: Labels }>
@@ -68,19 +66,18 @@ export type TargetMetadata = Readonly<{
   entries: readonly Readonly<{ metric: string; type: MetricType; help: string; unit: string }>[]
 }>
 
-/**
- * Why service discovery fails for a scrape job or an entry of `alerting.alertmanagers`, which `set` names. The targets
- * that it found last stay in use.
- */
+/** Says why service discovery fails. The targets that it found last stay in use. */
 export type DiscoveryTrouble = Readonly<{
+  /** Whether it discovers the targets of a scrape job, or Alertmanagers to notify. */
   of: 'scrape' | 'notify'
+  /** The name of the job, or of the entry in `alerting.alertmanagers`. */
   set: string
   mechanism: string
   reason: string
   sinceMs: number
 }>
 
-/** URLs alerts go to, and URLs that relabelling dropped. */
+/** The URLs to which alerts are sent, and those that relabelling has dropped. */
 export type AlertmanagerUrls = Readonly<{ active: readonly string[]; dropped: readonly string[] }>
 
 export type RuleGroupStatus = Readonly<{
@@ -124,7 +121,10 @@ type RuleCommon = Readonly<{
 /** A selector that finds nothing, so that its rule cannot have a result. */
 export type EmptySelector = Readonly<{
   selector: string
-  /** No sample of the metric is stored; its series have ended; or its current series have other label values. */
+  /**
+   * `unknown`: no sample of the metric is stored. `ended`: its series have ended. `labels`: its current series have
+   * other label values.
+   */
   reason: 'unknown' | 'ended' | 'labels'
   message: string
   lastSampleMs?: number

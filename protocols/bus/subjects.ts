@@ -12,17 +12,17 @@ import type { HistorySummary, TargetCoverage } from './history-messages.ts'
 import type { Claim, Timeline } from './pair-claims.ts'
 import { requestSubject, streamSubject, topic, type JsonBytes, type JsonText } from './subject.ts'
 
-/**
- * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
- * `refusals` (rejected samples) and `partial` (acks from replicas that lack older samples) name an ack by the index of
- * its shard in `offsets`. `moduli[n]` is the modulus of the nth ack's shard, which doubles with each split; 1 if it is
- * missing. `epoch` is that of the writer's newest process, and grows with each start; older releases omit it.
- */
+/** One message with acks for one writing node. An ack says that a shard has applied the record at an offset. */
 export type AckBatch = {
+  /** The epoch of the writer's newest process, which grows with each start. Older releases omit it. */
   epoch?: number
+  /** Two numbers for each ack: its shard, then its offset. */
   offsets: number[]
-  refusals: [at: number, refused: Uint32Array][]
+  /** The samples that shards have rejected. `ackIndex` is the index in `offsets` at which their ack begins. */
+  refusals: [ackIndex: number, refused: Uint32Array][]
+  /** The acks that come from replicas which lack older samples, by the same index. */
   partial?: number[]
+  /** One number for each ack: the modulus of its shard, which doubles with each split. Missing means 1. */
   moduli?: number[]
 }
 
@@ -63,17 +63,18 @@ export type SetupSummary = Readonly<{
 }>
 
 /**
- * The key hashes of the targets that have responded, and whether the sender's own scrapes of other machines succeed.
+ * `reached` has the hashes of the keys of the targets that have responded. `isScraping` says whether the sender's own
+ * scrapes of other machines succeed.
  */
 export type ProbeResult = Readonly<{ reached: readonly number[]; isScraping: boolean }>
 
-/** The parameter `node` is always the receiver. Any message may be lost. */
+/** The parameter `node` is always the receiver. Any message may be lost, so the comments say what happens then. */
 export const subjects = {
   /** The next heartbeat replaces a lost one. */
   heartbeat: topic<SentHeartbeat>('hive.beat'),
   /** From shard leaders to a writer. Acks are cumulative, so the next one covers a lost one. */
   acks: (node: NodeId) => topic<AckBatch>(`hive.applied.${node}`),
-  /** Lets logs be trimmed. A lost message only delays that. */
+  /** Says how far the logs may be trimmed. A lost message only delays the trimming. */
   neededOffsets: topic<NeededOffsets>('hive.needs'),
   /** Repeated whenever the sender applies retention. */
   retentionCutoff: topic<RetentionCutoff>('hive.room'),
@@ -82,8 +83,8 @@ export const subjects = {
   /** Repeated every few seconds. */
   setup: topic<SetupSummary>('hive.setup'),
   /**
-   * Makes receivers of remote write release their idle series. If it is lost, the deleted series count towards the
-   * limits for longer.
+   * Sent after a deletion of series. It makes the nodes that receive remote write release their idle series. If it is
+   * lost, the deleted series count towards the series limits for longer.
    */
   seriesDeleted: topic<null>('series.deleted'),
 
@@ -134,9 +135,8 @@ export const subjects = {
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 
   /**
-   * The history is the samples in a bucket.
-   * Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll
-   * repeats a lost request.
+   * Returns what the node knows about the history, the samples in a bucket. Takes a checksum of the requester's
+   * deletions, and leaves out the responder's if they are equal. The next poll repeats a lost request.
    */
   historySummary: (node: NodeId) => requestSubject<number, JsonText<HistorySummary>>(`history.${node}.summary`),
   /** Returns for which times the local storage and the bucket are known to have the same samples. */

@@ -4,13 +4,17 @@
 //
 // The parts of a record, in order and little-endian:
 //
-//   header                64 bytes: the magic "PWB2", and the fields of `fieldAt`
+//   header                64 bytes: the magic "PWB2", and the fields of `fieldOffset`
 //   values, times, refs   one column each, packed; see batch-columns.ts
 //   released              u32[]: refs that the publisher will not use until it announces them again
-//   announcements         each: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a,
-//                         uvarint b, uvarint length, bytes. These are the canonical label bytes without the first a and
-//                         the last b, which are those of the previous announcement. In record format 2, a replica tag
-//                         may precede the label bytes (src/core/model/senders/replica-tag.ts)
+//   announcements         each is a difference from the previous one, with these fields:
+//                           varint    ref − (previous ref + 1)
+//                           varint    creation time − previous creation time, in µs
+//                           uvarint   the number of leading label bytes that equal those of the previous announcement
+//                           uvarint   the number of trailing label bytes that do
+//                           uvarint   the number of label bytes in between, followed by these bytes
+//                         In record format 2, the labels may begin with a tag that names the server of an HA pair
+//                         (src/core/model/senders/replica-tag.ts)
 //   histograms            a msgpack array; see batch-histograms.ts
 //   exemplars, deletions  msgpack arrays, because they are rare. Limits and origins follow the exemplars
 //                         (batch-parts.ts)
@@ -21,8 +25,8 @@
 // the kind of its sender, such as a tenant or the standby of an HA pair. The out-of-order window is how far a sample
 // may lie behind the shard's newest one. All three are in the record, so that all replicas accept the same samples.
 //
-// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without the flag
-// `announcementsAreDated`.
+// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without creation times
+// (see `datedAnnouncementsFlag`).
 import { commonPrefix, commonSuffix, viewOf } from '../../src/core/base/byte-ranges.ts'
 import { assert } from '../../src/core/base/assert.ts'
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -32,9 +36,9 @@ import { ReusedBuckets } from '../../src/core/model/bucket-pool.ts'
 import { origin, type Origin } from '../../src/core/model/senders/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
-import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'
+import { HistogramListWriter, unpackHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
-import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
+import { packList, packExemplars, unpackList, unpackExemplars } from './batch-parts.ts'
 import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, WriteBatch } from './batch-parts.ts'
 import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './older-batches.ts'
 import type { OriginRun } from './older-origins.ts'
@@ -42,7 +46,7 @@ import type { OriginRun } from './older-origins.ts'
 const magic = 0x32425750
 const headerBytes = 64
 /** The byte offsets of the fields that follow the magic. The two in milliseconds are f64, and all others u32. */
-const fieldAt = {
+const fieldOffset = {
   flags: 4,
   samples: 8,
   valueBytes: 12,
@@ -59,18 +63,24 @@ const fieldAt = {
 } as const
 
 // The bits of `flags`. A plain column is not packed: it has an f64 for each time, or a u32 for each ref.
-const timesArePlain = 1
-const refsArePlain = 2
-const cutsStaleSeries = 4
-const announcementsAreDated = 8
-const isSpooled = 16
-const checksClock = 32
+const plainTimesFlag = 1
+const plainRefsFlag = 2
+const cutStaleSeriesFlag = 4
+const datedAnnouncementsFlag = 8
+const spooledFlag = 16
+const clockCheckFlag = 32
 /** Bits 8–11 of `flags` hold log2 of the shard's modulus, if the shard has split. */
 const modulusShift = 8
+const modulusMask = 0xf
+
+/** The position of the origin in an `OriginRun`. */
+const originIndex = 2
 
 /** The estimated size of an exemplar, deletion or similar item without its texts. msgpack repeats all field names. */
 const itemBytes = 70
-/** Most parts of most records are empty. */
+/** The estimated size of a float sample. */
+const floatSampleBytes = 16
+// Most parts of most records are empty, so they share these arrays
 const noBytes = new Uint8Array(0)
 const noRefs = new Uint32Array(0)
 
@@ -99,12 +109,12 @@ export class BatchColumns {
  * Memory for packed columns, until the size of the record is known. All builders share it, because packing is never
  * interrupted.
  */
-const packing = new ByteWriter(4096)
+const packedColumns = new ByteWriter(4096)
 
 /** The u32 at an offset of the header; 0 if the record has no such header. */
-function headerField(record: Uint8Array, at: number): number {
+function readHeaderField(record: Uint8Array, offset: number): number {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic ? view.getUint32(at, true) : 0
+  return record.length >= headerBytes && view.getUint32(0, true) === magic ? view.getUint32(offset, true) : 0
 }
 
 /**
@@ -114,12 +124,9 @@ function headerField(record: Uint8Array, at: number): number {
 export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
-  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | isSpooled, true)
-  view.setFloat64(
-    fieldAt.outOfOrderWindowMs,
-    Math.max(windowMs, view.getFloat64(fieldAt.outOfOrderWindowMs, true)),
-    true,
-  )
+  view.setUint32(fieldOffset.flags, view.getUint32(fieldOffset.flags, true) | spooledFlag, true)
+  const oldWindowMs = view.getFloat64(fieldOffset.outOfOrderWindowMs, true)
+  view.setFloat64(fieldOffset.outOfOrderWindowMs, Math.max(windowMs, oldWindowMs), true)
 }
 
 /**
@@ -128,32 +135,31 @@ export function markSpooled(record: Uint8Array, windowMs: number): void {
  */
 export function extendLateWindow(record: Uint8Array, untilMs: number): void {
   if (!wasSpooled(record)) return
-  const appendedMs = viewOf(record).getFloat64(fieldAt.appendedMs, true)
+  const appendedMs = viewOf(record).getFloat64(fieldOffset.appendedMs, true)
   markSpooled(record, untilMs - appendedMs)
 }
 
 /** Whether a record has waited on its writer's disk. If so, records before it in the log may have newer samples. */
 export function wasSpooled(record: Uint8Array): boolean {
-  return (headerField(record, fieldAt.flags) & isSpooled) !== 0
+  return (readHeaderField(record, fieldOffset.flags) & spooledFlag) !== 0
 }
 
 /**
  * Asks the shard to compare its newest sample with the record's time. If a wrong clock has put that sample far into the
- * future, the shard would reject all new ones, so it sets its own time back (it "rewinds"). Older releases ignore the
- * flag.
+ * future, the shard would reject all new ones, so it sets its own time back. Older releases ignore the flag.
  */
 export function markClockCheck(record: Uint8Array): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | checksClock, true)
+  view.setUint32(fieldOffset.flags, view.getUint32(fieldOffset.flags, true) | clockCheckFlag, true)
 }
 
 /** Whether a record asks for a clock check. A spooled record does not: its time says nothing about the present. */
 export function isClockCheck(record: Uint8Array): boolean {
-  return (headerField(record, fieldAt.flags) & (checksClock | isSpooled)) === checksClock
+  return (readHeaderField(record, fieldOffset.flags) & (clockCheckFlag | spooledFlag)) === clockCheckFlag
 }
 
 export function hasDeletions(record: Uint8Array): boolean {
-  return headerField(record, fieldAt.deletionBytes) > 0
+  return readHeaderField(record, fieldOffset.deletionBytes) > 0
 }
 
 /**
@@ -162,7 +168,8 @@ export function hasDeletions(record: Uint8Array): boolean {
  */
 export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | (Math.log2(modulus) << modulusShift), true)
+  const modulusBits = Math.log2(modulus) << modulusShift
+  view.setUint32(fieldOffset.flags, view.getUint32(fieldOffset.flags, true) | modulusBits, true)
   return record
 }
 
@@ -171,7 +178,8 @@ export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
  * and may have series that now belong to other shards.
  */
 export function modulusOfRecord(record: Uint8Array): number {
-  return 1 << ((headerField(record, fieldAt.flags) >> modulusShift) & 15)
+  const log2Modulus = (readHeaderField(record, fieldOffset.flags) >> modulusShift) & modulusMask
+  return 1 << log2Modulus
 }
 
 /**
@@ -180,17 +188,19 @@ export function modulusOfRecord(record: Uint8Array): number {
  */
 export function isRepeatable(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(fieldAt.deletionBytes, true) === 0
+  return record.length >= headerBytes && view.getUint32(fieldOffset.deletionBytes, true) === 0
 }
 
 /** The size of a record's announcements. */
 export function announcementBytesOf(record: Uint8Array): number {
-  return headerField(record, fieldAt.announcementBytes)
+  return readHeaderField(record, fieldOffset.announcementBytes)
 }
 
 /** When a record was written. "PWB1" has this field at the same offset, so the magic is not checked. */
 export function appendedMsOf(record: Uint8Array): number {
-  return record.length < 24 ? 0 : new DataView(record.buffer, record.byteOffset).getFloat64(fieldAt.appendedMs, true)
+  const fieldEnd = fieldOffset.appendedMs + Float64Array.BYTES_PER_ELEMENT
+  if (record.length < fieldEnd) return 0
+  return new DataView(record.buffer, record.byteOffset).getFloat64(fieldOffset.appendedMs, true)
 }
 
 /** Returns the series limits for a record with these announcements; null if none apply. */
@@ -205,14 +215,14 @@ export class WriteBatchBuilder {
   #bits = new Uint32Array(this.#values.buffer)
   #times = new Float64Array(firstCapacity)
   /** Start times of the samples so far, then zeros. Null if no sample has one. */
-  #starts: Float64Array | null = null
+  #startTimes: Float64Array | null = null
   #announcements = new ByteWriter(firstCapacity)
   // The last announcement, from which the next one is encoded as a difference
   #lastRef = -1
   #lastCreatedUs = 0
   readonly #lastLabels = new ByteWriter(firstCapacity)
   /** The queue of refs that wait for a record to release them. */
-  #released: number[] = []
+  #pendingReleases: number[] = []
   readonly #histograms = new HistogramListWriter()
   #exemplars: BatchExemplar[] = []
   #deletions: BatchDeletion[] = []
@@ -226,14 +236,17 @@ export class WriteBatchBuilder {
   #otherBytes = 0
   readonly #releasesMax: number
 
-  /** @param releasesMax refs that one record releases; further ones wait for the next record. */
+  /** @param releasesMax the most refs that one record releases. Further ones wait for the next record. */
   constructor(releasesMax = Infinity) {
     this.#releasesMax = releasesMax
   }
 
   get empty(): boolean {
     return (
-      this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#otherBytes === 0
+      this.length === 0 &&
+      this.#announcements.length === 0 &&
+      this.#pendingReleases.length === 0 &&
+      this.#otherBytes === 0
     )
   }
 
@@ -241,14 +254,14 @@ export class WriteBatchBuilder {
   get byteLength(): number {
     return (
       headerBytes +
-      this.length * 16 +
+      this.length * floatSampleBytes +
       this.#announcements.length +
-      Math.min(this.#released.length, this.#releasesMax) * 4 +
+      Math.min(this.#pendingReleases.length, this.#releasesMax) * 4 +
       this.#otherBytes
     )
   }
 
-  /** @param createdUs when the series was created, if it is new: orders series over all shards and nodes. */
+  /** @param createdUs when the series was created, if it is new. This orders series over all shards and nodes. */
   announce(ref: number, labelBytes: Uint8Array, createdUs = 0): void {
     this.announceRange(ref, viewOf(labelBytes), 0, labelBytes.length, createdUs)
   }
@@ -257,9 +270,10 @@ export class WriteBatchBuilder {
   announceRange(ref: number, labels: DataView, from: number, to: number, createdUs: number): void {
     const last = this.#lastLabels
     const length = to - from
-    const most = Math.min(length, last.length)
-    const prefix = commonPrefix(last.view, 0, labels, from, most)
-    const suffix = commonSuffix(last.view, last.length, labels, to, most - prefix)
+    const sharedBytesMax = Math.min(length, last.length)
+    const prefix = commonPrefix(last.view, 0, labels, from, sharedBytesMax)
+    const suffix = commonSuffix(last.view, last.length, labels, to, sharedBytesMax - prefix)
+
     const out = this.#announcements
     out.varint(ref - this.#lastRef - 1)
     out.varint(createdUs - this.#lastCreatedUs)
@@ -282,7 +296,7 @@ export class WriteBatchBuilder {
   }
 
   release(ref: number): void {
-    this.#released.push(ref)
+    this.#pendingReleases.push(ref)
   }
 
   /**
@@ -295,12 +309,13 @@ export class WriteBatchBuilder {
 
   /** The number of refs that the next record releases, from the start of the queue. */
   get releaseCount(): number {
-    return this.releasesNow ? Math.min(this.#released.length, this.#releasesMax) : 0
+    return this.releasesNow ? Math.min(this.#pendingReleases.length, this.#releasesMax) : 0
   }
 
   /** Sets the origin of the samples that are added from now on, until the record is encoded. */
   setOrigin(next: Origin): void {
-    if (next === (this.#origins.at(-1)?.[2] ?? origin.plain)) return
+    const current = this.#origins.at(-1)?.[originIndex] ?? origin.plain
+    if (next === current) return
     this.#origins.push([this.length, this.#histograms.count, next])
     this.#otherBytes += itemBytes
   }
@@ -327,30 +342,30 @@ export class WriteBatchBuilder {
     const intoRefs = this.#refs
     const intoValues = this.#values
     const intoTimes = this.#times
-    for (let i = from, at = first; i < to; i++, at++) {
-      intoRefs[at] = ref
-      intoValues[at] = values[i]!
-      intoTimes[at] = times === null ? timeMs : times[i]!
+    for (let i = from, offset = first; i < to; i++, offset++) {
+      intoRefs[offset] = ref
+      intoValues[offset] = values[i]!
+      intoTimes[offset] = times === null ? timeMs : times[i]!
     }
   }
 
   /** Gives the sample that was added last a start time. */
   startedAt(startTimeMs: number): void {
     if (startTimeMs === 0) return
-    this.#starts ??= new Float64Array(this.#times.length)
-    this.#starts[this.length - 1] = startTimeMs
+    this.#startTimes ??= new Float64Array(this.#times.length)
+    this.#startTimes[this.length - 1] = startTimeMs
   }
 
   addHistogram(sample: BatchHistogram): void {
-    const before = this.#histograms.byteLength
+    const bytesBefore = this.#histograms.byteLength
     this.#histograms.add(sample)
-    this.#otherBytes += this.#histograms.byteLength - before
+    this.#otherBytes += this.#histograms.byteLength - bytesBefore
   }
 
   addExemplar(exemplar: BatchExemplar): void {
     this.#exemplars.push(exemplar)
     this.#otherBytes += itemBytes
-    // UTF-8 has at most three bytes for each UTF-16 code unit
+    // msgpack puts up to three bytes before a text, and UTF-8 has at most three bytes for each UTF-16 code unit
     for (const text of exemplar.labels) this.#otherBytes += 3 + text.length * 3
   }
 
@@ -386,12 +401,12 @@ export class WriteBatchBuilder {
    * They go before those in this builder.
    */
   carryOver(failed: WriteBatch): void {
-    const later = this.takeAnnouncements()
-    const again = (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number): void =>
+    const laterAnnouncements = this.takeAnnouncements()
+    const announceAgain = (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number): void =>
       this.announce(ref, bytes.subarray(from, to), createdUs)
-    readAnnouncements(failed.announcements, again)
-    readAnnouncements(later, again)
-    this.#released = Array.from(failed.released).concat(this.#released)
+    readAnnouncements(failed.announcements, announceAgain)
+    readAnnouncements(laterAnnouncements, announceAgain)
+    this.#pendingReleases = Array.from(failed.released).concat(this.#pendingReleases)
   }
 
   #grow(): void {
@@ -407,7 +422,7 @@ export class WriteBatchBuilder {
     this.#bits = bits
     this.#values = new Float64Array(bits.buffer)
     this.#times = times
-    if (this.#starts !== null) this.#starts = growTo(this.#starts, size)
+    if (this.#startTimes !== null) this.#startTimes = growTo(this.#startTimes, size)
   }
 
   /**
@@ -418,96 +433,94 @@ export class WriteBatchBuilder {
   encode(appendedMs: number, outOfOrderWindowMs = 0, limitsOf?: LimitsOf): Uint8Array {
     const n = this.length
     // Pack the columns. Times and refs stay plain if packing does not make them smaller.
-    packing.length = 0
-    packValues(this.#values, this.#bits, n, packing)
-    const valueBytes = packing.length
-    const plainTimes = !packRuns(this.#times, n, packing, n * 8)
-    const timeBytes = plainTimes ? n * 8 : packing.length - valueBytes
-    const refsFrom = packing.length
-    const plainRefs = !packRuns(this.#refs, n, packing, n * 4)
-    const refBytes = plainRefs ? n * 4 : packing.length - refsFrom
-    const startsFrom = packing.length
-    if (this.#starts !== null) packStarts(this.#starts, n, packing)
-    const startBytes = packing.length - startsFrom
+    packedColumns.length = 0
+    packValues(this.#values, this.#bits, n, packedColumns)
+    const valueBytes = packedColumns.length
+    const areTimesPlain = !packRuns(this.#times, n, packedColumns, n * 8)
+    const timeBytes = areTimesPlain ? n * 8 : packedColumns.length - valueBytes
+    const refsFrom = packedColumns.length
+    const areRefsPlain = !packRuns(this.#refs, n, packedColumns, n * 4)
+    const refBytes = areRefsPlain ? n * 4 : packedColumns.length - refsFrom
+    const startsFrom = packedColumns.length
+    if (this.#startTimes !== null) packStarts(this.#startTimes, n, packedColumns)
+    const startBytes = packedColumns.length - startsFrom
 
-    const announcements = this.#announcements.length
-    const released = this.releaseCount
+    const announcementBytes = this.#announcements.length
+    const releaseCount = this.releaseCount
     const histograms = this.#histograms.byteLength === 0 ? noBytes : this.#histograms.take()
-    const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null, this.#origins)
-    const deletions = packed(this.#deletions)
+    const limits = limitsOf?.(this.#announcements.written()) ?? null
+    const exemplars = packExemplars(this.#exemplars, limits, this.#origins)
+    const deletions = packList(this.#deletions)
 
     // Lay out the record. Its tail is all parts from the announcements on.
-    const timesAt = headerBytes + valueBytes
-    const refsAt = timesAt + timeBytes
-    const releasedAt = refsAt + refBytes
-    const tailAt = releasedAt + released * 4
+    const timesOffset = headerBytes + valueBytes
+    const refsOffset = timesOffset + timeBytes
+    const releasedOffset = refsOffset + refBytes
+    const tailOffset = releasedOffset + releaseCount * 4
     const record = new Uint8Array(
-      tailAt + announcements + histograms.length + exemplars.length + deletions.length + startBytes,
+      tailOffset + announcementBytes + histograms.length + exemplars.length + deletions.length + startBytes,
     )
 
     const view = new DataView(record.buffer)
     view.setUint32(0, magic, true)
     const flags =
-      (plainTimes ? timesArePlain : 0) |
-      (plainRefs ? refsArePlain : 0) |
-      (this.#cutStaleSeries ? cutsStaleSeries : 0) |
-      announcementsAreDated
-    view.setUint32(fieldAt.flags, flags, true)
-    view.setUint32(fieldAt.samples, n, true)
-    view.setUint32(fieldAt.valueBytes, valueBytes, true)
-    view.setFloat64(fieldAt.appendedMs, appendedMs, true)
-    view.setUint32(fieldAt.announcementBytes, announcements, true)
-    view.setUint32(fieldAt.histogramBytes, histograms.length, true)
-    view.setUint32(fieldAt.exemplarBytes, exemplars.length, true)
-    view.setUint32(fieldAt.startTimeBytes, startBytes, true)
-    view.setUint32(fieldAt.deletionBytes, deletions.length, true)
-    view.setUint32(fieldAt.releasedRefs, released, true)
-    view.setUint32(fieldAt.timeBytes, timeBytes, true)
-    view.setUint32(fieldAt.refBytes, refBytes, true)
-    view.setFloat64(fieldAt.outOfOrderWindowMs, outOfOrderWindowMs, true)
+      (areTimesPlain ? plainTimesFlag : 0) |
+      (areRefsPlain ? plainRefsFlag : 0) |
+      (this.#cutStaleSeries ? cutStaleSeriesFlag : 0) |
+      datedAnnouncementsFlag
+    view.setUint32(fieldOffset.flags, flags, true)
+    view.setUint32(fieldOffset.samples, n, true)
+    view.setUint32(fieldOffset.valueBytes, valueBytes, true)
+    view.setFloat64(fieldOffset.appendedMs, appendedMs, true)
+    view.setUint32(fieldOffset.announcementBytes, announcementBytes, true)
+    view.setUint32(fieldOffset.histogramBytes, histograms.length, true)
+    view.setUint32(fieldOffset.exemplarBytes, exemplars.length, true)
+    view.setUint32(fieldOffset.startTimeBytes, startBytes, true)
+    view.setUint32(fieldOffset.deletionBytes, deletions.length, true)
+    view.setUint32(fieldOffset.releasedRefs, releaseCount, true)
+    view.setUint32(fieldOffset.timeBytes, timeBytes, true)
+    view.setUint32(fieldOffset.refBytes, refBytes, true)
+    view.setFloat64(fieldOffset.outOfOrderWindowMs, outOfOrderWindowMs, true)
 
-    const { bytes } = packing
-    // `packing` has the packed columns in the record's order, so one call copies all up to the first plain column. For
+    const { bytes } = packedColumns
+    // `bytes` has the packed columns in the record's order, so one call copies all up to the first plain column. For
     // a small record, a view for each column would cost more than the copying.
-    record.set(bytes.subarray(0, plainTimes ? refsFrom : startsFrom), headerBytes)
-    if (plainTimes) record.set(bytesOf(this.#times, n), timesAt)
-    if (plainTimes || plainRefs)
-      record.set(plainRefs ? bytesOf(this.#refs, n) : bytes.subarray(refsFrom, startsFrom), refsAt)
-    for (let i = 0; i < released; i++) view.setUint32(releasedAt + i * 4, this.#released[i]!, true)
-    let at = tailAt
-    if (at < record.length) {
-      for (const part of [
-        this.#announcements.written(),
-        histograms,
-        exemplars,
-        deletions,
-        bytes.subarray(startsFrom, packing.length),
-      ]) {
-        record.set(part, at)
-        at += part.length
+    record.set(bytes.subarray(0, areTimesPlain ? refsFrom : startsFrom), headerBytes)
+    if (areTimesPlain) record.set(columnBytes(this.#times, n), timesOffset)
+    if (areRefsPlain) record.set(columnBytes(this.#refs, n), refsOffset)
+    // Packed refs that follow plain times were not part of the first copy
+    else if (areTimesPlain) record.set(bytes.subarray(refsFrom, startsFrom), refsOffset)
+    for (let i = 0; i < releaseCount; i++) view.setUint32(releasedOffset + i * 4, this.#pendingReleases[i]!, true)
+
+    let offset = tailOffset
+    if (offset < record.length) {
+      const startTimes = bytes.subarray(startsFrom, packedColumns.length)
+      for (const part of [this.#announcements.written(), histograms, exemplars, deletions, startTimes]) {
+        record.set(part, offset)
+        offset += part.length
       }
     }
-    assert(at === record.length, 'write batch parts do not add up')
+    assert(offset === record.length, 'write batch parts do not add up')
 
-    this.#clear(released)
+    this.#clear(releaseCount)
     return record
   }
 
-  /** Forgets what was encoded, including the first `released` of the refs that wait for their release. */
-  #clear(released: number): void {
+  /** Forgets what was encoded, including the first `releaseCount` of the refs that wait for their release. */
+  #clear(releaseCount: number): void {
     this.length = 0
-    this.#starts = null
+    this.#startTimes = null
     this.#clearAnnouncements()
     this.#otherBytes = 0
     this.#cutStaleSeries = false
-    if (released > 0) this.#released = this.#released.slice(released)
+    if (releaseCount > 0) this.#pendingReleases = this.#pendingReleases.slice(releaseCount)
     if (this.#exemplars.length > 0) this.#exemplars = []
     if (this.#deletions.length > 0) this.#deletions = []
     if (this.#origins.length > 0) this.#origins = []
   }
 }
 
-function bytesOf(column: Float64Array | Uint32Array, n: number): Uint8Array {
+function columnBytes(column: Float64Array | Uint32Array, n: number): Uint8Array {
   return new Uint8Array(column.buffer, 0, n * column.BYTES_PER_ELEMENT)
 }
 
@@ -523,58 +536,65 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   if (record.length < headerBytes || view.getUint32(0, true) !== magic)
     throw corrupt(`${record.length} bytes without its header`)
 
-  const flags = view.getUint32(fieldAt.flags, true)
-  const n = view.getUint32(fieldAt.samples, true)
-  const u32 = (at: number): number => view.getUint32(at, true)
-  const released = u32(fieldAt.releasedRefs)
-  const timesAt = headerBytes + u32(fieldAt.valueBytes)
-  const refsAt = timesAt + u32(fieldAt.timeBytes)
-  const releasedAt = refsAt + u32(fieldAt.refBytes)
-  let at = releasedAt + released * 4
+  const flags = view.getUint32(fieldOffset.flags, true)
+  const n = view.getUint32(fieldOffset.samples, true)
+  const readU32 = (offset: number): number => view.getUint32(offset, true)
+  const releaseCount = readU32(fieldOffset.releasedRefs)
+  const timesOffset = headerBytes + readU32(fieldOffset.valueBytes)
+  const refsOffset = timesOffset + readU32(fieldOffset.timeBytes)
+  const releasedOffset = refsOffset + readU32(fieldOffset.refBytes)
+  let offset = releasedOffset + releaseCount * 4
   const tailBytes =
-    u32(fieldAt.announcementBytes) +
-    u32(fieldAt.histogramBytes) +
-    u32(fieldAt.exemplarBytes) +
-    u32(fieldAt.deletionBytes) +
-    u32(fieldAt.startTimeBytes)
+    readU32(fieldOffset.announcementBytes) +
+    readU32(fieldOffset.histogramBytes) +
+    readU32(fieldOffset.exemplarBytes) +
+    readU32(fieldOffset.deletionBytes) +
+    readU32(fieldOffset.startTimeBytes)
   // A packed value takes at least half a byte, which bounds the number of samples
-  if (at + tailBytes !== record.length || n > u32(fieldAt.valueBytes) * 2)
+  if (offset + tailBytes !== record.length || n > readU32(fieldOffset.valueBytes) * 2)
     throw corrupt(`parts do not add up to ${record.length} bytes`)
 
   const columns = reused ?? new BatchColumns()
   columns.reserve(n)
   const { values, bits, times, refs } = columns
-  unpackValues(record, headerBytes, timesAt, values, bits, n)
-  if ((flags & timesArePlain) === 0) unpackRuns(record, timesAt, refsAt, times, n)
-  else copyPlainColumn(record, timesAt, refsAt, times, n)
-  if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
-  else copyPlainColumn(record, refsAt, releasedAt, refs, n)
+  unpackValues(record, headerBytes, timesOffset, values, bits, n)
+  if ((flags & plainTimesFlag) === 0) unpackRuns(record, timesOffset, refsOffset, times, n)
+  else copyPlainColumn(record, timesOffset, refsOffset, times, n)
+  if ((flags & plainRefsFlag) === 0) unpackRuns(record, refsOffset, releasedOffset, refs, n)
+  else copyPlainColumn(record, refsOffset, releasedOffset, refs, n)
 
-  // Each call takes the next part, so the calls below must keep the order of the format
-  const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
+  // Takes the next part, whose length is in the given field. The calls below must keep the order of the format
+  const nextPart = (lengthField: number): Uint8Array => {
+    const start = offset
+    offset += readU32(lengthField)
+    return offset === start ? noBytes : record.subarray(start, offset)
+  }
+  const storedAnnouncements = nextPart(fieldOffset.announcementBytes)
   const announcements =
-    flags & announcementsAreDated
-      ? part(u32(fieldAt.announcementBytes))
-      : fromUndatedAnnouncements(part(u32(fieldAt.announcementBytes)))
-  const histograms = unpackedHistograms(part(u32(fieldAt.histogramBytes)), reused?.buckets)
-  const { exemplars, limits, origins } = unpackedExemplars(part(u32(fieldAt.exemplarBytes)), n, histograms.length)
+    flags & datedAnnouncementsFlag ? storedAnnouncements : fromUndatedAnnouncements(storedAnnouncements)
+  const histograms = unpackHistograms(nextPart(fieldOffset.histogramBytes), reused?.buckets)
+  const { exemplars, limits, origins } = unpackExemplars(nextPart(fieldOffset.exemplarBytes), n, histograms.length)
   return {
-    appendedMs: view.getFloat64(fieldAt.appendedMs, true),
+    appendedMs: view.getFloat64(fieldOffset.appendedMs, true),
     length: n,
-    outOfOrderWindowMs: view.getFloat64(fieldAt.outOfOrderWindowMs, true),
+    outOfOrderWindowMs: view.getFloat64(fieldOffset.outOfOrderWindowMs, true),
     values: values.subarray(0, n),
     bits: bits.subarray(0, n * 2),
     times: times.subarray(0, n),
     refs: refs.subarray(0, n),
-    released: released === 0 ? noRefs : Uint32Array.from({ length: released }, (_, i) => u32(releasedAt + i * 4)),
+    released:
+      releaseCount === 0
+        ? noRefs
+        : Uint32Array.from({ length: releaseCount }, (_, i) => readU32(releasedOffset + i * 4)),
     announcements,
     histograms,
     exemplars,
     limits,
     origins,
-    deletions: unpacked<BatchDeletion>(part(u32(fieldAt.deletionBytes))),
-    startTimes: u32(fieldAt.startTimeBytes) === 0 ? null : unpackStarts(part(u32(fieldAt.startTimeBytes)), n),
-    cutStaleSeries: (flags & cutsStaleSeries) !== 0,
+    deletions: unpackList<BatchDeletion>(nextPart(fieldOffset.deletionBytes)),
+    startTimes:
+      readU32(fieldOffset.startTimeBytes) === 0 ? null : unpackStarts(nextPart(fieldOffset.startTimeBytes), n),
+    cutStaleSeries: (flags & cutStaleSeriesFlag) !== 0,
   }
 }
 
@@ -586,5 +606,5 @@ function copyPlainColumn(
   n: number,
 ): void {
   if (to - from !== n * column.BYTES_PER_ELEMENT) throw corrupt(`a plain column takes ${to - from} bytes`)
-  bytesOf(column, n).set(record.subarray(from, to))
+  columnBytes(column, n).set(record.subarray(from, to))
 }

@@ -10,6 +10,17 @@ import type { MetricType } from '../../src/core/model/metadata.ts'
 import type { Exemplar, HistogramEntry, MetricEntry, SampleEntry } from './entries.ts'
 import { parseNumber } from './numbers.ts'
 
+/** The histogram whose series are being read. `labels` are those of the native histogram, and `key` identifies them. */
+type PendingHistogram = {
+  key: string
+  labels: Labels
+  first: SampleEntry
+  exemplars: Exemplar[]
+  timeMs: number | null
+}
+
+type ClassicMember = Readonly<{ part: 'bucket'; bound: number }> | Readonly<{ part: 'sum' | 'count' }>
+
 /** @param keepClassic also yields the series that the histogram was made from. */
 export function* convertClassicHistograms(
   entries: Iterable<MetricEntry>,
@@ -18,23 +29,18 @@ export function* convertClassicHistograms(
   const classic = new ClassicHistogram()
   let type: MetricType = 'unknown'
   let family = ''
-  let collecting: {
-    key: string
-    labels: Labels
-    first: SampleEntry
-    exemplars: Exemplar[]
-    timeMs: number | null
-  } | null = null
+  let collecting: PendingHistogram | null = null
+
   // Ends the histogram that is being collected, and returns it; null if there is none, or it is invalid
-  const finish = (): HistogramEntry | null => {
+  const finishHistogram = (): HistogramEntry | null => {
     if (collecting === null) return null
     const { labels, key, first, exemplars, timeMs } = collecting
     collecting = null
     const histogram = classic.convert().value
     classic.clear()
     if (histogram === null || checkHistogram(histogram) !== null) return null
-    // exemplars of histograms need a time
-    const timed = exemplars.filter((exemplar) => exemplar.timeMs !== null)
+    // Exemplars of native histograms must have a time
+    const timedExemplars = exemplars.filter((exemplar) => exemplar.timeMs !== null)
     return {
       kind: 'histogram',
       // The prefix keeps it apart from a float series with the same labels
@@ -42,52 +48,54 @@ export function* convertClassicHistograms(
       labels,
       timeMs,
       startTimeMs: first.startTimeMs,
-      exemplars: timed,
+      exemplars: timedExemplars,
       histogram,
     }
   }
+
   try {
-    for (const item of entries) {
-      if (item.kind === 'sample' && type === 'histogram') {
-        const member = memberOf(item, family)
-        if (member !== null) {
-          // An empty value removes `le`
-          const labels = withLabel(withLabel(item.labels, 'le', ''), '__name__', family)
-          const key = labelsKey(labels)
-          if (collecting !== null && collecting.key !== key) {
-            const made = finish()
-            if (made !== null) yield made
-          }
-          collecting ??= { key, labels, first: item, exemplars: [], timeMs: item.timeMs }
-          collecting.timeMs = item.timeMs
-          for (const exemplar of item.exemplars) collecting.exemplars.push(exemplar)
-          if (member.part === 'bucket') classic.addBucket(member.bound, item.value)
-          else if (member.part === 'sum') classic.setSum(item.value)
-          else classic.setCount(item.value)
-          if (keepClassic) yield item
-          continue
+    for (const entry of entries) {
+      const member = entry.kind === 'sample' && type === 'histogram' ? classicMember(entry, family) : null
+      if (entry.kind === 'sample' && member !== null) {
+        // An empty value removes `le`
+        const labels = withLabel(withLabel(entry.labels, 'le', ''), '__name__', family)
+        const key = labelsKey(labels)
+        if (collecting !== null && collecting.key !== key) {
+          const converted = finishHistogram()
+          if (converted !== null) yield converted
         }
+
+        collecting ??= { key, labels, first: entry, exemplars: [], timeMs: entry.timeMs }
+        collecting.timeMs = entry.timeMs
+        for (const exemplar of entry.exemplars) collecting.exemplars.push(exemplar)
+        if (member.part === 'bucket') classic.addBucket(member.bound, entry.value)
+        else if (member.part === 'sum') classic.setSum(entry.value)
+        else classic.setCount(entry.value)
+        if (keepClassic) yield entry
+        continue
       }
-      const made = finish()
-      if (made !== null) yield made
-      if (item.kind === 'type') {
-        type = item.type
-        family = item.family
+
+      // Any other entry ends the histogram
+      const converted = finishHistogram()
+      if (converted !== null) yield converted
+      if (entry.kind === 'type') {
+        type = entry.type
+        family = entry.family
       }
-      yield item
+      yield entry
     }
-    const made = finish()
-    if (made !== null) yield made
+    const converted = finishHistogram()
+    if (converted !== null) yield converted
   } finally {
     classic.clear()
   }
 }
 
-/** Which part of the histogram `family` a sample is; null if none. `bound` matters only for a bucket. */
-function memberOf(item: SampleEntry, family: string): { part: 'bucket' | 'sum' | 'count'; bound: number } | null {
-  const found = classicPart(metricName(item.labels))
-  if (found === null || found.base !== family) return null
-  if (found.part !== 'bucket') return { part: found.part, bound: 0 }
-  const bound = parseNumber(labelValue(item.labels, 'le'))
+/** Which part of the histogram `family` a sample is; null if none. */
+function classicMember(entry: SampleEntry, family: string): ClassicMember | null {
+  const parsedName = classicPart(metricName(entry.labels))
+  if (parsedName === null || parsedName.base !== family) return null
+  if (parsedName.part !== 'bucket') return { part: parsedName.part }
+  const bound = parseNumber(labelValue(entry.labels, 'le'))
   return bound === null || Number.isNaN(bound) ? null : { part: 'bucket', bound }
 }

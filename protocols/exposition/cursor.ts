@@ -11,7 +11,7 @@ export interface ExpositionCursor {
   next(): 'metadata' | 'series' | 'end'
   /** What the exposition has just said about a family. */
   readonly metadata: Partial<Metadata> & Readonly<{ family: string }>
-  /** Equal for the same exposed series. */
+  /** A hash that identifies the series as it is exposed, so that a scrape can recognize it without its labels. */
   readonly fingerprint: Fingerprint
   readonly value: number
   /** Null for a float. The buckets may be pooled (src/core/model/bucket-pool.ts). */
@@ -21,11 +21,11 @@ export interface ExpositionCursor {
   /** 0 if unknown. */
   readonly startTimeMs: number
   exemplars(): readonly Exemplar[]
-  /** As exposed, sorted by name; names may be duplicate and values empty. They are made on demand. */
+  /** Builds the labels as they are exposed, sorted by name. Names may be duplicate, and values empty. */
   labels(): Labels
 }
 
-/** A cursor for formats that are read as entries. */
+/** A cursor for the text formats, whose readers yield an object for each entry (entries.ts). */
 export class EntryCursor implements ExpositionCursor {
   metadata: ExpositionCursor['metadata'] = { family: '' }
   readonly fingerprint = new Fingerprint()

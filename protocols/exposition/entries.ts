@@ -50,6 +50,7 @@ export type ReadOptions = Readonly<{
   /** Adds `__type__` and `__unit__` labels. */
   typeAndUnitLabels: boolean
 }>
+/** Reads the series as they are exposed, without any conversion. */
 export const plainReading: ReadOptions = {
   nativeHistograms: false,
   keepClassic: false,
@@ -64,20 +65,25 @@ export const plainReading: ReadOptions = {
  */
 export function* readTextEntries(body: Uint8Array, dialect: Dialect, options: ReadOptions): Generator<MetricEntry> {
   const entries = plainTextEntries(body, dialect, options.typeAndUnitLabels)
-  yield* options.startTimes && dialect === 'openmetrics' ? withStartTimes(entries) : entries
+  const readsStartTimes = options.startTimes && dialect === 'openmetrics'
+  yield* readsStartTimes ? withStartTimes(entries) : entries
 }
 
 function* plainTextEntries(body: Uint8Array, dialect: Dialect, typeAndUnit: boolean): Generator<MetricEntry> {
   const reader = lineReaderFor(dialect)
   reader.open(terminated(body), body.length)
-  if ((yield* bodyEntries(reader, unknownFamily(), { typeAndUnit })) === 'problem') throw reader.failure()
+  const outcome = yield* bodyEntries(reader, unknownFamily(), { typeAndUnit })
+  if (outcome === 'problem') throw reader.failure()
 }
 
 /** Type and unit of the current family, from its metadata. */
 export type FamilyState = { type: MetricType; unit: string }
 export const unknownFamily = (): FamilyState => ({ type: 'unknown', unit: '' })
 
-/** Entries up to the end of what the reader has open, or up to a problem, which the reader then describes. */
+/**
+ * Yields entries up to the end of what the reader has open, or up to a problem, which the reader then describes.
+ * @param typeAndUnit adds the labels `__type__` and `__unit__`.
+ */
 export function* bodyEntries(
   reader: LineReader,
   state: FamilyState,
@@ -107,7 +113,7 @@ export function* bodyEntries(
   }
 }
 
-/** Name and labels, with one character per byte. */
+/** The bytes of the current series' name and labels, as a string with one character per byte. */
 function seriesKey(reader: LineReader): string {
   return seriesDecoder.decode(reader.bytes.subarray(reader.start, reader.prefixEnd))
 }
@@ -131,17 +137,23 @@ export function readLabels(reader: LineReader, type: MetricType, unit: string | 
     if (unit !== '') pairs.push('__unit__', unit)
   }
   // The pairs before this index come from the metadata. A label of the exposition with one of their names is dropped.
-  const reserved = unit === null ? 2 : pairs.length
+  const metadataEnd = pairs.length
+
   // `labels` has four offsets for each label: the start and end of its name, and of its value
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
     const name = decodeEscaped(bytes, labels[i]!, labels[i + 1]!)
-    if (unit !== null && pairs.indexOf(name) >= 0 && pairs.indexOf(name) < reserved && pairs.indexOf(name) % 2 === 0)
-      continue
-    pairs.push(name, normalBound(type, name, decodeEscaped(bytes, labels[i + 2]!, labels[i + 3]!)))
+    if (unit !== null) {
+      const index = pairs.indexOf(name)
+      const isMetadataName = index >= 0 && index < metadataEnd && index % 2 === 0
+      if (isMetadataName) continue
+    }
+    const value = decodeEscaped(bytes, labels[i + 2]!, labels[i + 3]!)
+    pairs.push(name, normalBound(type, name, value))
   }
   return sortedLabels(pairs)
 }
 
+/** Returns a label's value; if it is a bucket's bound or a quantile, in the form that OpenMetrics requires. */
 export function normalBound(type: MetricType, name: string, value: string): string {
   if ((type === 'histogram' && name === 'le') || (type === 'summary' && name === 'quantile')) {
     const bound = parseNumber(value)
@@ -169,9 +181,11 @@ export function sortedLabels(pairs: string[]): Labels {
 
 export function readExemplar(reader: LineReader): Exemplar {
   const pairs: string[] = []
-  const { bytes, exemplarLabels: at } = reader
-  for (let i = 0; i < reader.exemplarCount * 4; i += 4) {
-    pairs.push(decodeEscaped(bytes, at[i]!, at[i + 1]!), decodeEscaped(bytes, at[i + 2]!, at[i + 3]!))
+  const { bytes, exemplarLabels: offsets } = reader
+  for (let i = 0; i < reader.exemplarLabelCount * 4; i += 4) {
+    const name = decodeEscaped(bytes, offsets[i]!, offsets[i + 1]!)
+    const value = decodeEscaped(bytes, offsets[i + 2]!, offsets[i + 3]!)
+    pairs.push(name, value)
   }
   return {
     labels: sortedLabels(pairs),
@@ -189,51 +203,56 @@ const familyEntriesMax = 100_000
  * until its end.
  */
 function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry> {
-  let held: SampleEntry[] = []
-  let created = new Map<string, number>()
+  let heldSamples: SampleEntry[] = []
+  let startMsByKey = new Map<string, number>()
   let type: MetricType = 'unknown'
   let family = ''
-  const release = function* (): Generator<MetricEntry> {
-    for (const sample of held) {
-      const startTimeMs = created.get(startKey(sample.labels, family, type)) ?? 0
+  const releaseSamples = function* (): Generator<MetricEntry> {
+    for (const sample of heldSamples) {
+      const startTimeMs = startMsByKey.get(startKey(sample.labels, family, type)) ?? 0
       yield startTimeMs === 0 ? sample : { ...sample, startTimeMs }
     }
-    held = []
-    created = new Map()
+    heldSamples = []
+    startMsByKey = new Map()
   }
+
   try {
     for (const item of entries) {
       if (item.kind !== 'sample') {
-        yield* release()
+        yield* releaseSamples()
         if (item.kind === 'type') type = item.type
         if ('family' in item) family = item.family
         yield item
         continue
       }
-      const starts = type === 'counter' || type === 'summary' || type === 'histogram'
-      if (!starts) {
+      const hasStartTimes = type === 'counter' || type === 'summary' || type === 'histogram'
+      if (!hasStartTimes) {
         yield item
         continue
       }
       const name = metricName(item.labels)
-      if (name.endsWith('_created')) created.set(startKey(item.labels, family, type), Math.trunc(item.value * 1000))
-      else held.push(item)
-      if (held.length >= familyEntriesMax) yield* release()
+      if (name.endsWith('_created'))
+        startMsByKey.set(startKey(item.labels, family, type), Math.trunc(item.value * 1000))
+      else heldSamples.push(item)
+      if (heldSamples.length >= familyEntriesMax) yield* releaseSamples()
     }
   } catch (thrown) {
-    // Samples before a syntax error are counted, and may exceed a limit first
-    yield* release()
+    // The samples before a syntax error must reach the caller, because they may exceed a limit, which then is the error
+    yield* releaseSamples()
     throw thrown
   }
-  yield* release()
+  yield* releaseSamples()
 }
+
+/** The label in which the series of one histogram or summary differ. */
+const boundLabels: Readonly<Partial<Record<MetricType, string>>> = { histogram: 'le', summary: 'quantile' }
 
 /** The key that a `_created` line shares with the series that it belongs to. */
 function startKey(labels: Labels, family: string, type: MetricType): string {
-  const bound = type === 'histogram' ? 'le' : type === 'summary' ? 'quantile' : ''
+  const boundLabel = boundLabels[type] ?? ''
   let key = family
   for (let i = 0; i < labels.length; i += 2) {
-    if (labels[i] === bound || labels[i] === '__name__') continue
+    if (labels[i] === boundLabel || labels[i] === '__name__') continue
     key += `\xff${keyPart(labels[i]!)}\xff${keyPart(labels[i + 1]!)}`
   }
   return key

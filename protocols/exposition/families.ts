@@ -17,8 +17,29 @@ import {
 import { formatFloatG, parseGoFloat } from '../../src/core/model/number-text.ts'
 import { plainReading, readTextEntries, sortedLabels } from './entries.ts'
 import { nameText, seriesText } from './metric-format.ts'
+import {
+  bucketTag,
+  familyTag,
+  histogramTag,
+  labelTag,
+  lastField,
+  metricTag,
+  quantileTag,
+  scalarTag,
+  summaryTag,
+  wireTypeBits,
+  wireTypeMask,
+} from './metrics-proto.ts'
 import { exposedName, type NameEscaping } from './names.ts'
-import { broken, messageEnd, readMetricMessage, skip, text, uvarint, type MetricMessage } from './protobuf-messages.ts'
+import {
+  protobufProblem,
+  readMessageEnd,
+  readMetricMessage,
+  skipUnknownField,
+  readString,
+  uvarint,
+  type MetricMessage,
+} from './protobuf-messages.ts'
 import { checkText } from './text-strict.ts'
 import { putText } from './text-writer.ts'
 
@@ -42,35 +63,22 @@ export type PushedFamily = Readonly<{
   metrics: readonly PushedMetric[]
 }>
 
-// The protobuf tags of Prometheus' metrics.proto, by message. A tag is the field's number times 8, plus its wire type.
-const familyTag = { name: 10, help: 18, type: 24, metric: 34, unit: 42 } as const
-const metricTag = { label: 10, gauge: 18, counter: 26, summary: 34, untyped: 42, timeMs: 48, histogram: 58 } as const
-const labelTag = { name: 10, value: 18 } as const
-/** The value of a counter, gauge or untyped metric. */
-const valueTag = 9
-/** The tags of a summary or histogram. A `part` is a quantile or a bucket. A bucket uses the same two count tags. */
-const compoundTag = { count: 8, sum: 17, part: 26, floatCount: 33 } as const
-const quantileTag = { quantile: 9, value: 17 } as const
-const upperBoundTag = 17
-
-/** The highest field number of MetricFamily that this file knows. */
-const lastFamilyField = 5
 const lineFeed = 10
 
-const bytesOf = (rest: string): Uint8Array => Buffer.from(rest, 'latin1')
+const latin1Bytes = (rest: string): Uint8Array => Buffer.from(rest, 'latin1')
 
 /** The metric's message without labels, decoded. */
 export function valuesOf({ rest }: PushedMetric): MetricMessage {
-  return readMetricMessage(bytesOf(rest), 0, rest.length)
+  return readMetricMessage(latin1Bytes(rest), 0, rest.length)
 }
 
 /** Whether a metric's `rest` has the field with this number. `valuesOf` cannot tell a missing value from 0. */
 export function hasField(message: string, field: number): boolean {
-  const reader = protobuf.Reader.create(bytesOf(message))
+  const reader = protobuf.Reader.create(latin1Bytes(message))
   while (reader.pos < message.length) {
     const tag = reader.uint32()
-    if (tag >>> 3 === field) return true
-    reader.skipType(tag & 7)
+    if (tag >>> wireTypeBits === field) return true
+    reader.skipType(tag & wireTypeMask)
   }
   return false
 }
@@ -83,7 +91,7 @@ export function readPushedProtobuf(body: Uint8Array, utf8Names = true): PushedFa
   const reader = protobuf.Reader.create(body)
   const families: PushedFamily[] = []
   while (reader.pos < body.length) {
-    const at = reader.pos
+    const start = reader.pos
     try {
       const length = uvarint(reader)
       if (length > body.length - reader.pos)
@@ -91,7 +99,7 @@ export function readPushedProtobuf(body: Uint8Array, utf8Names = true): PushedFa
       families.push(readPushedFamily(body.subarray(reader.pos, reader.pos + length)))
       reader.pos += length
     } catch (thrown) {
-      throw broken(thrown, at, reader.pos)
+      throw protobufProblem(thrown, start, reader.pos)
     }
   }
   if (!utf8Names) families.forEach(requireLegacyNames)
@@ -101,9 +109,9 @@ export function readPushedProtobuf(body: Uint8Array, utf8Names = true): PushedFa
 function requireLegacyNames({ name, metrics }: PushedFamily): void {
   if (!isLegacyMetricName(name)) throw new PromhiveError('SCRAPE', `invalid metric name ${quote(name)}`, {})
   for (const { labels } of metrics) {
-    const bad = labels.find((label, i) => i % 2 === 0 && !isLegacyLabelName(label))
-    if (bad !== undefined)
-      throw new PromhiveError('SCRAPE', `invalid label name ${quote(bad)} of metric ${quote(name)}`, {})
+    const invalidName = labels.find((label, i) => i % 2 === 0 && !isLegacyLabelName(label))
+    if (invalidName !== undefined)
+      throw new PromhiveError('SCRAPE', `invalid label name ${quote(invalidName)} of metric ${quote(name)}`, {})
   }
 }
 
@@ -114,39 +122,41 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
   const family = { name: '', help: '', unit: '', type: 'COUNTER' as FamilyType, metrics: [] as PushedMetric[] }
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === familyTag.name) family.name = text(reader, end)
-    else if (tag === familyTag.help) family.help = text(reader, end)
+    if (tag === familyTag.name) family.name = readString(reader, end)
+    else if (tag === familyTag.help) family.help = readString(reader, end)
     else if (tag === familyTag.type) family.type = familyTypes[reader.uint32()] ?? 'UNTYPED'
     else if (tag === familyTag.metric) {
-      const metricEnd = messageEnd(reader, end)
-      family.metrics.push(splitMetric(bytes.subarray(reader.pos, metricEnd), family.metrics.at(-1)?.labels ?? []))
+      const metricEnd = readMessageEnd(reader, end)
+      const previousLabels = family.metrics.at(-1)?.labels ?? []
+      family.metrics.push(splitMetric(bytes.subarray(reader.pos, metricEnd), previousLabels))
       reader.pos = metricEnd
-    } else if (tag === familyTag.unit) family.unit = text(reader, end)
-    else skip(reader, tag, end, lastFamilyField)
+    } else if (tag === familyTag.unit) family.unit = readString(reader, end)
+    else skipUnknownField(reader, tag, end, lastField.family)
   }
   return family
 }
 
 /** A copy of the labels that reuses equal strings of the previous series, to save memory. */
-const sharingTexts = (labels: Labels, previous: Labels): Labels =>
-  labels.map((own, i) => (own === previous[i] ? previous[i] : own))
+const shareStrings = (labels: Labels, previous: Labels): Labels =>
+  labels.map((text, i) => (text === previous[i] ? previous[i] : text))
 
 /** Divides a Metric message into its labels and the bytes of all other fields. */
 function splitMetric(bytes: Uint8Array, previous: Labels): PushedMetric {
   const reader = protobuf.Reader.create(bytes)
   const parts: Uint8Array[] = []
   while (reader.pos < bytes.length) {
-    const at = reader.pos
+    const start = reader.pos
     const tag = reader.uint32()
-    if (tag === metricTag.label) reader.pos = messageEnd(reader, bytes.length)
+    if (tag === metricTag.label) reader.pos = readMessageEnd(reader, bytes.length)
     else {
-      reader.skipType(tag & 7)
-      parts.push(bytes.subarray(at, reader.pos))
+      reader.skipType(tag & wireTypeMask)
+      parts.push(bytes.subarray(start, reader.pos))
     }
   }
   if (reader.pos !== bytes.length) throw new RangeError('field reaches over the end of its message')
-  const labels = sortedLabels(readMetricMessage(bytes, 0, bytes.length).labels().slice())
-  return { labels: sharingTexts(labels, previous), rest: Buffer.concat(parts).toString('latin1') }
+  const message = readMetricMessage(bytes, 0, bytes.length)
+  const labels = sortedLabels(message.labels().slice())
+  return { labels: shareStrings(labels, previous), rest: Buffer.concat(parts).toString('latin1') }
 }
 
 /**
@@ -165,18 +175,20 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
     )
   }
 
-  const gathered = new Map<string, GatheredFamily>()
-  const familyOf = (name: string): GatheredFamily => {
-    let family = gathered.get(name)
-    if (family === undefined)
-      gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }))
+  const families = new Map<string, GatheredFamily>()
+  const getOrAddFamily = (name: string): GatheredFamily => {
+    let family = families.get(name)
+    if (family === undefined) {
+      family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }
+      families.set(name, family)
+    }
     return family
   }
   try {
     for (const entry of readTextEntries(normalizeMetadata(body), 'text', plainReading)) {
-      if (entry.kind === 'type') familyOf(entry.family).type = textTypes[entry.type] ?? 'UNTYPED'
-      else if (entry.kind === 'help') familyOf(entry.family).help = entry.help
-      else if (entry.kind === 'sample') gatherSample(gathered, familyOf, entry.labels, entry.value, entry.timeMs)
+      if (entry.kind === 'type') getOrAddFamily(entry.family).type = textTypes[entry.type] ?? 'UNTYPED'
+      else if (entry.kind === 'help') getOrAddFamily(entry.family).help = entry.help
+      else if (entry.kind === 'sample') gatherSample(families, getOrAddFamily, entry.labels, entry.value, entry.timeMs)
     }
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
@@ -187,9 +199,13 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
   // The scrape's parser, used above, accepts repeated metadata and labels. A push must not have them.
   const problem = checkText(body, utf8Names)
   if (problem !== null) refuse(problem.line, problem.message)
-  return Array.from(gathered.values(), toPushedFamily).filter(({ metrics }) => metrics.length > 0)
+  return Array.from(families.values(), toPushedFamily).filter(({ metrics }) => metrics.length > 0)
 }
 
+/**
+ * Matches `# HELP name text` and `# TYPE name text` with any spacing. Its groups are the keyword, the name (quoted or
+ * not), and the text.
+ */
 const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*"|[\w:]+)(?=[ \t\n])[ \t]*([^\n]*)/g
 
 /**
@@ -197,13 +213,14 @@ const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*
  * missing.
  */
 function normalizeMetadata(body: Uint8Array): Uint8Array {
-  const pushed = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1')
-  const normal = pushed.replace(metadataLine, (_, keyword: string, name: string, rest: string) => {
+  const pushedText = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1')
+  const normalizedText = pushedText.replace(metadataLine, (_, keyword: string, name: string, text: string) => {
     // Metadata without a text becomes an empty comment, which keeps the line numbers
-    if (rest === '') return '#'
-    return `# ${keyword} ${name} ${keyword === 'TYPE' ? rest.replace(/^\w+$/, (type) => type.toLowerCase()) : rest}`
+    if (text === '') return '#'
+    const isTypeWord = keyword === 'TYPE' && /^\w+$/.test(text)
+    return `# ${keyword} ${name} ${isTypeWord ? text.toLowerCase() : text}`
   })
-  return normal === pushed ? body : Buffer.from(normal, 'latin1')
+  return normalizedText === pushedText ? body : Buffer.from(normalizedText, 'latin1')
 }
 
 /**
@@ -225,7 +242,7 @@ type GatheredFamily = {
   type: FamilyType
   /** Summaries and histograms by their labels, other metrics by their position. */
   metrics: Map<string | number, GatheredMetric>
-  /** The labels of the previous line, for `sharingTexts`. */
+  /** The labels of the previous line, for `shareStrings`. */
   lastLabels: Labels
 }
 
@@ -245,8 +262,8 @@ const partLabel: Readonly<Partial<Record<FamilyType, string>>> = {
 
 /** Adds one line of the text format to its family. The lines of a summary or histogram combine into one metric. */
 function gatherSample(
-  gathered: ReadonlyMap<string, GatheredFamily>,
-  familyOf: (name: string) => GatheredFamily,
+  families: ReadonlyMap<string, GatheredFamily>,
+  getOrAddFamily: (name: string) => GatheredFamily,
   labels: Labels,
   value: number,
   timeMs: number | null,
@@ -254,25 +271,24 @@ function gatherSample(
   // `x_sum`, `x_count` and `x_bucket` belong to the family `x` only if a TYPE line has given it a type with such series
   const name = metricName(labels)
   const [, base, suffix] = /^(.+)_(sum|count|bucket)$/.exec(name) ?? []
-  const compound = base === undefined ? undefined : gathered.get(base)
-  const isPart =
-    compound?.type === 'HISTOGRAM' ||
-    compound?.type === 'GAUGE_HISTOGRAM' ||
-    (compound?.type === 'SUMMARY' && suffix !== 'bucket')
-  const family = isPart ? compound! : familyOf(name)
+  const baseFamily = base === undefined ? undefined : families.get(base)
+  const isOfHistogram = baseFamily?.type === 'HISTOGRAM' || baseFamily?.type === 'GAUGE_HISTOGRAM'
+  const isOfSummary = baseFamily?.type === 'SUMMARY' && suffix !== 'bucket'
+  const isPart = isOfHistogram || isOfSummary
+  const family = isPart ? baseFamily! : getOrAddFamily(name)
 
   const boundLabel = partLabel[family.type]
-  const own = sharingTexts(
-    withoutLabels(labels, new Set(boundLabel === undefined ? ['__name__'] : ['__name__', boundLabel])),
-    family.lastLabels,
-  )
-  family.lastLabels = own
+  const droppedNames = new Set(boundLabel === undefined ? ['__name__'] : ['__name__', boundLabel])
+  const metricLabels = shareStrings(withoutLabels(labels, droppedNames), family.lastLabels)
+  family.lastLabels = metricLabels
 
-  // each line of a counter, gauge or untyped family is a metric of its own: merging would hide duplicates
-  const key = boundLabel === undefined ? family.metrics.size : labelsKey(own)
+  // Each line of a counter, gauge or untyped family is a metric of its own, because merging would hide duplicates
+  const key = boundLabel === undefined ? family.metrics.size : labelsKey(metricLabels)
   let metric = family.metrics.get(key)
-  if (metric === undefined)
-    family.metrics.set(key, (metric = { labels: own, value: 0, count: 0, sum: 0, parts: [], timeMs: null }))
+  if (metric === undefined) {
+    metric = { labels: metricLabels, value: 0, count: 0, sum: 0, parts: [], timeMs: null }
+    family.metrics.set(key, metric)
+  }
 
   metric.timeMs ??= timeMs
   if (isPart && suffix === 'count') metric.count = value
@@ -290,23 +306,38 @@ function toPushedFamily({ name, help, type, metrics }: GatheredFamily): PushedFa
     help,
     unit: '',
     type,
-    metrics: Array.from(metrics.values(), (metric) => ({ labels: metric.labels, rest: restOf(type, metric) })),
+    metrics: Array.from(metrics.values(), (metric) => ({
+      labels: metric.labels,
+      rest: encodeValueFields(type, metric),
+    })),
   }
 }
 
 /** Encodes `PushedMetric.rest`. In protobufjs, `fork` begins a nested message and `ldelim` ends it. */
-function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): string {
+function encodeValueFields(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): string {
   const out = protobuf.Writer.create()
-  if (type === 'COUNTER') out.uint32(metricTag.counter).fork().uint32(valueTag).double(value).ldelim()
-  else if (type === 'GAUGE') out.uint32(metricTag.gauge).fork().uint32(valueTag).double(value).ldelim()
-  else if (type === 'UNTYPED') out.uint32(metricTag.untyped).fork().uint32(valueTag).double(value).ldelim()
-  else {
-    out.uint32(type === 'SUMMARY' ? metricTag.summary : metricTag.histogram).fork()
-    putCount(out, count, type).uint32(compoundTag.sum).double(sum)
-    for (const [bound, part] of parts) {
-      out.uint32(compoundTag.part).fork()
-      if (type === 'SUMMARY') out.uint32(quantileTag.quantile).double(bound).uint32(quantileTag.value).double(part)
-      else putCount(out, part, type).uint32(upperBoundTag).double(bound)
+  if (type === 'COUNTER') putScalar(out, metricTag.counter, value)
+  else if (type === 'GAUGE') putScalar(out, metricTag.gauge, value)
+  else if (type === 'UNTYPED') putScalar(out, metricTag.untyped, value)
+  else if (type === 'SUMMARY') {
+    out.uint32(metricTag.summary).fork()
+    out.uint32(summaryTag.count).uint64(toIntegerCount(count))
+    out.uint32(summaryTag.sum).double(sum)
+    for (const [quantile, quantileValue] of parts) {
+      out.uint32(summaryTag.quantile).fork()
+      out.uint32(quantileTag.quantile).double(quantile)
+      out.uint32(quantileTag.value).double(quantileValue)
+      out.ldelim()
+    }
+    out.ldelim()
+  } else {
+    out.uint32(metricTag.histogram).fork()
+    putCount(out, histogramTag, count)
+    out.uint32(histogramTag.sum).double(sum)
+    for (const [upperBound, bucketCount] of parts) {
+      out.uint32(histogramTag.bucket).fork()
+      putCount(out, bucketTag, bucketCount)
+      out.uint32(bucketTag.upperBound).double(upperBound)
       out.ldelim()
     }
     out.ldelim()
@@ -315,13 +346,19 @@ function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: Gathered
   return Buffer.from(out.finish()).toString('latin1')
 }
 
-/**
- * Histograms and their buckets have a second field for a fractional count, which overrides the integer. Summaries have
- * none.
- */
-function putCount(out: Writer, count: number, type: FamilyType): Writer {
-  out.uint32(compoundTag.count).uint64(Math.max(0, Math.trunc(count)) || 0)
-  return type !== 'SUMMARY' && count % 1 > 0 ? out.uint32(compoundTag.floatCount).double(count) : out
+function putScalar(out: Writer, tag: number, value: number): void {
+  out.uint32(tag).fork()
+  out.uint32(scalarTag.value).double(value)
+  out.ldelim()
+}
+
+/** A negative count and NaN become 0. */
+const toIntegerCount = (count: number): number => Math.max(0, Math.trunc(count)) || 0
+
+/** Histograms and their buckets have a second field for a fractional count, which overrides the integer. */
+function putCount(out: Writer, tags: Readonly<{ count: number; countFloat: number }>, count: number): void {
+  out.uint32(tags.count).uint64(toIntegerCount(count))
+  if (count % 1 > 0) out.uint32(tags.countFloat).double(count)
 }
 
 /** Writes one MetricFamily message. */
@@ -361,7 +398,7 @@ function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedF
       metric.u8(metricTag.label)
       moveDelimited(metric, pair)
     }
-    metric.raw(bytesOf(rest))
+    metric.raw(latin1Bytes(rest))
     out.u8(familyTag.metric)
     moveDelimited(out, metric)
   }
@@ -382,12 +419,14 @@ function moveDelimited(out: ByteWriter, message: ByteWriter): void {
 
 /**
  * Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the one
- * that needed no escaping is kept, so that `tenant.id` cannot replace `tenant_id`. If both were escaped, the first is.
+ * that needed no escaping is kept, so that `tenant.id` cannot replace `tenant_id`. Of two escaped ones, the first
+ * is kept.
  */
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family
   const metrics = family.metrics.map((metric) => {
-    if (metric.labels.every((text, i) => i % 2 === 1 || isLegacyLabelName(text))) return metric
+    const hasOnlyLegacyNames = metric.labels.every((text, i) => i % 2 === 1 || isLegacyLabelName(text))
+    if (hasOnlyLegacyNames) return metric
     const byName = new Map<string, string>()
     for (let i = 0; i < metric.labels.length; i += 2) {
       const name = exposedName(metric.labels[i]!, escaping)
@@ -402,9 +441,9 @@ export function escapeFamily(family: PushedFamily, escaping: NameEscaping): Push
 export function writePushedText(families: readonly PushedFamily[]): Uint8Array {
   const out = new ByteWriter()
   for (const { name, help, type, metrics } of families) {
-    const shown = nameText(name)
-    if (help !== '') putText(out, `# HELP ${shown} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n`)
-    putText(out, `# TYPE ${shown} ${type === 'GAUGE_HISTOGRAM' ? 'histogram' : type.toLowerCase()}\n`)
+    const printedName = nameText(name)
+    if (help !== '') putText(out, `# HELP ${printedName} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n`)
+    putText(out, `# TYPE ${printedName} ${type === 'GAUGE_HISTOGRAM' ? 'histogram' : type.toLowerCase()}\n`)
     for (const metric of metrics) writeMetric(out, name, type, metric)
   }
   return out.written()
@@ -413,19 +452,23 @@ export function writePushedText(families: readonly PushedFamily[]): Uint8Array {
 function writeMetric(out: ByteWriter, name: string, type: FamilyType, metric: PushedMetric): void {
   const { values, summary, histogram, timeMs } = valuesOf(metric)
   const time = timeMs === 0 ? '' : ` ${timeMs}`
-  const line = (suffix: string, value: number, more: readonly string[] = []): void =>
-    putText(out, `${seriesText(name + suffix, [...metric.labels, ...more])} ${formatFloatG(value)}${time}\n`)
+  const writeLine = (suffix: string, value: number, extraLabels: readonly string[] = []): void =>
+    putText(out, `${seriesText(name + suffix, [...metric.labels, ...extraLabels])} ${formatFloatG(value)}${time}\n`)
+
   if (type === 'SUMMARY') {
     const { quantiles, sum, count } = summary ?? { quantiles: [], sum: 0, count: 0 }
-    for (let i = 0; i < quantiles.length; i += 2) line('', quantiles[i + 1]!, ['quantile', formatFloatG(quantiles[i]!)])
-    line('_sum', sum)
-    line('_count', count)
+    for (let i = 0; i < quantiles.length; i += 2)
+      writeLine('', quantiles[i + 1]!, ['quantile', formatFloatG(quantiles[i]!)])
+    writeLine('_sum', sum)
+    writeLine('_count', count)
   } else if (type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM') {
     const { buckets = [], sum = 0, count = 0, countFloat = 0 } = histogram ?? {}
-    const all = countFloat || count
-    for (const bucket of buckets) line('_bucket', bucket.count, ['le', formatFloatG(bucket.upperBound)])
-    if (!buckets.some(({ upperBound }) => upperBound === Infinity)) line('_bucket', all, ['le', '+Inf'])
-    line('_sum', sum)
-    line('_count', all)
-  } else line('', type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped)
+    const totalCount = countFloat || count
+    for (const bucket of buckets) writeLine('_bucket', bucket.count, ['le', formatFloatG(bucket.upperBound)])
+    if (!buckets.some(({ upperBound }) => upperBound === Infinity)) writeLine('_bucket', totalCount, ['le', '+Inf'])
+    writeLine('_sum', sum)
+    writeLine('_count', totalCount)
+  } else if (type === 'COUNTER') writeLine('', values.counter)
+  else if (type === 'GAUGE') writeLine('', values.gauge)
+  else writeLine('', values.untyped)
 }

@@ -8,15 +8,23 @@ import type { Span } from '../../src/core/model/histogram.ts'
 import type { ProtoWriter } from '../remote/protobuf.ts'
 
 export type FamilyKind =
-  'counter' | 'gauge' | 'histogram' | 'gaugehistogram' | 'summary' | 'info' | 'stateset' | 'untyped'
+  | 'counter'
+  | 'gauge'
+  | 'histogram'
+  | 'gaugehistogram'
+  | 'summary'
+  | 'info'
+  | 'stateset'
+  | 'untyped'
 
 /** `name` is the name in the text format: with `_total` for a counter and `_info` for an info. `unit` may be empty. */
 export type FamilyHead = Readonly<{ name: string; help: string; kind: FamilyKind; unit: string }>
 
+/** The labels of all rows of a family. `row` is the index of one row. */
 export interface RowLabels {
   /** Writes `,name="value"` for each label. */
   putText(out: ByteWriter, row: number): void
-  /** Writes field 1, a LabelPair, for each label. */
+  /** Writes each label as a LabelPair, in the field `label` of a protobuf Metric. */
   putPairs(out: ProtoWriter, row: number): void
   /** Names and values in turn, as text. An empty value means that the label is missing. */
   pairs(row: number): readonly string[]
@@ -42,8 +50,9 @@ export type NativeRow = Readonly<{
 export type HistogramRow = Readonly<{
   /** Upper bounds without +Inf, ascending. */
   bounds: ArrayLike<number>
-  /** Observations per bucket, not cumulative, from index `at` on: one more than there are bounds. */
+  /** Observations per bucket, not cumulative. The array may be shared by many rows. */
   counts: ArrayLike<number>
+  /** The index in `counts` of this row's first bucket. The row has one count more than it has bounds. */
   at: number
   sum: number
   count: number
@@ -66,6 +75,7 @@ export type SummaryRow = Readonly<{
 export interface FamilyWriter {
   /** Begins a family. A family without rows is not written. */
   family(head: FamilyHead): void
+  /** Writes a row with a single value, such as a counter or gauge. */
   number(labels: RowLabels, row: number, value: number, details: RowDetails): void
   histogram(labels: RowLabels, row: number, histogram: HistogramRow): void
   summary(labels: RowLabels, row: number, summary: SummaryRow): void

@@ -5,6 +5,18 @@ import { isLegacyLabelName, isLegacyMetricName } from '../../src/core/model/labe
 import { formatFloatG } from '../../src/core/model/number-text.ts'
 import type { ProtoWriter } from '../remote/protobuf.ts'
 import { quoted } from './metric-format.ts'
+import {
+  bucketField,
+  familyField,
+  histogramField,
+  histogramTag,
+  labelField,
+  labelTag,
+  metricField,
+  metricTag,
+  scalarField,
+  spanField,
+} from './metrics-proto.ts'
 
 /** Names are already escaped. `pairs`: name, value, name, value, …, without the metric name. */
 export type FederatedSample = Readonly<{
@@ -24,12 +36,13 @@ const comma = 44
 const backslash = 92
 const closeBrace = 125
 const newline = 10
+const asciiMax = 127
 
-/** Writes lines whose series look like those of `seriesText`, without making a string of each. */
+/** Writes lines of the text format. The result is that of `seriesText` (metric-format.ts), but needs no strings. */
 export class TextSampleWriter implements SampleWriter {
   readonly #out: ByteWriter
   /** By label name: the text before a value, such as `job=`. */
-  readonly #labelStarts = new Map<string, string>()
+  readonly #labelPrefixes = new Map<string, string>()
 
   constructor(out: ByteWriter) {
     this.#out = out
@@ -37,82 +50,81 @@ export class TextSampleWriter implements SampleWriter {
 
   /** A histogram must have custom buckets, and is written as a classic one. */
   write({ name, pairs, timeMs, value, histogram }: FederatedSample): void {
-    if (histogram === null) return this.#line(name, pairs, value, timeMs)
+    if (histogram === null) return this.#writeLine(name, pairs, value, timeMs)
 
     const { buckets, count } = classicBuckets(histogram)
-    for (const [bound, below] of buckets)
-      this.#line(`${name}_bucket`, [...pairs, 'le', formatFloatG(bound)], below, timeMs)
-    this.#line(`${name}_bucket`, [...pairs, 'le', '+Inf'], count, timeMs)
-    this.#line(`${name}_sum`, pairs, histogram.sum, timeMs)
-    this.#line(`${name}_count`, pairs, count, timeMs)
+    for (const [bound, cumulativeCount] of buckets)
+      this.#writeLine(`${name}_bucket`, [...pairs, 'le', formatFloatG(bound)], cumulativeCount, timeMs)
+    this.#writeLine(`${name}_bucket`, [...pairs, 'le', '+Inf'], count, timeMs)
+    this.#writeLine(`${name}_sum`, pairs, histogram.sum, timeMs)
+    this.#writeLine(`${name}_count`, pairs, count, timeMs)
   }
 
-  #line(name: string, pairs: readonly string[], value: number, timeMs: number): void {
+  #writeLine(name: string, pairs: readonly string[], value: number, timeMs: number): void {
     const out = this.#out
     const isLegacy = isLegacyMetricName(name)
     const hasBraces = !isLegacy || pairs.length > 0
-    if (isLegacy) this.#text(name)
-    if (hasBraces) this.#text('{')
-    if (!isLegacy) this.#quoted(name)
+    if (isLegacy) this.#writeText(name)
+    if (hasBraces) this.#writeText('{')
+    if (!isLegacy) this.#writeQuoted(name)
 
     for (let i = 0; i < pairs.length; i += 2) {
       if (i > 0 || !isLegacy) out.u8(comma)
-      this.#text(this.#labelStart(pairs[i]!))
-      this.#quoted(pairs[i + 1]!)
+      this.#writeText(this.#labelPrefix(pairs[i]!))
+      this.#writeQuoted(pairs[i + 1]!)
     }
     if (hasBraces) out.u8(closeBrace)
 
-    this.#text(' ')
-    this.#text(formatFloatG(value))
-    this.#text(' ')
-    this.#text(String(timeMs))
+    this.#writeText(' ')
+    this.#writeText(formatFloatG(value))
+    this.#writeText(' ')
+    this.#writeText(String(timeMs))
     out.u8(newline)
   }
 
-  #labelStart(label: string): string {
-    let start = this.#labelStarts.get(label)
-    if (start === undefined) {
+  #labelPrefix(label: string): string {
+    let prefix = this.#labelPrefixes.get(label)
+    if (prefix === undefined) {
       // Joined, because a concatenated string is slower to read
-      start = [isLegacyLabelName(label) ? label : quoted(label), '='].join('')
-      this.#labelStarts.set(label, start)
+      prefix = [isLegacyLabelName(label) ? label : quoted(label), '='].join('')
+      this.#labelPrefixes.set(label, prefix)
     }
-    return start
+    return prefix
   }
 
   /** Copies ASCII byte by byte. At the first other character, it starts again with the UTF-8 encoder. */
-  #text(text: string): void {
+  #writeText(text: string): void {
     const out = this.#out
     out.reserve(text.length)
     const { bytes } = out
-    let at = out.length
+    let offset = out.length
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i)
-      if (code > 127) return out.raw(utf8Bytes(text))
-      bytes[at++] = code
+      if (code > asciiMax) return out.raw(utf8Bytes(text))
+      bytes[offset++] = code
     }
-    out.length = at
+    out.length = offset
   }
 
-  #quoted(text: string): void {
+  /** Copies ASCII byte by byte. At any other character, or one that needs escaping, it starts again. */
+  #writeQuoted(text: string): void {
     const out = this.#out
     out.reserve(text.length + 2)
     const { bytes } = out
-    let at = out.length
-    bytes[at++] = quote
+    let offset = out.length
+    bytes[offset++] = quote
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i)
-      if (code > 127 || code === quote || code === backslash || code === newline) return this.#text(quoted(text))
-      bytes[at++] = code
+      const needsEscape = code === quote || code === backslash || code === newline
+      if (needsEscape || code > asciiMax) return this.#writeText(quoted(text))
+      bytes[offset++] = code
     }
-    bytes[at++] = quote
-    out.length = at
+    bytes[offset++] = quote
+    out.length = offset
   }
 }
 
-/**
- * Writes each sample as an entry of the field `metric` of an io.prometheus.client.MetricFamily. The numbers are field
- * numbers of client_model's metrics.proto, and `number * 8 + wire type` is the tag of a field.
- */
+/** Writes each sample as an entry of the field `metric` of an io.prometheus.client.MetricFamily. */
 export class ProtoSampleWriter implements SampleWriter {
   readonly #out: ProtoWriter
 
@@ -121,21 +133,21 @@ export class ProtoSampleWriter implements SampleWriter {
   }
 
   write({ pairs, timeMs, value, histogram }: FederatedSample): void {
-    const w = this.#out
-    // The fields of a Metric: 1 label, 5 untyped, 6 timestamp_ms, 7 histogram
-    w.message(4, () => {
+    const out = this.#out
+    out.message(familyField.metric, () => {
       for (let i = 0; i < pairs.length; i += 2) {
-        w.message(1, () => {
-          w.string(1, pairs[i]!)
+        out.message(metricField.label, () => {
+          out.string(labelField.name, pairs[i]!)
           // Unlike `string`, this also writes an empty value
-          w.uvarint(2 * 8 + 2)
-          w.text(pairs[i + 1]!)
+          out.uvarint(labelTag.value)
+          out.text(pairs[i + 1]!)
         })
       }
-      if (histogram === null) w.message(5, () => w.doubleAlways(1, value))
-      else w.message(7, () => putHistogram(w, histogram))
-      w.uvarint(6 * 8)
-      w.varint64(timeMs)
+      if (histogram === null) out.message(metricField.untyped, () => out.doubleAlways(scalarField.value, value))
+      else out.message(metricField.histogram, () => putHistogram(out, histogram))
+      // Unlike `int64`, this also writes the time 0
+      out.uvarint(metricTag.timeMs)
+      out.varint64(timeMs)
     })
   }
 }
@@ -148,57 +160,64 @@ export class ProtoSampleWriter implements SampleWriter {
 function classicBuckets(histogram: Histogram): Readonly<{ buckets: [bound: number, count: number][]; count: number }> {
   const bounds = histogram.customBounds ?? new Float64Array(0)
   const counts = new Float64Array(bounds.length + 1)
-  let index = 0
-  let bucket = 0
+  // Spans leave out empty buckets, so the stored counts are spread to their positions
+  let position = 0
+  let storedIndex = 0
   for (const { offset, length } of histogram.positiveSpans) {
-    index += offset
-    for (let k = 0; k < length; k++, index++)
-      if (index < counts.length) counts[index] = histogram.positiveBuckets[bucket++]!
+    position += offset
+    for (let k = 0; k < length; k++, position++)
+      if (position < counts.length) counts[position] = histogram.positiveBuckets[storedIndex++]!
   }
-  let total = 0
-  const buckets = Array.from(bounds, (bound, i): [number, number] => [bound, (total += counts[i]!)])
-  return { buckets, count: Math.max(histogram.count, total + counts[bounds.length]!) }
+
+  let cumulativeCount = 0
+  const buckets = Array.from(bounds, (bound, i): [number, number] => {
+    cumulativeCount += counts[i]!
+    return [bound, cumulativeCount]
+  })
+  const infiniteBucketCount = counts[bounds.length]!
+  return { buckets, count: Math.max(histogram.count, cumulativeCount + infiniteBucketCount) }
 }
 
-/**
- * The fields of a Histogram: 2 sum, 3 classic bucket, 4 count, 5 schema, 6 zero threshold, 8 zero count, 9 and 11
- * negative spans and counts, 12 and 14 positive ones. All counts are floats.
- */
-function putHistogram(w: ProtoWriter, h: Histogram): void {
-  w.doubleAlways(2, h.sum)
-  if (h.schema !== customBucketsSchema) w.doubleAlways(4, h.count)
-  else {
-    const { buckets, count: all } = classicBuckets(h)
-    w.doubleAlways(4, all)
+/** Writes all counts as floats. A histogram with custom buckets is written as a classic one. */
+function putHistogram(out: ProtoWriter, histogram: Histogram): void {
+  out.doubleAlways(histogramField.sum, histogram.sum)
+  if (histogram.schema === customBucketsSchema) {
+    const { buckets, count: totalCount } = classicBuckets(histogram)
+    out.doubleAlways(histogramField.countFloat, totalCount)
     for (const [bound, count] of buckets) {
-      w.message(3, () => {
-        w.doubleAlways(2, bound)
-        w.doubleAlways(4, count)
+      out.message(histogramField.bucket, () => {
+        out.doubleAlways(bucketField.upperBound, bound)
+        out.doubleAlways(bucketField.countFloat, count)
       })
     }
     return
   }
-  w.uvarint(5 * 8)
-  w.varint(h.schema)
-  w.doubleAlways(6, h.zeroThreshold)
-  w.doubleAlways(8, h.zeroCount)
-  putSide(w, 9, 11, h.negativeSpans, h.negativeBuckets)
-  putSide(w, 12, 14, h.positiveSpans, h.positiveBuckets)
+
+  out.doubleAlways(histogramField.countFloat, histogram.count)
+  // Unlike `sint64`, this also writes the schema 0
+  out.uvarint(histogramTag.schema)
+  out.varint(histogram.schema)
+  out.doubleAlways(histogramField.zeroThreshold, histogram.zeroThreshold)
+  out.doubleAlways(histogramField.zeroCountFloat, histogram.zeroCount)
+  const { negativeSpans, negativeBuckets, positiveSpans, positiveBuckets } = histogram
+  putSide(out, histogramField.negativeSpan, histogramField.negativeCount, negativeSpans, negativeBuckets)
+  putSide(out, histogramField.positiveSpan, histogramField.positiveCount, positiveSpans, positiveBuckets)
 }
 
+/** Writes the negative or the positive buckets of a native histogram. */
 function putSide(
-  w: ProtoWriter,
-  spanField: number,
-  countField: number,
+  out: ProtoWriter,
+  spansField: number,
+  countsField: number,
   spans: readonly Span[],
   buckets: Float64Array,
 ): void {
   for (const { offset, length } of spans) {
-    w.message(spanField, () => {
-      w.sint64(1, offset)
-      w.int64(2, length)
+    out.message(spansField, () => {
+      out.sint64(spanField.offset, offset)
+      out.int64(spanField.length, length)
     })
   }
   // client_model uses proto2, where repeated numbers are not packed
-  for (const count of buckets) w.doubleAlways(countField, count)
+  for (const count of buckets) out.doubleAlways(countsField, count)
 }

@@ -4,6 +4,8 @@
 // Each storage worker writes the samples of its own series. A family may have series in all workers, so the main thread
 // sorts their runs of bytes by name, and adds the header of each family.
 //
+// An example with the metrics a, b and c, where │ separates the runs:
+//
 //   worker 0   a a │ c        response   header of a, a a, a │ header of b, b b │ header of c, c
 //   worker 1   a │ b b
 import { utf8Bytes } from '../../src/core/base/bytes.ts'
@@ -21,6 +23,7 @@ import {
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { ProtoSampleWriter, TextSampleWriter } from './federated-samples.ts'
 import { type MetricFormat, nameText } from './metric-format.ts'
+import { familyField, metricTypeNumber } from './metrics-proto.ts'
 import { exposedName, type NameEscaping } from './names.ts'
 
 /** `external`: labels that are added to the series that lack them. */
@@ -42,6 +45,7 @@ export type FederationPart = Readonly<{ runs: readonly Run[]; nameless: readonly
 
 /** A run, and a piece of the response, ends when it has reached this size. */
 const pieceBytes = 256 << 10
+const initialBufferBytes = 16 << 10
 /** After this many series, the generator yields, so that its thread can do other work. */
 const seriesPerStep = 256
 
@@ -65,12 +69,13 @@ export function* federationPartSteps(
     if (series === undefined) seriesByName.set(name, [i])
     else series.push(i)
   }
+  // The name of a series without one is ''
   const nameless = seriesByName.get('')?.map((i) => labels[i]!) ?? []
   seriesByName.delete('')
 
-  const out = new ProtoWriter(1 << 14)
+  const out = new ProtoWriter(initialBufferBytes)
   const writer = format.kind === 'text' ? new TextSampleWriter(out) : new ProtoSampleWriter(out)
-  const exposed = new ExposedLabels(format)
+  const exposedLabels = new ExposedLabels(format)
   const runs: Run[] = []
   const endRun = (name: string, type: FamilyType): void => {
     if (out.length === 0) return
@@ -79,23 +84,30 @@ export function* federationPartSteps(
     out.length = 0
   }
 
-  let written = 0
+  let seriesWritten = 0
   for (const name of [...seriesByName.keys()].sort(compareText)) {
     const escaped = exposedName(name, format.escaping)
     let type: FamilyType = 'untyped'
     for (const i of seriesByName.get(name)!) {
       const histogram = histograms?.[i] ?? null
-      if (typeOf(histogram) !== type || out.length >= pieceBytes) endRun(name, type)
-      type = typeOf(histogram)
-      writer.write({ name: escaped, pairs: exposed.of(labels[i]!), timeMs: times[i]!, value: values[i]!, histogram })
-      if (++written % seriesPerStep === 0) yield
+      if (familyType(histogram) !== type || out.length >= pieceBytes) endRun(name, type)
+      type = familyType(histogram)
+      writer.write({
+        name: escaped,
+        pairs: exposedLabels.pairsFor(labels[i]!),
+        timeMs: times[i]!,
+        value: values[i]!,
+        histogram,
+      })
+      seriesWritten++
+      if (seriesWritten % seriesPerStep === 0) yield
     }
     endRun(name, type)
   }
   return { runs, nameless }
 }
 
-function typeOf(histogram: Histogram | null): FamilyType {
+function familyType(histogram: Histogram | null): FamilyType {
   if (histogram === null) return 'untyped'
   return histogram.counterReset === counterReset.gauge ? 'gaugehistogram' : 'histogram'
 }
@@ -117,7 +129,7 @@ class ExposedLabels {
   }
 
   /** Name, value, name, value, …, without the metric name. */
-  of(labels: Labels): string[] {
+  pairsFor(labels: Labels): string[] {
     const pairs: string[] = []
     for (let i = 0; i < labels.length; i += 2)
       if (labels[i] !== metricNameLabel) this.#add(pairs, labels[i]!, labels[i + 1]!)
@@ -131,9 +143,9 @@ class ExposedLabels {
    */
   #add(pairs: string[], name: string, value: string): void {
     const escaped = this.#escaped(name)
-    const twin = this.#hasChangedName ? indexOfName(pairs, escaped) : -1
-    if (twin === -1) pairs.push(escaped, value)
-    else if (isLegacyLabelName(name)) pairs[twin + 1] = value
+    const duplicateIndex = this.#hasChangedName ? indexOfName(pairs, escaped) : -1
+    if (duplicateIndex === -1) pairs.push(escaped, value)
+    else if (isLegacyLabelName(name)) pairs[duplicateIndex + 1] = value
   }
 
   #escaped(name: string): string {
@@ -154,23 +166,23 @@ function indexOfName(pairs: readonly string[], name: string): number {
 
 /** The size of the samples in a response. */
 export function federationBytes(parts: readonly FederationPart[]): number {
-  return parts.reduce((sum, { runs }) => sum + bytesOf(runs), 0)
+  return parts.reduce((sum, { runs }) => sum + totalBytes(runs), 0)
 }
 
-function bytesOf(runs: readonly Run[]): number {
+function totalBytes(runs: readonly Run[]): number {
   return runs.reduce((sum, { bytes }) => sum + bytes.length, 0)
 }
 
 /** Joins the parts into the response. Small runs are collected, because each piece is compressed and sent by itself. */
 export function* federationPieces(parts: readonly FederationPart[], format: FederationFormat): Generator<Uint8Array> {
-  const out = new ProtoWriter(1 << 14)
+  const out = new ProtoWriter(initialBufferBytes)
   const takePiece = (): Uint8Array => {
     const piece = out.written().slice()
     out.length = 0
     return piece
   }
 
-  for (const family of familiesOf(parts)) {
+  for (const family of groupByFamily(parts)) {
     writeHeader(out, family, format)
     for (const { bytes } of family) {
       out.raw(bytes)
@@ -181,19 +193,18 @@ export function* federationPieces(parts: readonly FederationPart[], format: Fede
 }
 
 /** The runs of each family, by name. */
-function* familiesOf(parts: readonly FederationPart[]): Generator<readonly Run[]> {
+function* groupByFamily(parts: readonly FederationPart[]): Generator<readonly Run[]> {
   // The sort is stable, so the runs of a name keep their order
   const runs = parts.flatMap((part) => part.runs).sort((a, b) => compareText(a.name, b.name))
-  let first = 0
+  let start = 0
   for (let end = 1; end <= runs.length; end++) {
-    if (runs[end]?.name === runs[first]!.name && runs[end]!.type === runs[first]!.type) continue
-    yield runs.slice(first, end)
-    first = end
+    const { name, type } = runs[start]!
+    const nextRun = runs[end]
+    if (nextRun?.name === name && nextRun.type === type) continue
+    yield runs.slice(start, end)
+    start = end
   }
 }
-
-/** The numbers of metrics.proto's MetricType. */
-const protoTypes = { untyped: 3, histogram: 4, gaugehistogram: 5 } as const
 
 function writeHeader(out: ProtoWriter, family: readonly Run[], { kind, escaping }: FederationFormat): void {
   const { type } = family[0]!
@@ -203,8 +214,8 @@ function writeHeader(out: ProtoWriter, family: readonly Run[], { kind, escaping 
 
   // The length of the whole MetricFamily, and its fields before the samples
   const fields = new ProtoWriter(64)
-  fields.string(1, name)
-  fields.int64(3, protoTypes[type])
-  out.uvarint(fields.length + bytesOf(family))
+  fields.string(familyField.name, name)
+  fields.int64(familyField.type, metricTypeNumber[type])
+  out.uvarint(fields.length + totalBytes(family))
   out.raw(fields.written())
 }

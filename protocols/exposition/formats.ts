@@ -16,19 +16,28 @@ const protocolHeaders = {
 } as const
 export type ProtocolName = keyof typeof protocolHeaders
 
-const formats: Readonly<Record<string, ExpositionFormat>> = {
+const formatByMediaType: Readonly<Record<string, ExpositionFormat>> = {
   'text/plain': 'text',
   'application/openmetrics-text': 'openmetrics',
   'application/vnd.google.protobuf': 'protobuf',
 }
 
-/** Appends `scheme` to protocols that support escaping. The last entry accepts any format. */
+/** The protocols of version 1.0.0 and later, which have the parameter `escaping`. */
+const escapingProtocol = /Text[12]\.0\.0/
+/** Finds the parameter `version` with the value 2.0.0 or 2.0.0-rc, quoted or not. */
+const version2Parameter = /;\s*version\s*=\s*"?2\.0\.0(?:-rc)?"?\s*(?:;|$)/i
+const contentTypeLengthMax = 4_096
+
+/**
+ * Lists the protocols with falling weights. The last entry accepts any format.
+ * @param scheme how names are to be escaped, in the protocols that support a choice.
+ */
 export function acceptHeader(protocols: readonly ProtocolName[], scheme: string): string {
   // Starting at 7 gives the same weights as Prometheus 3.16, which has six protocols
   let weight = Math.max(7, protocols.length + 1)
   const parts: string[] = []
   for (const protocol of protocols) {
-    const escaping = /Text[12]\.0\.0/.test(protocol) ? `;escaping=${scheme}` : ''
+    const escaping = escapingProtocol.test(protocol) ? `;escaping=${scheme}` : ''
     parts.push(`${protocolHeaders[protocol]}${escaping};q=0.${weight}`)
     weight--
   }
@@ -48,32 +57,35 @@ export function formatOf(
   fallback: ProtocolName | '',
   { hasOpenMetrics2 = false } = {},
 ): ExpositionFormat {
-  const instead = fallback === '' ? null : formats[protocolHeaders[fallback].split(';')[0]!]!
+  const fallbackFormat = fallback === '' ? null : protocolFormat(fallback)
   if (contentType === '') {
-    if (instead !== null) return instead
+    if (fallbackFormat !== null) return fallbackFormat
     throw new PromhiveError(
       'SCRAPE',
       'non-compliant scrape target sending blank Content-Type and no fallback_scrape_protocol specified for target',
     )
   }
-  const mediaType = mediaTypeOf(contentType)
+
+  const mediaType = parseMediaType(contentType)
   if (mediaType === null) {
-    if (instead !== null) return instead
+    if (fallbackFormat !== null) return fallbackFormat
     throw new PromhiveError(
       'SCRAPE',
       `cannot parse Content-Type ${JSON.stringify(contentType)} and no fallback_scrape_protocol for target`,
     )
   }
-  const isOpenMetrics2 =
-    mediaType === 'application/openmetrics-text' && /;\s*version\s*=\s*"?2\.0\.0(?:-rc)?"?\s*(?:;|$)/i.test(contentType)
+
+  const isOpenMetrics2 = mediaType === 'application/openmetrics-text' && version2Parameter.test(contentType)
   if (isOpenMetrics2 && hasOpenMetrics2) return 'openmetrics2'
-  if (isOpenMetrics2 && instead === null) {
+  if (isOpenMetrics2 && fallbackFormat === null) {
     throw new PromhiveError(
       'SCRAPE',
       `received OpenMetrics 2.0 Content-Type ${JSON.stringify(contentType)}, but the openmetrics2 feature flag is not enabled and no fallback_scrape_protocol specified for target`,
     )
   }
-  const format = Object.hasOwn(formats, mediaType) && !isOpenMetrics2 ? formats[mediaType]! : instead
+
+  const isSupported = Object.hasOwn(formatByMediaType, mediaType) && !isOpenMetrics2
+  const format = isSupported ? formatByMediaType[mediaType]! : fallbackFormat
   if (format !== null) return format
   throw new PromhiveError(
     'SCRAPE',
@@ -81,33 +93,38 @@ export function formatOf(
   )
 }
 
+function protocolFormat(protocol: ProtocolName): ExpositionFormat {
+  const [mediaType] = protocolHeaders[protocol].split(';')
+  return formatByMediaType[mediaType!]!
+}
+
+// The grammar of a Content-Type: `token/token`, then parameters of the form `token=token` or `token="quoted text"`
 const token = "[!#$%&'*+.^_`|~0-9A-Za-z-]+"
-const mediaTypeText = new RegExp(`^\\s*(${token}(?:/${token})?)\\s*$`)
-const parameterText = new RegExp(`^\\s*${token}\\s*=\\s*(?:${token}|"(?:[^"\\\\]|\\\\.)*")\\s*$`)
+const mediaTypePattern = new RegExp(`^\\s*(${token}(?:/${token})?)\\s*$`)
+const parameterPattern = new RegExp(`^\\s*${token}\\s*=\\s*(?:${token}|"(?:[^"\\\\]|\\\\.)*")\\s*$`)
 
 /** The media type in lower case, or null if Go's mime.ParseMediaType rejects the header. */
-function mediaTypeOf(contentType: string): string | null {
-  if (contentType.length > 4_096) return null
-  const parts = splitParameters(contentType)
-  const match = mediaTypeText.exec(parts[0]!)
-  if (match === null) return null
-  for (let i = 1; i < parts.length; i++) {
-    const blank = parts[i]!.trim() === ''
-    if (blank ? i < parts.length - 1 : !parameterText.test(parts[i]!)) return null
-  }
-  return match[1]!.toLowerCase()
+function parseMediaType(contentType: string): string | null {
+  if (contentType.length > contentTypeLengthMax) return null
+  const [head, ...parameters] = splitParameters(contentType)
+  const [, mediaType] = mediaTypePattern.exec(head!) ?? []
+  if (mediaType === undefined) return null
+
+  // A semicolon at the end is allowed
+  if (parameters.at(-1)?.trim() === '') parameters.pop()
+  return parameters.every((parameter) => parameterPattern.test(parameter)) ? mediaType.toLowerCase() : null
 }
 
 /** Splits at semicolons outside quoted strings. */
 function splitParameters(text: string): string[] {
   const parts: string[] = []
   let from = 0
-  let quoted = false
+  let isInQuotes = false
   for (let i = 0; i < text.length; i++) {
-    const c = text[i]
-    if (c === '"') quoted = !quoted
-    else if (c === '\\' && quoted) i++
-    else if (c === ';' && !quoted) {
+    const char = text[i]
+    if (char === '"') isInQuotes = !isInQuotes
+    else if (char === '\\' && isInQuotes) i++
+    else if (char === ';' && !isInQuotes) {
       parts.push(text.slice(from, i))
       from = i + 1
     }

@@ -26,16 +26,26 @@ const LF = 10
 const QUOTE = 34
 const BACKSLASH = 92
 
-/** The class of each byte, as bits: 1 can start a label name, 2 can start only a metric name (`:`), 4 is a digit. */
-export const classes = buildClasses()
-function buildClasses(): Uint8Array {
-  const table = new Uint8Array(256)
-  for (let c = 48; c <= 57; c++) table[c] = 4
-  for (let c = 65; c <= 90; c++) table[c] = table[c + 32] = 1
-  table[95] = 1
-  table[58] = 2
-  return table
+/** What a method returns instead of an offset when it has recorded a problem. */
+export const failed = -1
+/** The value of `nameStart` while a series has no metric name yet. */
+export const noName = -1
+
+/** The roles of bytes in names. `letter` includes `_`. Each role is a bit, and `other` cannot be part of a name. */
+export const byteClass = { other: 0, letter: 1, colon: 2, digit: 4 } as const
+/** The classes that may continue a label name. Only metric names may have colons. */
+export const labelNameClasses = byteClass.letter | byteClass.digit
+/** The class of each byte. */
+export const byteClasses = Uint8Array.from({ length: 256 }, (_, byte) => classify(String.fromCharCode(byte)))
+
+function classify(char: string): number {
+  if (/[a-zA-Z_]/.test(char)) return byteClass.letter
+  if (/[0-9]/.test(char)) return byteClass.digit
+  return char === ':' ? byteClass.colon : byteClass.other
 }
+
+/** A longer text after `# TYPE name` is no type, so no more of it is decoded. */
+const typeBytesMax = 64
 
 /**
  * Returns the body with a line feed at its end, which LineReader needs; copies the body only if the line feed is
@@ -50,9 +60,8 @@ export function terminated(body: Uint8Array): Uint8Array {
 }
 
 /**
- * Writes the positions of a label after those of the `index` labels before it. Returns the column, or a longer copy if
- * it was full. Readers keep one label more than the limit for a series, which is enough to reject the series but not
- * the other lines.
+ * Writes the four offsets of a label after those of the `index` labels before it. Returns the column, or a longer copy
+ * if it was full.
  */
 function putLabel(
   column: Int32Array,
@@ -73,6 +82,7 @@ function putLabel(
 
 export abstract class LineReader {
   abstract readonly dialect: Dialect
+  /** The lines and bytes of the body that precede `bytes`, for the positions in errors. */
   #place = wholeBody
   bytes: Uint8Array = new Uint8Array(0)
   /** The end of what may be read. */
@@ -80,7 +90,7 @@ export abstract class LineReader {
   /** Offset of the next entry. */
   position = 0
 
-  // the current entry
+  // The current entry. Its texts are offsets into `bytes`.
   /** The offset of the entry's first byte that is not blank. */
   start = 0
   /** The end of the name and labels; for metadata and comments, the end of the entry. */
@@ -88,18 +98,16 @@ export abstract class LineReader {
   /** The metric name, or the family name of metadata, without quotes. */
   nameStart = 0
   nameEnd = 0
-  /**
-   * The number of labels; `labels[4i …]` are name start, name end, value start, value end of label i, without quotes.
-   */
   labelCount = 0
+  /** Four offsets for each label: the start and end of its name, and of its value. Quotes are not included. */
   labels: Int32Array = new Int32Array(64)
   value = 0
   hasTime = false
-  /** Milliseconds. */
+  /** The sample's timestamp in milliseconds. */
   time = 0
   hasExemplar = false
   /** The number of the exemplar's labels. `exemplarLabels` has their offsets, like `labels`. */
-  exemplarCount = 0
+  exemplarLabelCount = 0
   exemplarLabels: Int32Array = new Int32Array(16)
   exemplarValue = 0
   exemplarHasTime = false
@@ -109,10 +117,11 @@ export abstract class LineReader {
   textEnd = 0
   type: MetricType = 'unknown'
 
+  /** What is wrong and where, once a method has reported a problem. */
   problem = ''
-  problemAt = 0
+  problemOffset = 0
   /** Receives each parsed number, because returning a double would allocate it. */
-  protected readonly number = new Float64Array(1)
+  protected readonly parsedNumber = new Float64Array(1)
 
   /**
    * @param bytes must end with a line feed, see `terminated`.
@@ -122,7 +131,7 @@ export abstract class LineReader {
   open(bytes: Uint8Array, bodyBytes: number, place: TextPlace = wholeBody): void {
     this.bytes = bytes
     this.#place = place
-    // text format: the last line feed may be missing; OpenMetrics: only after # EOF
+    // The text format may lack its last line feed, so an added one counts. OpenMetrics may lack it only after `# EOF`
     this.end = this.dialect === 'text' ? bytes.length : bodyBytes
     this.position = 0
   }
@@ -141,70 +150,78 @@ export abstract class LineReader {
 
   /** The error that describes the problem and its position. */
   failure(): PromhiveError {
-    return scrapeProblem(this.problem, this.bytes, this.start, this.problemAt, this.#place)
+    return scrapeProblem(this.problem, this.bytes, this.start, this.problemOffset, this.#place)
   }
 
-  protected fail(problem: string, at: number): false {
+  /** Records a problem, in a method that returns whether it has succeeded. */
+  protected fail(problem: string, offset: number): false {
     this.problem = problem
-    this.problemAt = at
+    this.problemOffset = offset
     return false
   }
 
+  /** Like `fail`, in a method that returns the kind of an entry. */
+  protected failEntry(problem: string, offset: number): number {
+    this.fail(problem, offset)
+    return entry.problem
+  }
+
+  /** Like `fail`, in a method that returns an offset. */
+  protected failOffset(problem: string, offset: number): number {
+    this.fail(problem, offset)
+    return failed
+  }
+
   /** Checks the text of a TYPE or HELP entry, and sets `type` for the former. Returns `kind`, or `entry.problem`. */
-  protected metadata(kind: number, types: Readonly<Record<string, MetricType>>): number {
+  protected checkMetadata(kind: number, types: Readonly<Record<string, MetricType>>): number {
     if (kind === entry.type) {
-      const text = latin1Text(this.bytes, this.textStart, Math.min(this.textEnd, this.textStart + 64))
+      const text = latin1Text(this.bytes, this.textStart, Math.min(this.textEnd, this.textStart + typeBytesMax))
       if (!Object.hasOwn(types, text))
-        return (
-          this.fail(`invalid metric type ${this.excerpt(this.textStart, this.textEnd)}`, this.textStart),
-          entry.problem
-        )
+        return this.failEntry(`invalid metric type ${this.excerpt(this.textStart, this.textEnd)}`, this.textStart)
       this.type = types[text]!
       return kind
     }
     return this.#checkUtf8(this.textStart, this.textEnd, 'help text') ? kind : entry.problem
   }
 
-  /** @returns the offset after the name, −1 for a problem. */
-  protected familyName(from: number, keyword: string): number {
+  /** @returns the offset after the name, `failed` for a problem. */
+  protected readFamilyName(from: number, keyword: string): number {
     const { bytes } = this
-    let at = from
-    if (bytes[at] === QUOTE) {
-      at = this.quotedEnd(at, 'multi-line')
-      if (at < 0 || !this.#checkUtf8(from + 1, at - 1, 'text')) return -1
+    let offset = from
+    if (bytes[offset] === QUOTE) {
+      offset = this.skipQuoted(offset, 'multi-line')
+      if (offset === failed || !this.#checkUtf8(from + 1, offset - 1, 'text')) return failed
       this.nameStart = from + 1
-      this.nameEnd = at - 1
-      return at
+      this.nameEnd = offset - 1
+      return offset
     }
-    const kind = classes[bytes[at]!]!
-    if (kind !== 1 && kind !== 2) {
-      this.fail(`expected metric name after ${keyword}`, at)
-      return -1
-    }
-    while (classes[bytes[++at]!]! !== 0);
+    const firstClass = byteClasses[bytes[offset]!]!
+    if (firstClass !== byteClass.letter && firstClass !== byteClass.colon)
+      return this.failOffset(`expected metric name after ${keyword}`, offset)
+    offset++
+    while (byteClasses[bytes[offset]!] !== byteClass.other) offset++
     this.nameStart = from
-    this.nameEnd = at
-    return at
+    this.nameEnd = offset
+    return offset
   }
 
-  /** @returns the offset after the closing quote, −1 for a problem. */
-  protected quotedEnd(from: number, extent: 'multi-line' | 'single-line'): number {
+  /** @returns the offset after the closing quote, `failed` for a problem. */
+  protected skipQuoted(from: number, extent: 'multi-line' | 'single-line'): number {
     const { bytes, end } = this
-    for (let at = from + 1; at < end; at++) {
-      const c = bytes[at]!
-      if (c === QUOTE) return at + 1
-      if (c === BACKSLASH) {
-        at++
-        if (bytes[at] === LF) break
-      } else if (c === LF && extent === 'single-line') break
+    for (let offset = from + 1; offset < end; offset++) {
+      const byte = bytes[offset]!
+      if (byte === QUOTE) return offset + 1
+      if (byte === BACKSLASH) {
+        offset++
+        if (bytes[offset] === LF) break
+      } else if (byte === LF && extent === 'single-line') break
     }
-    this.fail('quoted text does not end', from)
-    return -1
+    return this.failOffset('quoted text does not end', from)
   }
 
-  /** For a metric name within the braces. `nameStart` is −1 until the series has a name. */
+  /** Records a metric name that stands within the braces. */
   protected setName(start: number, end: number): boolean {
-    if (this.nameStart >= 0) return this.fail('metric name already set', start)
+    if (this.nameStart !== noName) return this.fail('metric name already set', start)
     this.nameStart = start
     this.nameEnd = end
     return true
@@ -212,6 +229,7 @@ export abstract class LineReader {
 
   protected addLabel(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): boolean {
     if (!this.#checkUtf8(valueStart, valueEnd, 'label value')) return false
+    // One label more than the limit is kept. That is enough to reject this series, without failing the other lines
     if (this.labelCount <= limits.labelsPerSeriesMax) {
       this.labels = putLabel(this.labels, this.labelCount++, nameStart, nameEnd, valueStart, valueEnd)
     }
@@ -220,10 +238,10 @@ export abstract class LineReader {
 
   protected addExemplarLabel(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): boolean {
     if (!this.#checkUtf8(valueStart, valueEnd, 'label value')) return false
-    if (this.exemplarCount <= limits.labelsPerSeriesMax) {
+    if (this.exemplarLabelCount <= limits.labelsPerSeriesMax) {
       this.exemplarLabels = putLabel(
         this.exemplarLabels,
-        this.exemplarCount++,
+        this.exemplarLabelCount++,
         nameStart,
         nameEnd,
         valueStart,
@@ -233,8 +251,8 @@ export abstract class LineReader {
     return true
   }
 
-  #checkUtf8(start: number, end: number, what: string): boolean {
-    return isUtf8(this.bytes, start, end) || this.fail(`${what} is not valid UTF-8`, start)
+  #checkUtf8(start: number, end: number, subject: string): boolean {
+    return isUtf8(this.bytes, start, end) || this.fail(`${subject} is not valid UTF-8`, start)
   }
 
   protected excerpt(start: number, end: number): string {
@@ -242,7 +260,7 @@ export abstract class LineReader {
   }
 }
 
-export function matches(bytes: Uint8Array, at: number, text: string): boolean {
-  for (let i = 0; i < text.length; i++) if (bytes[at + i] !== text.charCodeAt(i)) return false
+export function hasTextAt(bytes: Uint8Array, offset: number, text: string): boolean {
+  for (let i = 0; i < text.length; i++) if (bytes[offset + i] !== text.charCodeAt(i)) return false
   return true
 }

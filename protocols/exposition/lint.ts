@@ -8,17 +8,25 @@ export type LintProblem = Readonly<{ metric: string; text: string }>
 /** Problems sorted by metric, then by text. */
 export function lintMetrics(families: readonly MetricFamily[]): LintProblem[] {
   return families
-    .flatMap((family) => problemsOf(family).map((text) => ({ metric: family.name, text })))
+    .flatMap((family) => lintFamily(family).map((text) => ({ metric: family.name, text })))
     .sort((a, b) => compareText(a.metric, b.metric) || compareText(a.text, b.text))
 }
 
+const recommendedUnits = [
+  'amperes',
+  'bytes',
+  'celsius',
+  'grams',
+  'joules',
+  'kelvin',
+  'meters',
+  'metres',
+  'seconds',
+  'volts',
+]
+/** For each known unit, the base unit that names should use. */
 const baseUnits: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(
-    ['amperes', 'bytes', 'celsius', 'grams', 'joules', 'kelvin', 'meters', 'metres', 'seconds', 'volts'].map((unit) => [
-      unit,
-      unit,
-    ]),
-  ),
+  ...Object.fromEntries(recommendedUnits.map((unit) => [unit, unit])),
   minutes: 'seconds',
   hours: 'seconds',
   days: 'seconds',
@@ -34,59 +42,68 @@ const baseUnits: Readonly<Record<string, string>> = {
   pounds: 'grams',
   ounces: 'grams',
 }
-const prefixes = /^(?:pico|nano|micro|milli|centi|deci|deca|hecto|kilo|kibi|mega|mibi|giga|gibi|tera|tebi|peta|pebi)/
+const unitPrefix = /^(?:pico|nano|micro|milli|centi|deci|deca|hecto|kilo|kibi|mega|mibi|giga|gibi|tera|tebi|peta|pebi)/
 const abbreviations = new Set(['s', 'ms', 'us', 'ns', 'sec', 'b', 'kb', 'mb', 'gb', 'tb', 'pb', 'm', 'h', 'd'])
 const camelCase = /[a-z][A-Z]/
 
-function problemsOf({ name, type, help, metrics }: MetricFamily): string[] {
-  const out: string[] = []
-  const untyped = type === 'unknown'
-  if (help === null) out.push('no help text')
-  const unit = unitOf(name)
-  if (unit !== null && unit.unit !== unit.base) out.push(`use base unit "${unit.base}" instead of "${unit.unit}"`)
+function lintFamily({ name, type, help, metrics }: MetricFamily): string[] {
+  const problems: string[] = []
+  const isUntyped = type === 'unknown'
+  if (help === null) problems.push('no help text')
+
+  const found = findUnit(name)
+  if (found !== null && found.unit !== found.base)
+    problems.push(`use base unit "${found.base}" instead of "${found.unit}"`)
+
   const isTotal = name.endsWith('_total')
-  if (type === 'counter' && !isTotal) out.push('counter metrics should have "_total" suffix')
-  else if (!untyped && type !== 'counter' && isTotal) out.push('non-counter metrics should not have "_total" suffix')
-  if (!untyped) appendAll(out, reservedProblems(name, type, metrics))
-  const lower = name.toLowerCase()
-  if (!untyped && (lower.includes(`_${type}_`) || lower.endsWith(`_${type}`))) {
-    out.push(`metric name should not include type '${type}'`)
+  if (type === 'counter' && !isTotal) problems.push('counter metrics should have "_total" suffix')
+  else if (!isUntyped && type !== 'counter' && isTotal)
+    problems.push('non-counter metrics should not have "_total" suffix')
+  if (!isUntyped) appendAll(problems, reservedProblems(name, type, metrics))
+
+  const lowerName = name.toLowerCase()
+  const mentionsType = lowerName.includes(`_${type}_`) || lowerName.endsWith(`_${type}`)
+  if (!isUntyped && mentionsType) {
+    problems.push(`metric name should not include type '${type}'`)
   }
-  if (name.includes(':')) out.push("metric names should not contain ':'")
-  if (camelCase.test(name)) out.push("metric names should be written in 'snake_case' not 'camelCase'")
+  if (name.includes(':')) problems.push("metric names should not contain ':'")
+  if (camelCase.test(name)) problems.push("metric names should be written in 'snake_case' not 'camelCase'")
   for (const labels of metrics) {
     for (const [label] of labelPairs(labels)) {
-      if (camelCase.test(label)) out.push("label names should be written in 'snake_case' not 'camelCase'")
+      if (camelCase.test(label)) problems.push("label names should be written in 'snake_case' not 'camelCase'")
     }
   }
-  const words = lower.split('_').slice(1)
-  for (const word of words) if (abbreviations.has(word)) out.push('metric names should not contain abbreviated units')
-  appendAll(out, duplicates(metrics))
-  return out
+
+  // The first word is the namespace, not a unit
+  const words = lowerName.split('_').slice(1)
+  for (const word of words)
+    if (abbreviations.has(word)) problems.push('metric names should not contain abbreviated units')
+  appendAll(problems, duplicateProblems(metrics))
+  return problems
 }
 
 /** Finds suffixes and labels that are reserved for histograms and summaries. */
 function reservedProblems(name: string, type: string, metrics: MetricFamily['metrics']): string[] {
-  const out: string[] = []
+  const problems: string[] = []
   const isHistogram = type === 'histogram'
   const isSummary = type === 'summary'
-  if (!isHistogram && name.endsWith('_bucket')) out.push('non-histogram metrics should not have "_bucket" suffix')
+  if (!isHistogram && name.endsWith('_bucket')) problems.push('non-histogram metrics should not have "_bucket" suffix')
   for (const suffix of ['_count', '_sum']) {
     if (!isHistogram && !isSummary && name.endsWith(suffix)) {
-      out.push(`non-histogram and non-summary metrics should not have "${suffix}" suffix`)
+      problems.push(`non-histogram and non-summary metrics should not have "${suffix}" suffix`)
     }
   }
   for (const labels of metrics) {
     for (const [label] of labelPairs(labels)) {
-      if (!isHistogram && label === 'le') out.push('non-histogram metrics should not have "le" label')
-      if (!isSummary && label === 'quantile') out.push('non-summary metrics should not have "quantile" label')
+      if (!isHistogram && label === 'le') problems.push('non-histogram metrics should not have "le" label')
+      if (!isSummary && label === 'quantile') problems.push('non-summary metrics should not have "quantile" label')
     }
   }
-  return out
+  return problems
 }
 
 /** One problem for each metric that is repeated later. */
-function duplicates(metrics: MetricFamily['metrics']): string[] {
+function duplicateProblems(metrics: MetricFamily['metrics']): string[] {
   const seen = new Set<string>()
   return metrics.flatMap((labels) => {
     const key = labelsKey(labels)
@@ -96,9 +113,10 @@ function duplicates(metrics: MetricFamily['metrics']): string[] {
   })
 }
 
-function unitOf(name: string): { unit: string; base: string } | null {
+/** The first word of a name that is a known unit, with or without a prefix such as `milli`. */
+function findUnit(name: string): { unit: string; base: string } | null {
   for (const word of name.split('_')) {
-    for (const candidate of [word, word.replace(prefixes, '')]) {
+    for (const candidate of [word, word.replace(unitPrefix, '')]) {
       if (Object.hasOwn(baseUnits, candidate)) return { unit: word, base: baseUnits[candidate]! }
     }
   }

@@ -5,23 +5,32 @@ import type { NameEscaping } from './names.ts'
 
 export type MetricFormat = Readonly<{ kind: 'text' | 'protobuf'; contentType: string; escaping: NameEscaping }>
 
+/** One entry of an Accept header. `q` is its weight. */
 type Clause = Readonly<{ type: string; parameters: Readonly<Record<string, string>>; q: number }>
 
-/** The clauses of an Accept header, sorted by descending q; equal ones keep their order. At most 50. */
+const clausesMax = 50
+
+/** The clauses of an Accept header, sorted by descending weight. Equal ones keep their order. */
 function parseAccept(header: string): Clause[] {
   const clauses: Clause[] = []
-  for (const part of header.split(',').slice(0, 50)) {
-    const [type, ...rest] = part.split(';').map((piece) => piece.trim())
+  for (const part of header.split(',').slice(0, clausesMax)) {
+    const [type, ...parameterTexts] = part.split(';').map((piece) => piece.trim())
     if (type === undefined || type === '') continue
     const parameters: Record<string, string> = {}
-    for (const piece of rest) {
-      const at = piece.indexOf('=')
-      if (at > 0) parameters[piece.slice(0, at).trim().toLowerCase()] = piece.slice(at + 1).trim()
+    for (const piece of parameterTexts) {
+      const equalsIndex = piece.indexOf('=')
+      if (equalsIndex <= 0) continue
+      const name = piece.slice(0, equalsIndex).trim().toLowerCase()
+      parameters[name] = piece.slice(equalsIndex + 1).trim()
     }
     const q = parameters['q'] === undefined ? 1 : Number(parameters['q'])
     clauses.push({ type: type.toLowerCase(), parameters, q: Number.isNaN(q) ? 1 : q })
   }
   return clauses.sort((a, b) => b.q - a.q)
+}
+
+function isEscaping(text: string | undefined): text is NameEscaping {
+  return text === 'allow-utf-8' || text === 'underscores' || text === 'dots' || text === 'values'
 }
 
 /**
@@ -31,8 +40,8 @@ function parseAccept(header: string): Clause[] {
 export function negotiate(accept: string): MetricFormat {
   let escaping: NameEscaping = 'underscores'
   for (const { type, parameters } of parseAccept(accept)) {
-    const asked = parameters['escaping']
-    if (asked === 'allow-utf-8' || asked === 'underscores' || asked === 'dots' || asked === 'values') escaping = asked
+    const requestedEscaping = parameters['escaping']
+    if (isEscaping(requestedEscaping)) escaping = requestedEscaping
     const version = parameters['version'] ?? ''
     const isProto =
       type === 'application/vnd.google.protobuf' && parameters['proto'] === 'io.prometheus.client.MetricFamily'
@@ -50,12 +59,14 @@ export function negotiate(accept: string): MetricFormat {
  * `pairs`: name, value, name, value, …
  */
 export function seriesText(name: string, pairs: readonly string[]): string {
-  const legacy = isLegacyMetricName(name)
-  if (legacy && pairs.length === 0) return name
-  let text = legacy ? `${name}{` : `{${quoted(name)}`
+  const isLegacy = isLegacyMetricName(name)
+  if (isLegacy && pairs.length === 0) return name
+  let text = isLegacy ? `${name}{` : `{${quoted(name)}`
   for (let i = 0; i < pairs.length; i += 2) {
     const label = pairs[i]!
-    text += `${i === 0 && legacy ? '' : ','}${isLegacyLabelName(label) ? label : quoted(label)}=${quoted(pairs[i + 1]!)}`
+    const separator = i === 0 && isLegacy ? '' : ','
+    const labelText = isLegacyLabelName(label) ? label : quoted(label)
+    text += `${separator}${labelText}=${quoted(pairs[i + 1]!)}`
   }
   return text + '}'
 }

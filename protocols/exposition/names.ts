@@ -1,21 +1,35 @@
 // Escapes names that are outside the legacy alphabet. Source: prometheus/common model EscapeName and UnescapeName.
 import { isLegacyMetricName } from '../../src/core/model/labels.ts'
 
+/**
+ * What each scheme makes of `a.b_c`: `allow-utf-8` keeps it, `underscores` gives `a_b_c`, `dots` gives `a_dot_b__c`,
+ * and `values` gives `U__a_2e_b__c`, with the character's code point in hexadecimal.
+ */
 export type NameEscaping = 'allow-utf-8' | 'underscores' | 'dots' | 'values'
+
+const valuesPrefix = 'U__'
+/** U+FFFD, which stands for half of a surrogate pair. */
+const replacementCodePoint = 0xfffd
+const codePointMax = 0x10ffff
 
 /** Escapes a metric or label name. Legacy names are unchanged, except that `dots` doubles their underscores. */
 export function escapeName(name: string, scheme: NameEscaping): string {
-  if (name === '' || scheme === 'allow-utf-8' || (scheme !== 'dots' && isLegacyMetricName(name))) return name
-  let out = scheme === 'values' ? 'U__' : ''
-  let first = true
+  if (name === '' || scheme === 'allow-utf-8') return name
+  if (scheme !== 'dots' && isLegacyMetricName(name)) return name
+
+  let out = scheme === 'values' ? valuesPrefix : ''
+  let isFirst = true
   for (const char of name) {
-    const legal = /[a-zA-Z_:]/.test(char) || (!first && /[0-9]/.test(char))
-    first = false
-    if (scheme === 'underscores') out += legal ? char : '_'
+    const isLegal = /[a-zA-Z_:]/.test(char) || (!isFirst && /[0-9]/.test(char))
+    isFirst = false
+    if (scheme === 'underscores') out += isLegal ? char : '_'
     else if (char === '_') out += '__'
-    else if (scheme === 'dots') out += char === '.' ? '_dot_' : legal ? char : '__'
-    else if (legal) out += char
-    else out += `_${(char.isWellFormed() ? char.codePointAt(0)! : 0xfffd).toString(16)}_`
+    else if (isLegal) out += char
+    else if (scheme === 'dots') out += char === '.' ? '_dot_' : '__'
+    else {
+      const codePoint = char.isWellFormed() ? char.codePointAt(0)! : replacementCodePoint
+      out += `_${codePoint.toString(16)}_`
+    }
   }
   return out
 }
@@ -27,9 +41,10 @@ export const exposedName = (name: string, scheme: NameEscaping): string =>
 /** Reverses escapeName if the scheme allows it. Returns the name itself if it is not a valid escape. */
 export function unescapeName(name: string, scheme: NameEscaping): string {
   if (scheme === 'dots') return name.replaceAll('_dot_', '.').replaceAll('__', '_')
-  if (scheme !== 'values' || !name.startsWith('U__')) return name
+  if (scheme !== 'values' || !name.startsWith(valuesPrefix)) return name
+
   let out = ''
-  const escaped = name.slice(3)
+  const escaped = name.slice(valuesPrefix.length)
   for (let i = 0; i < escaped.length; i++) {
     if (escaped[i] !== '_') {
       out += escaped[i]
@@ -40,12 +55,16 @@ export function unescapeName(name: string, scheme: NameEscaping): string {
       i++
       continue
     }
-    const close = escaped.indexOf('_', i + 1)
-    const digits = close < 0 ? '' : escaped.slice(i + 1, close)
+
+    // A code point between two underscores
+    const closingIndex = escaped.indexOf('_', i + 1)
+    const digits = closingIndex < 0 ? '' : escaped.slice(i + 1, closingIndex)
     const code = parseInt(digits, 16)
-    if (!/^[0-9a-fA-F]{1,6}$/.test(digits) || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff)) return name
+    const isHexadecimal = /^[0-9a-fA-F]{1,6}$/.test(digits)
+    const isSurrogate = code >= 0xd800 && code <= 0xdfff
+    if (!isHexadecimal || code > codePointMax || isSurrogate) return name
     out += String.fromCodePoint(code)
-    i = close
+    i = closingIndex
   }
   return out
 }

@@ -1,4 +1,4 @@
-// Chooses the exposition format for a scrape.
+// Chooses the exposition format in which a program responds to a scrape, from the request's Accept header.
 import type { ExpositionFormat } from './formats.ts'
 
 /** The supported versions of each media type. '' stands for a header without a version. */
@@ -7,25 +7,39 @@ const versions: Readonly<Record<string, readonly string[]>> = {
   'text/plain': ['', '0.0.4', '1.0.0'],
 }
 
+const acceptLengthMax = 4_096
+
 /** The format of `offered` that the client's Accept header prefers; text if it names none of the others. */
 export function negotiate<F extends ExpositionFormat>(accept: string, offered: readonly (F | 'text')[]): F | 'text' {
   let best: F | 'text' = 'text'
   let bestWeight = 0
-  for (const part of accept.slice(0, 4_096).split(',')) {
-    const [type = '', ...parameters] = part.split(';').map((piece) => piece.trim().toLowerCase())
-    const parameter = (name: string): string | undefined =>
-      parameters.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1)
-    const weight = Number(parameter('q') ?? 1)
-    const isKnown =
-      type === 'application/vnd.google.protobuf'
-        ? parameter('proto') === 'io.prometheus.client.metricfamily' && parameter('encoding') === 'delimited'
-        : Object.hasOwn(versions, type) && versions[type]!.includes(parameter('version') ?? '')
-    const format = type === 'text/plain' ? 'text' : type === 'application/openmetrics-text' ? 'openmetrics' : 'protobuf'
-    const found = offered.find((each) => each === format)
-    // The negated comparison also skips a weight that is not a number
-    if (!isKnown || found === undefined || !(weight > bestWeight)) continue
-    best = found
-    bestWeight = weight
+  for (const clause of accept.slice(0, acceptLengthMax).split(',')) {
+    const [mediaType = '', ...parameters] = clause.split(';').map((piece) => piece.trim().toLowerCase())
+    const requested = requestedFormat(mediaType, parameters)
+    const format = offered.find((candidate) => candidate === requested)
+    // An invalid weight is NaN, which never wins
+    const weight = Number(parameterValue(parameters, 'q') ?? 1)
+    if (format !== undefined && weight > bestWeight) {
+      best = format
+      bestWeight = weight
+    }
   }
   return best
+}
+
+/** The format that one clause of the header names; null if it is not supported. */
+function requestedFormat(mediaType: string, parameters: readonly string[]): ExpositionFormat | null {
+  if (mediaType === 'application/vnd.google.protobuf') {
+    const isMetricFamily = parameterValue(parameters, 'proto') === 'io.prometheus.client.metricfamily'
+    return isMetricFamily && parameterValue(parameters, 'encoding') === 'delimited' ? 'protobuf' : null
+  }
+  const version = parameterValue(parameters, 'version') ?? ''
+  if (!Object.hasOwn(versions, mediaType) || !versions[mediaType]!.includes(version)) return null
+  return mediaType === 'text/plain' ? 'text' : 'openmetrics'
+}
+
+/** @param parameters texts of the form `name=value`. */
+function parameterValue(parameters: readonly string[], name: string): string | undefined {
+  const prefix = `${name}=`
+  return parameters.find((parameter) => parameter.startsWith(prefix))?.slice(prefix.length)
 }

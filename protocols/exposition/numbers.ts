@@ -2,8 +2,25 @@
 import { formatFloatG } from '../../src/core/model/number-text.ts'
 import { latin1Text } from './line-text.ts'
 
-/** The powers of ten that a double represents exactly. */
-const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`))
+const LF = 10
+const PLUS = 43
+const MINUS = 45
+const POINT = 46
+const DIGIT_ZERO = 48
+const UPPER_E = 69
+const LOWER_E = 101
+
+/** What `readSimpleNumber` returns for a text that it cannot read. */
+const notSimple = -1
+/** An integer of this many digits always fits into 32 bits. */
+const int32DigitsMax = 9
+const exponentDigitsMax = 4
+/** `readLongNumber` leaves longer texts to `parseNumber`. */
+const longNumberBytesMax = 64
+
+/** A double represents the powers of ten exactly up to this exponent. */
+const exactExponentMax = 22
+const exactPowers = Float64Array.from({ length: exactExponentMax + 1 }, (_, i) => Number(`1e${i}`))
 
 /**
  * Reads a number at `position` into `out[index]`: sign, digits with an optional point, an exponent. If the digits form
@@ -13,88 +30,94 @@ const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`)
  * with a non-digit.
  */
 export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float64Array, index: number): number {
-  // Character codes: 10 line feed, 43 +, 45 -, 46 point, 48 digit 0, 69 E, 101 e
-  let at = position
-  let c = bytes[at]!
-  const negative = c === 45
-  if (negative) c = bytes[++at]!
-  const first = at
-  let high = 0 // the first nine digits fit into an int32, all into a double
-  let digit = c - 48
-  while (digit >= 0 && digit <= 9 && at - first < 9) {
-    high = (high * 10 + digit) | 0
-    c = bytes[++at]!
-    digit = c - 48
+  let offset = position
+  let byte = bytes[offset]!
+  const isNegative = byte === MINUS
+  if (isNegative) byte = bytes[++offset]!
+
+  // The leading digits, with the faster arithmetic of 32-bit integers
+  const digitsStart = offset
+  let leadingDigits = 0
+  let digit = byte - DIGIT_ZERO
+  while (digit >= 0 && digit <= 9 && offset - digitsStart < int32DigitsMax) {
+    leadingDigits = (leadingDigits * 10 + digit) | 0
+    byte = bytes[++offset]!
+    digit = byte - DIGIT_ZERO
   }
-  if (at === first) return -1
-  if (c === 10) {
-    out[index] = negative ? -high : high // keeps −0, like the product below
-    return at
+  if (offset === digitsStart) return notSimple
+  // The most frequent case: a small integer at the end of the line
+  if (byte === LF) {
+    out[index] = isNegative ? -leadingDigits : leadingDigits // `-0` gives −0, as it does below
+    return offset
   }
-  let mantissa = high
+
+  // The other digits before the point
+  let mantissa = leadingDigits
   while (digit >= 0 && digit <= 9) {
     mantissa = mantissa * 10 + digit
-    c = bytes[++at]!
-    digit = c - 48
+    byte = bytes[++offset]!
+    digit = byte - DIGIT_ZERO
   }
-  // The value is mantissa × 10^scale
+
+  // The fraction. From here on, the value is mantissa × 10^scale
   let scale = 0
-  if (c === 46) {
-    c = bytes[++at]!
-    digit = c - 48
-    const point = at
+  if (byte === POINT) {
+    byte = bytes[++offset]!
+    digit = byte - DIGIT_ZERO
+    const fractionStart = offset
     while (digit >= 0 && digit <= 9) {
       mantissa = mantissa * 10 + digit
-      c = bytes[++at]!
-      digit = c - 48
+      byte = bytes[++offset]!
+      digit = byte - DIGIT_ZERO
     }
-    scale = point - at
+    scale = fractionStart - offset
   }
-  if (c === 101 || c === 69) {
-    c = bytes[++at]!
-    const down = c === 45
-    if (down || c === 43) c = bytes[++at]!
-    const start = at
+
+  if (byte === LOWER_E || byte === UPPER_E) {
+    byte = bytes[++offset]!
+    const isExponentNegative = byte === MINUS
+    if (isExponentNegative || byte === PLUS) byte = bytes[++offset]!
+    const exponentStart = offset
     let exponent = 0
-    digit = c - 48
+    digit = byte - DIGIT_ZERO
     while (digit >= 0 && digit <= 9) {
-      if (at - start >= 4) return -1
+      if (offset - exponentStart >= exponentDigitsMax) return notSimple
       exponent = exponent * 10 + digit
-      c = bytes[++at]!
-      digit = c - 48
+      byte = bytes[++offset]!
+      digit = byte - DIGIT_ZERO
     }
-    if (at === start) return -1
-    scale += down ? -exponent : exponent
+    if (offset === exponentStart) return notSimple
+    scale += isExponentNegative ? -exponent : exponent
   }
-  if (mantissa > Number.MAX_SAFE_INTEGER || scale > 22 || scale < -22)
-    return readLongNumber(bytes, position, at, out, index)
+
+  if (mantissa > Number.MAX_SAFE_INTEGER || scale > exactExponentMax || scale < -exactExponentMax)
+    return readLongNumber(bytes, position, offset, out, index)
   if (scale > 0) mantissa *= exactPowers[scale]!
   else if (scale < 0) mantissa /= exactPowers[-scale]!
-  out[index] = negative ? -mantissa : mantissa
-  return at
+  out[index] = isNegative ? -mantissa : mantissa
+  return offset
 }
 
 /** Reads a text that is known to be a decimal number with the engine's parser, which rounds correctly. */
 function readLongNumber(bytes: Uint8Array, start: number, end: number, out: Float64Array, index: number): number {
-  if (end - start > 64) return -1
+  if (end - start > longNumberBytesMax) return notSimple
   const value = Number(String.fromCharCode.apply(null, bytes.subarray(start, end) as unknown as number[]))
-  if (!Number.isFinite(value)) return -1
+  if (!Number.isFinite(value)) return notSimple
   out[index] = value
   return end
 }
 
 /** Each digit can match in only one way, so that a long text that is not a number is rejected in linear time. */
-const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
-const infinite = /^([+-]?)inf(?:inity)?$/i
+const decimalPattern = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
+const infinityPattern = /^[+-]?inf(?:inity)?$/i
 
 /** @returns null if the text is not a number, or one too large for a double. */
 export function parseNumber(text: string): number | null {
-  if (decimal.test(text)) {
+  if (decimalPattern.test(text)) {
     const value = Number(text)
     return Number.isFinite(value) ? value : null
   }
-  const match = infinite.exec(text)
-  if (match !== null) return match[1] === '-' ? -Infinity : Infinity
+  if (infinityPattern.test(text)) return text.startsWith('-') ? -Infinity : Infinity
   return /^nan$/i.test(text) ? NaN : null
 }
 
@@ -113,5 +136,6 @@ export function parseNumberBytes(bytes: Uint8Array, start: number, end: number):
 export function printBoundLabel(value: number): string {
   if (value === 0) return '0.0'
   const text = formatFloatG(value)
-  return !Number.isFinite(value) || /[e.]/.test(text) ? text : `${text}.0`
+  const looksLikeInteger = Number.isFinite(value) && !/[e.]/.test(text)
+  return looksLikeInteger ? `${text}.0` : text
 }

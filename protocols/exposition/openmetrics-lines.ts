@@ -1,11 +1,19 @@
 // The grammar of OpenMetrics 1.0.0 and 0.0.1: single spaces, times in seconds, exemplars, and `# EOF` at the end.
-// LineReader has the fields that describe the current entry. `fail` records a problem and returns false, so
-// `return (this.fail(…), entry.problem)` records one and returns that kind. `classes` has for each byte: 1 a letter or
-// `_`, 2 a colon, 4 a digit, 0 no part of a name.
+// The base class, LineReader, has the fields that describe the current entry. Its `fail…` methods record a problem,
+// and return the value that signals it to the caller.
 import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeEscaped, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
-import { classes, entry, LineReader, matches } from './line-reader.ts'
+import {
+  byteClass,
+  byteClasses,
+  entry,
+  failed,
+  hasTextAt,
+  labelNameClasses,
+  LineReader,
+  noName,
+} from './line-reader.ts'
 
 const openMetricsTypes: Readonly<Record<string, MetricType>> = {
   counter: 'counter',
@@ -18,14 +26,18 @@ const openMetricsTypes: Readonly<Record<string, MetricType>> = {
   unknown: 'unknown',
 }
 
+const NUL = 0
 const LF = 10
 const SPACE = 32
 const QUOTE = 34
 const HASH = 35
 const COMMA = 44
 const EQUAL = 61
-const OPEN = 123
-const CLOSE = 125
+const OPEN_BRACE = 123
+const CLOSE_BRACE = 125
+
+/** The length of ` # {`, with which an exemplar begins. */
+const exemplarMarkLength = 4
 
 export class OpenMetricsLines extends LineReader {
   readonly dialect = 'openmetrics'
@@ -33,31 +45,33 @@ export class OpenMetricsLines extends LineReader {
   next(): number {
     this.start = this.position
     const { bytes, end } = this
-    let at = this.position
-    if (at >= end) return (this.fail('data does not end with # EOF', at), entry.problem)
-    const c = bytes[at]!
-    if (c === HASH) return this.#readComment(at)
-    const kind = classes[c]!
-    if (kind === 1 || kind === 2) {
-      this.nameStart = at
-      while (classes[bytes[++at]!]! !== 0);
-      this.nameEnd = at
+    let offset = this.position
+    if (offset >= end) return this.failEntry('data does not end with # EOF', offset)
+    const byte = bytes[offset]!
+    if (byte === HASH) return this.#readComment(offset)
+
+    const firstClass = byteClasses[byte]!
+    if (firstClass === byteClass.letter || firstClass === byteClass.colon) {
+      this.nameStart = offset
+      offset++
+      while (byteClasses[bytes[offset]!] !== byteClass.other) offset++
+      this.nameEnd = offset
       this.labelCount = 0
-      if (bytes[at] === OPEN) {
-        at = this.#readLabels(at + 1, 'series')
-        if (at < 0) return entry.problem
+      if (bytes[offset] === OPEN_BRACE) {
+        offset = this.#readLabels(offset + 1, 'series')
+        if (offset === failed) return entry.problem
       }
-    } else if (c === OPEN) {
+    } else if (byte === OPEN_BRACE) {
       // The name must come within the braces
-      this.nameStart = -1
+      this.nameStart = noName
       this.labelCount = 0
-      at = this.#readLabels(at + 1, 'series')
-      if (at < 0) return entry.problem
-      if (this.nameStart < 0) return (this.fail('metric name not set', at), entry.problem)
+      offset = this.#readLabels(offset + 1, 'series')
+      if (offset === failed) return entry.problem
+      if (this.nameStart === noName) return this.failEntry('metric name not set', offset)
     } else {
-      return (this.fail('expected a valid start token', at), entry.problem)
+      return this.failEntry('expected a valid start token', offset)
     }
-    return this.readTail(at) ? entry.series : entry.problem
+    return this.readTail(offset) ? entry.series : entry.problem
   }
 
   readTail(from: number): boolean {
@@ -65,157 +79,159 @@ export class OpenMetricsLines extends LineReader {
     const { bytes, end } = this
     this.hasTime = false
     this.hasExemplar = false
+
     if (bytes[from] !== SPACE) return this.fail('expected value after metric', from)
-    let at = this.#readNumber(from + 1, 'value after metric')
-    if (at < 0) return false
-    this.value = this.number[0]!
-    if (bytes[at] === SPACE && !(bytes[at + 1] === HASH && bytes[at + 2] === SPACE && bytes[at + 3] === OPEN)) {
-      at = this.#readNumber(at + 1, 'timestamp')
-      if (at < 0) return false
-      const seconds = this.number[0]!
-      if (!Number.isFinite(seconds)) return this.fail(`invalid timestamp ${seconds}`, at)
+    let offset = this.#readNumber(from + 1, 'value after metric')
+    if (offset === failed) return false
+    this.value = this.parsedNumber[0]!
+
+    // The value may be followed by a timestamp, an exemplar, or both
+    const hasMore = bytes[offset] === SPACE
+    const isExemplarNext =
+      hasMore && bytes[offset + 1] === HASH && bytes[offset + 2] === SPACE && bytes[offset + 3] === OPEN_BRACE
+    if (hasMore && !isExemplarNext) {
+      offset = this.#readNumber(offset + 1, 'timestamp')
+      if (offset === failed) return false
+      const seconds = this.parsedNumber[0]!
+      if (!Number.isFinite(seconds)) return this.fail(`invalid timestamp ${seconds}`, offset)
       this.hasTime = true
       this.time = Math.trunc(seconds * 1000)
     }
-    if (bytes[at] === SPACE) {
-      if (bytes[at + 1] !== HASH || bytes[at + 2] !== SPACE || bytes[at + 3] !== OPEN) {
-        return this.fail('expected next entry after timestamp', at)
-      }
-      this.exemplarCount = 0
-      at = this.#readLabels(at + 4, 'exemplar')
-      if (at < 0) return false
-      if (bytes[at] !== SPACE) return this.fail('expected value after exemplar labels', at)
-      at = this.#readNumber(at + 1, 'value after exemplar labels')
-      if (at < 0) return false
-      this.exemplarValue = this.number[0]!
-      this.exemplarHasTime = bytes[at] === SPACE
+
+    if (bytes[offset] === SPACE) {
+      const isExemplar = bytes[offset + 1] === HASH && bytes[offset + 2] === SPACE && bytes[offset + 3] === OPEN_BRACE
+      if (!isExemplar) return this.fail('expected next entry after timestamp', offset)
+      this.exemplarLabelCount = 0
+      offset = this.#readLabels(offset + exemplarMarkLength, 'exemplar')
+      if (offset === failed) return false
+      if (bytes[offset] !== SPACE) return this.fail('expected value after exemplar labels', offset)
+      offset = this.#readNumber(offset + 1, 'value after exemplar labels')
+      if (offset === failed) return false
+      this.exemplarValue = this.parsedNumber[0]!
+      this.exemplarHasTime = bytes[offset] === SPACE
       if (this.exemplarHasTime) {
-        at = this.#readNumber(at + 1, 'exemplar timestamp')
-        if (at < 0) return false
-        const seconds = this.number[0]!
-        if (!Number.isFinite(seconds)) return this.fail(`invalid exemplar timestamp ${seconds}`, at)
+        offset = this.#readNumber(offset + 1, 'exemplar timestamp')
+        if (offset === failed) return false
+        const seconds = this.parsedNumber[0]!
+        if (!Number.isFinite(seconds)) return this.fail(`invalid exemplar timestamp ${seconds}`, offset)
         this.exemplarTime = Math.trunc(seconds * 1000)
       }
       this.hasExemplar = true
     }
-    if (bytes[at] !== LF) return this.fail('expected end of line', at)
-    if (at >= end) return this.fail('data does not end with # EOF', at)
-    this.position = at + 1
+
+    if (bytes[offset] !== LF) return this.fail('expected end of line', offset)
+    if (offset >= end) return this.fail('data does not end with # EOF', offset)
+    this.position = offset + 1
     return true
   }
 
-  /** Reads a number into `this.number[0]`. Returns the offset after it, or −1 for a problem. */
+  /** Reads a number into `this.parsedNumber[0]`. Returns the offset after it, or `failed` for a problem. */
   #readNumber(from: number, what: string): number {
     const { bytes } = this
-    let at = readSimpleNumber(bytes, from, this.number, 0)
-    if (at >= 0 && (bytes[at] === LF || bytes[at] === SPACE)) return at
-    at = from
-    for (let c = bytes[at]!; c !== SPACE && c !== LF && c !== 0; c = bytes[++at]!);
-    if (at === from) {
-      this.fail(`expected ${what}`, at)
-      return -1
-    }
-    const value = parseNumberBytes(bytes, from, at)
-    if (value === null) {
-      this.fail(`cannot parse ${this.excerpt(from, at)} as a number`, from)
-      return -1
-    }
-    this.number[0] = value
-    return at
+    let offset = readSimpleNumber(bytes, from, this.parsedNumber, 0)
+    if (offset >= 0 && (bytes[offset] === LF || bytes[offset] === SPACE)) return offset
+
+    // The fast reader has given up, as it does for `NaN` and `+Inf`. Find the end of the number, and parse it as text
+    offset = from
+    while (bytes[offset] !== SPACE && bytes[offset] !== LF && bytes[offset] !== NUL) offset++
+    if (offset === from) return this.failOffset(`expected ${what}`, offset)
+    const value = parseNumberBytes(bytes, from, offset)
+    if (value === null) return this.failOffset(`cannot parse ${this.excerpt(from, offset)} as a number`, from)
+    this.parsedNumber[0] = value
+    return offset
   }
 
-  /** Reads the labels that follow a `{`. Returns the offset after the `}`, or −1 for a problem. */
+  /** Reads the labels that follow a `{`. Returns the offset after the `}`, or `failed` for a problem. */
   #readLabels(from: number, owner: 'exemplar' | 'series'): number {
-    const exemplar = owner === 'exemplar'
+    const isExemplar = owner === 'exemplar'
     const { bytes } = this
-    let at = from
+    let offset = from
     for (;;) {
-      const c = bytes[at]!
-      if (c === CLOSE) return at + 1
-      let nameStart = at
+      const byte = bytes[offset]!
+      if (byte === CLOSE_BRACE) return offset + 1
+
+      let nameStart = offset
       let nameEnd: number
-      const quoted = c === QUOTE
-      if (quoted) {
-        at = this.quotedEnd(at, exemplar ? 'single-line' : 'multi-line')
-        if (at < 0) return -1
+      const isQuoted = byte === QUOTE
+      if (isQuoted) {
+        offset = this.skipQuoted(offset, isExemplar ? 'single-line' : 'multi-line')
+        if (offset === failed) return failed
         nameStart++
-        nameEnd = at - 1
-      } else if (classes[c] === 1) {
-        at++
-        while ((classes[bytes[at]!]! & 5) !== 0) at++
-        nameEnd = at
+        nameEnd = offset - 1
+      } else if (byteClasses[byte] === byteClass.letter) {
+        offset++
+        while ((byteClasses[bytes[offset]!]! & labelNameClasses) !== 0) offset++
+        nameEnd = offset
       } else {
-        this.fail('expected label name', at)
-        return -1
+        return this.failOffset('expected label name', offset)
       }
+
       // A quoted text without a value is the metric's name
-      if (quoted && !exemplar && (bytes[at] === COMMA || bytes[at] === CLOSE)) {
-        if (!this.setName(nameStart, nameEnd)) return -1
-        if (bytes[at] === CLOSE) return at + 1
-        at++
+      const mayBeMetricName = isQuoted && !isExemplar
+      if (mayBeMetricName && (bytes[offset] === COMMA || bytes[offset] === CLOSE_BRACE)) {
+        if (!this.setName(nameStart, nameEnd)) return failed
+        if (bytes[offset] === CLOSE_BRACE) return offset + 1
+        offset++
         continue
       }
-      if (bytes[at] !== EQUAL) {
-        this.fail('expected equal', at)
-        return -1
-      }
-      const valueStart = at + 1
-      at =
-        bytes[valueStart] === QUOTE
-          ? this.quotedEnd(valueStart, 'single-line')
-          : (this.fail('expected label value', valueStart), -1)
-      if (at < 0) return -1
-      if (
-        exemplar
-          ? !this.addExemplarLabel(nameStart, nameEnd, valueStart + 1, at - 1)
-          : !this.addLabel(nameStart, nameEnd, valueStart + 1, at - 1)
-      )
-        return -1
-      if (bytes[at] === COMMA) at++
-      else if (bytes[at] !== CLOSE) {
-        this.fail('expected comma or brace close', at)
-        return -1
-      }
+
+      if (bytes[offset] !== EQUAL) return this.failOffset('expected equal', offset)
+      const valueStart = offset + 1
+      if (bytes[valueStart] !== QUOTE) return this.failOffset('expected label value', valueStart)
+      offset = this.skipQuoted(valueStart, 'single-line')
+      if (offset === failed) return failed
+      const isAdded = isExemplar
+        ? this.addExemplarLabel(nameStart, nameEnd, valueStart + 1, offset - 1)
+        : this.addLabel(nameStart, nameEnd, valueStart + 1, offset - 1)
+      if (!isAdded) return failed
+
+      if (bytes[offset] === COMMA) offset++
+      else if (bytes[offset] !== CLOSE_BRACE) return this.failOffset('expected comma or brace close', offset)
     }
   }
 
   #readComment(from: number): number {
     const { bytes, end } = this
-    let at = from + 2
-    if (bytes[from + 1] !== SPACE) return (this.fail('expected a valid start token', from), entry.problem)
-    if (matches(bytes, at, 'EOF')) {
-      at += 3
-      if (at < end && bytes[at] === LF) at++
-      if (at < end) return (this.fail('unexpected data after # EOF', at), entry.problem)
-      this.position = this.prefixEnd = at
+    let offset = from + '# '.length
+    if (bytes[from + 1] !== SPACE) return this.failEntry('expected a valid start token', from)
+    if (hasTextAt(bytes, offset, 'EOF')) {
+      offset += 'EOF'.length
+      if (offset < end && bytes[offset] === LF) offset++
+      if (offset < end) return this.failEntry('unexpected data after # EOF', offset)
+      this.prefixEnd = offset
+      this.position = offset
       return entry.eof
     }
-    const keyword = matches(bytes, at, 'HELP ')
-      ? 'HELP'
-      : matches(bytes, at, 'TYPE ')
-        ? 'TYPE'
-        : matches(bytes, at, 'UNIT ')
-          ? 'UNIT'
-          : ''
-    if (keyword === '') return (this.fail('expected HELP, TYPE, UNIT or EOF after #', at), entry.problem)
-    at = this.familyName(at + 5, keyword)
-    if (at < 0) return entry.problem
-    const lineEnd = bytes.indexOf(LF, at)
-    if (bytes[at] !== SPACE || lineEnd < 0 || lineEnd >= end)
-      return (this.fail(`expected text in ${keyword}`, at), entry.problem)
-    this.textStart = at + 1
+
+    const keyword = keywordAt(bytes, offset)
+    if (keyword === null) return this.failEntry('expected HELP, TYPE, UNIT or EOF after #', offset)
+    offset = this.readFamilyName(offset + keyword.length + 1, keyword)
+    if (offset === failed) return entry.problem
+    const lineEnd = bytes.indexOf(LF, offset)
+    if (bytes[offset] !== SPACE || lineEnd < 0 || lineEnd >= end)
+      return this.failEntry(`expected text in ${keyword}`, offset)
+    this.textStart = offset + 1
     this.textEnd = lineEnd
-    this.position = this.prefixEnd = lineEnd + 1
-    if (keyword !== 'UNIT') return this.metadata(keyword === 'HELP' ? entry.help : entry.type, openMetricsTypes)
+    this.prefixEnd = lineEnd + 1
+    this.position = lineEnd + 1
+    if (keyword !== 'UNIT') return this.checkMetadata(keyword === 'HELP' ? entry.help : entry.type, openMetricsTypes)
+
     const unit = latin1Text(bytes, this.textStart, this.textEnd)
     const family = latin1Text(bytes, this.nameStart, this.nameEnd)
-    if (unit !== '' && !family.endsWith(`_${unit}`)) {
-      return (this.fail(`unit "${unit}" not a suffix of metric "${family}"`, this.textStart), entry.problem)
-    }
+    if (unit !== '' && !family.endsWith(`_${unit}`))
+      return this.failEntry(`unit "${unit}" not a suffix of metric "${family}"`, this.textStart)
     return entry.unit
   }
 
   help(): string {
     return decodeEscaped(this.bytes, this.textStart, this.textEnd)
   }
+}
+
+/** The keyword of metadata at this offset, if a space follows it. */
+function keywordAt(bytes: Uint8Array, offset: number): 'HELP' | 'TYPE' | 'UNIT' | null {
+  if (hasTextAt(bytes, offset, 'HELP ')) return 'HELP'
+  if (hasTextAt(bytes, offset, 'TYPE ')) return 'TYPE'
+  if (hasTextAt(bytes, offset, 'UNIT ')) return 'UNIT'
+  return null
 }

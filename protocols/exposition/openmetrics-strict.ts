@@ -9,7 +9,7 @@ import type { MetricType } from '../../src/core/model/metadata.ts'
 import { readExemplar, readFamily, readLabels } from './entries.ts'
 import { lineReaderFor } from './dialects.ts'
 import { entry, type LineReader, terminated } from './line-reader.ts'
-import { decodeEscaped } from './line-text.ts'
+import { decodeEscaped, latin1Text } from './line-text.ts'
 import { parseNumber, parseNumberBytes } from './numbers.ts'
 
 /** `line` counts from 1. */
@@ -23,7 +23,16 @@ const suffixes: Readonly<Partial<Record<MetricType, readonly string[]>>> = {
   gaugehistogram: ['_gcount', '_gsum', '_bucket'],
   info: ['_info'],
 }
-const plain: readonly string[] = ['']
+const noSuffix: readonly string[] = ['']
+
+const LF = 10
+const SPACE = 32
+const COMMA = 44
+const CLOSE_BRACE = 125
+/** The specification's limit for the names and values of an exemplar's labels together. */
+const exemplarCharactersMax = 128
+
+const isHistogramType = (type: MetricType): boolean => type === 'histogram' || type === 'gaugehistogram'
 
 /**
  * Returns the first problem of a body, because later ones may only follow from it; empty if the body is valid. Never
@@ -34,22 +43,25 @@ export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[]
   const reader = lineReaderFor('openmetrics')
   const bytes = terminated(body)
   reader.open(bytes, body.length)
+
+  // Lines are counted only once, so the offsets given to `lineAt` must not decrease
   let line = 1
-  let counted = 0
+  let countedOffset = 0
   const lineAt = (offset: number): number => {
-    for (; counted < offset; counted++) if (bytes[counted] === 10) line++
+    for (; countedOffset < offset; countedOffset++) if (bytes[countedOffset] === LF) line++
     return line
   }
+
   try {
     for (;;) {
       const kind = reader.next()
-      if (kind === entry.problem) return [{ line: lineAt(reader.problemAt), message: reader.problem }]
-      const at = lineAt(reader.start)
+      if (kind === entry.problem) return [{ line: lineAt(reader.problemOffset), message: reader.problem }]
+      const entryLine = lineAt(reader.start)
       let problem: string | null
       if (kind === entry.eof) problem = checker.finish()
-      else if (kind === entry.series) problem = checkSpelling(reader) ?? checker.sample(reader)
-      else problem = checker.metadata(reader, kind)
-      if (problem !== null) return [{ line: at, message: problem }]
+      else if (kind === entry.series) problem = checkSpelling(reader) ?? checker.checkSample(reader)
+      else problem = checker.checkMetadata(reader, kind)
+      if (problem !== null) return [{ line: entryLine, message: problem }]
       if (kind === entry.eof) return []
     }
   } catch (thrown) {
@@ -60,8 +72,10 @@ export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[]
 /** Finds problems within one line that the scrape's grammar accepts. */
 function checkSpelling(reader: LineReader): string | null {
   const { bytes, prefixEnd, position } = reader
-  // `prefixEnd` is the end of the name and labels. 125 is `}`, and 44 is `,`.
-  if (bytes[prefixEnd - 1] === 125 && bytes[prefixEnd - 2] === 44) return 'comma before the closing brace'
+  // `prefixEnd` is the end of the name and labels.
+  if (bytes[prefixEnd - 1] === CLOSE_BRACE && bytes[prefixEnd - 2] === COMMA) return 'comma before the closing brace'
+
+  // `labels` has four offsets for each label, of which the first two enclose its name
   const names = new Set<string>()
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
     const name = decodeEscaped(bytes, reader.labels[i]!, reader.labels[i + 1]!)
@@ -69,46 +83,53 @@ function checkSpelling(reader: LineReader): string | null {
     names.add(name)
   }
   if (names.has('__name__')) return 'label __name__ is reserved'
-  const tail = Array.from(bytes.subarray(prefixEnd, position - 1), (c) => String.fromCharCode(c)).join('')
-  const exemplarAt = tail.indexOf(' # {')
-  const numbers = (exemplarAt < 0 ? tail : tail.slice(0, exemplarAt)).slice(1).split(' ')
-  if (exemplarAt >= 0) {
-    const close = tail.lastIndexOf('} ')
-    if (tail[close - 1] === ',') return 'comma before the closing brace'
-    appendAll(numbers, tail.slice(close + 2).split(' '))
+
+  // The rest of the line, without its line feed: ` value time # {labels} value time`
+  const tail = latin1Text(bytes, prefixEnd, position - 1)
+  const exemplarStart = tail.indexOf(' # {')
+  const valueAndTime = exemplarStart < 0 ? tail.slice(1) : tail.slice(1, exemplarStart)
+  const numbers = valueAndTime.split(' ')
+  if (exemplarStart >= 0) {
+    const closingBrace = tail.lastIndexOf('} ')
+    if (tail[closingBrace - 1] === ',') return 'comma before the closing brace'
+    appendAll(numbers, tail.slice(closingBrace + '} '.length).split(' '))
   }
   for (const text of numbers)
-    if (!numberText.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
+    if (!numberPattern.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
   return null
 }
-const numberText = /^[+-]?(?:[0-9]+\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|inf(?:inity)?|nan)$/i
+
+/** A decimal number with an optional exponent, infinity or NaN. Each may have a sign. */
+const numberPattern = /^[+-]?(?:[0-9]+\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|inf(?:inity)?|nan)$/i
 
 type Sample = Readonly<{ suffix: string; labels: Labels; group: string; value: number; time: number | null }>
 
+/** Follows the current family. Each method returns the problem that it has found, or null. */
 class Checker {
-  #name: string | null = null
+  #familyName: string | null = null
   #type: MetricType | null = null
   #hasHelp = false
   #unit: string | null = null
   /** The names that samples of the current family may have. */
-  #allowed: readonly string[] = []
+  #allowedNames: readonly string[] = []
   #samples: Sample[] = []
   /** The names of earlier families, with all their suffixes. */
-  readonly #seen = new Set<string>()
+  readonly #earlierNames = new Set<string>()
+  /** The keys of the current family's groups so far. */
   readonly #seenGroups = new Set<string>()
   #group: string | null = null
   #groupTime: number | null = null
   /** The series that the current group has at `#groupTime`. */
   #groupSeries = new Set<string>()
 
-  metadata(reader: LineReader, kind: number): string | null {
+  checkMetadata(reader: LineReader, kind: number): string | null {
     const family = readFamily(reader)
-    if (family === this.#name) {
+    if (family === this.#familyName) {
       if (this.#samples.length > 0) return `metadata of ${family} after its samples`
     } else {
-      const problem = this.#close()
+      const problem = this.#endFamily()
       if (problem !== null) return problem
-      this.#open(family, null)
+      this.#startFamily(family, null)
     }
     if (kind === entry.help) {
       if (this.#hasHelp) return `more than one HELP for ${family}`
@@ -116,7 +137,7 @@ class Checker {
     } else if (kind === entry.type) {
       if (this.#type !== null) return `more than one TYPE for ${family}`
       this.#type = reader.type
-      this.#allowed = (suffixes[reader.type] ?? plain).map((suffix) => family + suffix)
+      this.#allowedNames = (suffixes[reader.type] ?? noSuffix).map((suffix) => family + suffix)
     } else {
       if (this.#unit !== null) return `more than one UNIT for ${family}`
       this.#unit = decodeEscaped(reader.bytes, reader.textStart, reader.textEnd)
@@ -124,23 +145,25 @@ class Checker {
     return null
   }
 
-  sample(reader: LineReader): string | null {
+  checkSample(reader: LineReader): string | null {
+    // Without a type and a unit, `readLabels` neither reformats nor adds a label
     const labels = readLabels(reader, 'unknown', null)
     const name = labelValue(labels, '__name__')
-    if (!this.#allowed.includes(name)) {
-      const problem = this.#close()
+    if (!this.#allowedNames.includes(name)) {
+      const problem = this.#endFamily()
       if (problem !== null) return problem
-      this.#open(name, 'unknown')
+      this.#startFamily(name, 'unknown')
     }
+
     const type = this.#type ?? 'unknown'
-    const family = this.#name!
+    const family = this.#familyName!
     const suffix = name.slice(family.length)
     const { value } = reader
-    const own = withLabel(labels, '__name__', '')
+    const labelsWithoutName = withLabel(labels, '__name__', '')
     const sample: Sample = {
       suffix,
-      labels: own,
-      group: groupOf(own, suffix, type, family),
+      labels: labelsWithoutName,
+      group: groupKey(labelsWithoutName, suffix, type, family),
       value,
       time: exactTime(reader),
     }
@@ -152,48 +175,52 @@ class Checker {
   }
 
   finish(): string | null {
-    return this.#close()
+    return this.#endFamily()
   }
 
-  #open(name: string, type: MetricType | null): void {
-    this.#name = name
+  /** @param type null if a TYPE line may still follow. */
+  #startFamily(name: string, type: MetricType | null): void {
+    this.#familyName = name
     this.#type = type
     this.#hasHelp = false
     this.#unit = null
-    this.#allowed = [name]
+    this.#allowedNames = [name]
     this.#samples = []
     this.#seenGroups.clear()
     this.#group = null
   }
 
   /** Checks the current family as a whole when it ends. */
-  #close(): string | null {
-    const name = this.#name
+  #endFamily(): string | null {
+    const name = this.#familyName
     if (name === null) return null
     const type = this.#type ?? 'unknown'
     for (const suffix of new Set([...(suffixes[type] ?? []), ''])) {
-      if (this.#seen.has(name + suffix))
+      if (this.#earlierNames.has(name + suffix))
         return `name ${name + suffix} clashes with an earlier family, or the lines of a family don't stand together`
-      this.#seen.add(name + suffix)
+      this.#earlierNames.add(name + suffix)
     }
     if (this.#unit !== null && this.#unit !== '') {
       if (!name.endsWith(`_${this.#unit}`)) return `unit ${this.#unit} is not a suffix of ${name}`
       if (type === 'info' || type === 'stateset') return `a ${type} has no unit`
     }
-    return type === 'histogram' || type === 'gaugehistogram' ? checkBuckets(this.#samples) : null
+    return isHistogramType(type) ? checkBuckets(this.#samples) : null
   }
 
   #checkGroup(sample: Sample, name: string): string | null {
     if (sample.group !== this.#group) {
-      if (this.#seenGroups.has(sample.group)) return `samples of one metric in ${this.#name} don't stand together`
+      if (this.#seenGroups.has(sample.group)) return `samples of one metric in ${this.#familyName} don't stand together`
       this.#groupSeries = new Set()
     } else {
-      if ((sample.time === null) !== (this.#groupTime === null))
-        return 'some samples of a metric have a timestamp and some have not'
-      if (sample.time !== null && sample.time < this.#groupTime! && this.#type !== 'info')
-        return 'timestamps go backwards'
-      if (sample.time !== null && sample.time > this.#groupTime!) this.#groupSeries = new Set()
+      const hasTime = sample.time !== null
+      const groupHasTime = this.#groupTime !== null
+      if (hasTime !== groupHasTime) return 'some samples of a metric have a timestamp and some have not'
+      if (sample.time !== null) {
+        if (sample.time < this.#groupTime! && this.#type !== 'info') return 'timestamps go backwards'
+        if (sample.time > this.#groupTime!) this.#groupSeries = new Set()
+      }
     }
+
     const series = labelsKey([name, ...sample.labels])
     if (this.#groupSeries.has(series) && sample.time === null) return 'the same sample a second time'
     this.#groupSeries.add(series)
@@ -208,33 +235,35 @@ class Checker {
 function exactTime(reader: LineReader): number | null {
   if (!reader.hasTime) return null
   const { bytes, prefixEnd } = reader
-  // The time follows the space (32) after the value, and ends at a space or a line feed (10)
-  const start = bytes.indexOf(32, prefixEnd + 1) + 1
+  // The time follows the space after the value
+  const start = bytes.indexOf(SPACE, prefixEnd + 1) + 1
   let end = start
-  while (bytes[end] !== 32 && bytes[end] !== 10) end++
+  while (bytes[end] !== SPACE && bytes[end] !== LF) end++
   return parseNumberBytes(bytes, start, end)
 }
 
 /** The key that all samples of one metric share: its labels without `le`, `quantile` or the state. */
-function groupOf(labels: Labels, suffix: string, type: MetricType, family: string): string {
+function groupKey(labels: Labels, suffix: string, type: MetricType, family: string): string {
+  // All samples of an info family are one group
   if (type === 'info') return ''
-  const inner =
-    type === 'summary' && suffix === ''
-      ? 'quantile'
-      : type === 'stateset'
-        ? family
-        : (type === 'histogram' || type === 'gaugehistogram') && suffix === '_bucket'
-          ? 'le'
-          : ''
-  return labelsKey(inner === '' ? labels : withLabel(labels, inner, ''))
+  const partLabel = partLabelName(suffix, type, family)
+  return labelsKey(partLabel === null ? labels : withLabel(labels, partLabel, ''))
 }
 
-const countLike: ReadonlySet<string> = new Set(['_total', '_sum', '_count', '_bucket', '_gcount', '_gsum'])
+/** The label in which a sample differs from the others of its metric; null if it has none. */
+function partLabelName(suffix: string, type: MetricType, family: string): string | null {
+  if (type === 'summary' && suffix === '') return 'quantile'
+  if (type === 'stateset' && family !== '') return family
+  if (isHistogramType(type) && suffix === '_bucket') return 'le'
+  return null
+}
+
+const countingSuffixes: ReadonlySet<string> = new Set(['_total', '_sum', '_count', '_bucket', '_gcount', '_gsum'])
 
 function checkValue({ suffix, labels, value }: Sample, type: MetricType, family: string): string | null {
-  const has = (name: string): boolean => labels.some((text, i) => i % 2 === 0 && text === name)
+  const hasLabel = (name: string): boolean => labels.some((text, i) => i % 2 === 0 && text === name)
   if (type === 'stateset') {
-    if (!has(family)) return `stateset sample without the label ${family}`
+    if (!hasLabel(family)) return `stateset sample without the label ${family}`
     if (value !== 0 && value !== 1) return 'stateset samples are 0 or 1'
   }
   if (type === 'info' && value !== 1) return 'info samples are 1'
@@ -243,18 +272,18 @@ function checkValue({ suffix, labels, value }: Sample, type: MetricType, family:
     if (quantile === null || !(quantile >= 0 && quantile <= 1)) return 'quantile is not between 0 and 1'
     if (value < 0) return 'quantile values are not negative'
   }
-  if (type === 'histogram' || type === 'gaugehistogram') {
+  if (isHistogramType(type)) {
     if (suffix === '_bucket') {
       const bound = labelValue(labels, 'le')
       const parsed = parseNumber(bound)
-      if (parsed === null || Number.isNaN(parsed) || (parsed === Infinity && bound !== '+Inf'))
-        return `invalid le ${JSON.stringify(bound)}`
+      const isMisspeltInfinity = parsed === Infinity && bound !== '+Inf'
+      if (parsed === null || Number.isNaN(parsed) || isMisspeltInfinity) return `invalid le ${JSON.stringify(bound)}`
     }
-    if ((suffix === '_bucket' || suffix === '_count' || suffix === '_gcount') && !Number.isInteger(value))
-      return 'counts are whole numbers'
+    const isCount = suffix === '_bucket' || suffix === '_count' || suffix === '_gcount'
+    if (isCount && !Number.isInteger(value)) return 'counts are whole numbers'
   }
   if (type === 'summary' && suffix === '_count' && !Number.isInteger(value)) return 'counts are whole numbers'
-  if (type !== 'unknown' && type !== 'gauge' && countLike.has(suffix)) {
+  if (type !== 'unknown' && type !== 'gauge' && countingSuffixes.has(suffix)) {
     if (Number.isNaN(value)) return `${suffix} is not NaN`
     if (value < 0 && suffix !== '_gsum') return `${suffix} is not negative`
   }
@@ -263,16 +292,20 @@ function checkValue({ suffix, labels, value }: Sample, type: MetricType, family:
 
 function checkExemplar(reader: LineReader, { suffix }: Sample, type: MetricType): string | null {
   if (!reader.hasExemplar) return null
-  const allowed =
-    suffix === '_bucket' ? type === 'histogram' || type === 'gaugehistogram' : suffix === '_total' && type === 'counter'
-  if (!allowed) return 'only counters and buckets have exemplars'
+  const isBucket = suffix === '_bucket' && isHistogramType(type)
+  const isCounter = suffix === '_total' && type === 'counter'
+  if (!isBucket && !isCounter) return 'only counters and buckets have exemplars'
+
   const { labels } = readExemplar(reader)
   let characters = 0
   for (let i = 0; i < labels.length; i++) {
-    if (i % 2 === 0 && i > 0 && labels[i] === labels[i - 2]) return `exemplar label ${labels[i]} is given twice`
+    // The labels are sorted, so a repeated name follows its first use
+    const isRepeatedName = i % 2 === 0 && i > 0 && labels[i] === labels[i - 2]
+    if (isRepeatedName) return `exemplar label ${labels[i]} is given twice`
     for (const _ of labels[i]!) characters++
   }
-  return characters > 128 ? `exemplar labels of ${characters} characters, at most 128 are allowed` : null
+  if (characters <= exemplarCharactersMax) return null
+  return `exemplar labels of ${characters} characters, at most ${exemplarCharactersMax} are allowed`
 }
 
 /**
@@ -282,13 +315,9 @@ function checkExemplar(reader: LineReader, { suffix }: Sample, type: MetricType)
 function checkBuckets(samples: readonly Sample[]): string | null {
   let from = 0
   while (from < samples.length) {
+    const { group, time } = samples[from]!
     let to = from + 1
-    while (
-      to < samples.length &&
-      samples[to]!.group === samples[from]!.group &&
-      samples[to]!.time === samples[from]!.time
-    )
-      to++
+    while (to < samples.length && samples[to]!.group === group && samples[to]!.time === time) to++
     const problem = checkOneHistogram(samples.slice(from, to))
     if (problem !== null) return problem
     from = to
@@ -303,24 +332,26 @@ function checkOneHistogram(samples: readonly Sample[]): string | null {
   let count: number | null = null
   let sum: number | null = null
   let gaugeSum: number | null = null
-  let negativeBuckets = false
+  let hasNegativeBuckets = false
   for (const { suffix, labels, value } of samples) {
     if (suffix === '_bucket') {
-      const next = parseNumber(labelValue(labels, 'le'))!
-      if (next < 0) negativeBuckets = true
-      if (next <= bound) return 'buckets are out of order'
+      const nextBound = parseNumber(labelValue(labels, 'le'))!
+      if (nextBound < 0) hasNegativeBuckets = true
+      if (nextBound <= bound) return 'buckets are out of order'
       if (value < cumulative) return 'bucket values fall'
-      bound = next
+      bound = nextBound
       cumulative = value
     } else if (suffix === '_count' || suffix === '_gcount') count = value
     else if (suffix === '_sum') sum = value
     else if (suffix === '_gsum') gaugeSum = value
   }
+
   if (bound !== Infinity) return '+Inf bucket is missing'
   if (count !== null && count !== cumulative) return `count ${count} is not the +Inf bucket's ${cumulative}`
   if (sum !== null && count === null) return '_sum without _count'
   if (gaugeSum !== null && count === null) return '_gsum without _gcount'
   if (sum === null && gaugeSum === null && count !== null) return 'a count without a sum'
-  if (negativeBuckets && sum !== null) return '_sum with negative buckets'
-  return !negativeBuckets && gaugeSum !== null && gaugeSum < 0 ? 'negative _gsum without negative buckets' : null
+  if (hasNegativeBuckets && sum !== null) return '_sum with negative buckets'
+  const isGaugeSumNegative = gaugeSum !== null && gaugeSum < 0
+  return isGaugeSumNegative && !hasNegativeBuckets ? 'negative _gsum without negative buckets' : null
 }

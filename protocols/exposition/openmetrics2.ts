@@ -9,55 +9,69 @@ import { labelsKey, quote } from '../../src/core/model/labels.ts'
 import { isMetricType, metricTypeLabel, metricUnitLabel, type MetricType } from '../../src/core/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { parseNumber } from './numbers.ts'
-import { compositeEntries, type Sample2 } from './openmetrics2-values.ts'
+import { compositeEntries, type SampleLine } from './openmetrics2-values.ts'
 
-const metadata = /# (HELP|TYPE|UNIT) (?:"((?:\\[^\n]|[^\\"])*)"|([a-zA-Z_:][a-zA-Z0-9_:]*)) ([^\n]*)\n/y
+// The tokens. All patterns are sticky, so they match only at the reader's offset.
+
+/** A whole line. Its groups are the keyword, the family's name in quotes or else without them, and the text. */
+const metadataLine = /# (HELP|TYPE|UNIT) (?:"((?:\\[^\n]|[^\\"])*)"|([a-zA-Z_:][a-zA-Z0-9_:]*)) ([^\n]*)\n/y
 const metricName = /[a-zA-Z_:][a-zA-Z0-9_:]*/y
 const labelName = /[a-zA-Z_][a-zA-Z0-9_]*/y
-const quoted = /"((?:\\[^\n]|[^\\"\n])*)"/y
+const quotedText = /"((?:\\[^\n]|[^\\"\n])*)"/y
+/** A sample's value, unless it is composite and so begins with a brace. */
 const plainValue = / ([^{ \n][^ \n]*)/y
+/** An exemplar's value and timestamp. */
 const exemplarValue = / ([^ \n]+) ([^ \n]+)/y
-const startTime = / st@([^ \n]+)/y
-const time = / ([^ \n]+)/y
+const startTimestamp = / st@([^ \n]+)/y
+const timestamp = / ([^ \n]+)/y
 const fieldName = /([a-z_]+):/y
+/** A list in brackets, or a single number. */
 const fieldValue = /\[[^\] \n\r]*\]|[^,}[\] \n\r]+/y
+
+/** The most characters of a line that an error quotes. */
+const excerptLengthMax = 200
 
 /** If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the line. */
 export function* readOpenMetrics2Entries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
-  const reader = new Reader(textOf(body))
+  const reader = new Reader(decodeBody(body))
   // One object is filled anew for each line. Its family and type carry over.
-  const sample: Sample2 = { family: '', type: 'unknown', labels: [], timeMs: null, startTimeMs: 0, exemplars: [] }
+  const sample: SampleLine = { family: '', type: 'unknown', labels: [], timeMs: null, startTimeMs: 0, exemplars: [] }
   let unit = ''
   /** If a line belongs to another family than the previous line, forgets the type and the unit. */
-  const enter = (family: string): void => {
+  const enterFamily = (family: string): void => {
     if (family === sample.family) return
     sample.family = family
     sample.type = 'unknown'
     unit = ''
   }
-  while (!reader.isAtEnd()) {
-    const meta = reader.match(metadata)
-    if (meta !== null) {
-      const [, kind, quotedName, bareName, text = ''] = meta
+
+  while (!reader.takeEnd()) {
+    const metadataMatch = reader.match(metadataLine)
+    if (metadataMatch !== null) {
+      const [, kind, quotedName, bareName, text = ''] = metadataMatch
       const family = quotedName === undefined ? bareName! : unescaped(quotedName)
       if (family === '') throw reader.problem('metric name must not be empty')
       if (text.endsWith('\r')) throw reader.problem(`unexpected carriage return in ${kind}`)
-      enter(family)
+      enterFamily(family)
+
       if (kind === 'TYPE') {
         if (!isMetricType(text)) throw reader.problem(`invalid metric type ${quote(text)}`)
         if (text === 'info' && !family.endsWith('_info'))
           throw reader.problem(`info metric family name ${quote(family)} must end with _info`)
         sample.type = text
       } else if (kind === 'UNIT') unit = text
-      if (kind !== 'HELP' && unit !== '' && (sample.type === 'info' || sample.type === 'stateset'))
+      const forbidsUnit = sample.type === 'info' || sample.type === 'stateset'
+      if (kind !== 'HELP' && forbidsUnit && unit !== '')
         throw reader.problem(`${sample.type} metric ${quote(family)} must have an empty unit, got ${quote(unit)}`)
+
       if (kind === 'TYPE') yield { kind: 'type', family, type: sample.type }
       else if (kind === 'UNIT') yield { kind: 'unit', family, unit }
       else yield { kind: 'help', family, help: unescaped(text) }
       continue
     }
+
     const { name, pairs } = readSeries(reader)
-    enter(name)
+    enterFamily(name)
     sample.labels = options.typeAndUnitLabels ? withMetadata(pairs, sample.type, unit) : pairs
     const fields = readFields(reader)
     const value = fields === null ? readValue(reader, sample) : 0
@@ -70,12 +84,14 @@ export function* readOpenMetrics2Entries(body: Uint8Array, options: ReadOptions)
         yield { kind: 'sample', key: labelsKey(labels), labels, value, timeMs, startTimeMs, exemplars }
       }
     } catch (thrown) {
-      throw thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST' ? reader.problem(thrown.message) : thrown
+      // `compositeEntries` does not know the line, so its errors get their position here
+      const isInvalidValue = thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST'
+      throw isInvalidValue ? reader.problem(thrown.message) : thrown
     }
   }
 }
 
-function textOf(body: Uint8Array): string {
+function decodeBody(body: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body)
   } catch {
@@ -83,35 +99,36 @@ function textOf(body: Uint8Array): string {
   }
 }
 
+/** A position in the text. `match` and `take` advance it if they find what they are given. */
 class Reader {
   readonly #text: string
-  #at = 0
+  #offset = 0
   #entryStart = 0
 
   constructor(text: string) {
     this.#text = text
   }
 
-  /** Called before each entry. Throws if the text ends without # EOF. */
-  isAtEnd(): boolean {
-    this.#entryStart = this.#at
-    if (this.#at >= this.#text.length) throw this.problem('data does not end with # EOF')
+  /** Begins an entry, and returns true if that is the final `# EOF`. Throws if the text ends without one. */
+  takeEnd(): boolean {
+    this.#entryStart = this.#offset
+    if (this.#offset >= this.#text.length) throw this.problem('data does not end with # EOF')
     if (!this.take('# EOF')) return false
     this.take('\n')
-    if (this.#at < this.#text.length) throw this.problem('unexpected data after # EOF')
+    if (this.#offset < this.#text.length) throw this.problem('unexpected data after # EOF')
     return true
   }
 
   match(pattern: RegExp): RegExpExecArray | null {
-    pattern.lastIndex = this.#at
+    pattern.lastIndex = this.#offset
     const found = pattern.exec(this.#text)
-    if (found !== null) this.#at = pattern.lastIndex
+    if (found !== null) this.#offset = pattern.lastIndex
     return found
   }
 
   take(text: string): boolean {
-    if (!this.#text.startsWith(text, this.#at)) return false
-    this.#at += text.length
+    if (!this.#text.startsWith(text, this.#offset)) return false
+    this.#offset += text.length
     return true
   }
 
@@ -119,8 +136,9 @@ class Reader {
     const text = this.#text
     let line = 1
     for (let i = text.indexOf('\n'); i >= 0 && i < this.#entryStart; i = text.indexOf('\n', i + 1)) line++
-    const end = text.indexOf('\n', this.#entryStart)
-    const excerpt = text.slice(this.#entryStart, Math.min(this.#entryStart + 200, end < 0 ? text.length : end))
+    const lineFeed = text.indexOf('\n', this.#entryStart)
+    const lineEnd = lineFeed < 0 ? text.length : lineFeed
+    const excerpt = text.slice(this.#entryStart, Math.min(this.#entryStart + excerptLengthMax, lineEnd))
     return new PromhiveError('SCRAPE', `${what} while parsing: ${quote(excerpt.toWellFormed())} (line ${line})`, {
       line,
     })
@@ -128,38 +146,38 @@ class Reader {
 }
 
 function unescaped(text: string): string {
-  return text.includes('\\') ? text.replace(/\\([\\"n])/g, (_, sign: string) => (sign === 'n' ? '\n' : sign)) : text
+  return text.includes('\\') ? text.replace(/\\([\\"n])/g, (_, char: string) => (char === 'n' ? '\n' : char)) : text
 }
 
 /** Reads a name and its labels. A name outside the legacy alphabet is quoted and among the labels. */
 function readSeries(reader: Reader): { name: string; pairs: string[] } {
-  const bare = reader.match(metricName)?.[0] ?? ''
+  const bareName = reader.match(metricName)?.[0] ?? ''
   if (!reader.take('{')) {
-    if (bare === '') throw reader.problem('expected a valid start token')
-    return { name: bare, pairs: [] }
+    if (bareName === '') throw reader.problem('expected a valid start token')
+    return { name: bareName, pairs: [] }
   }
-  const { name, pairs } = readLabels(reader, bare === '' ? 'name and labels' : 'labels')
-  if (bare === '' && name === '') throw reader.problem('metric name not set')
-  return { name: bare || name, pairs }
+  const { name, pairs } = readLabels(reader, bareName === '' ? 'name and labels' : 'labels')
+  if (bareName === '' && name === '') throw reader.problem('metric name not set')
+  return { name: bareName || name, pairs }
 }
 
-/** Reads the labels after `{`. */
+/** Reads the labels after `{`. `name` is the quoted metric name among them; '' if there is none. */
 function readLabels(reader: Reader, content: 'name and labels' | 'labels'): { name: string; pairs: string[] } {
   const pairs: string[] = []
   let name = ''
   for (let isFirst = true; !reader.take('}'); isFirst = false) {
-    const inQuotes = reader.match(quoted)
-    const label = inQuotes === null ? reader.match(labelName)?.[0] : unescaped(inQuotes[1]!)
+    const quotedLabel = reader.match(quotedText)?.[1]
+    const label = quotedLabel === undefined ? reader.match(labelName)?.[0] : unescaped(quotedLabel)
     if (label === undefined) throw reader.problem('expected label name')
     if (label === '') throw reader.problem('names must not be empty')
     if (reader.take('=')) {
-      const value = reader.match(quoted)
-      if (value === null) throw reader.problem('expected label value')
+      const value = reader.match(quotedText)?.[1]
+      if (value === undefined) throw reader.problem('expected label value')
       // One label more than the limit is enough to reject the series, and sorting any number of them would take
       // quadratic time
-      if (pairs.length <= limits.labelsPerSeriesMax * 2) pairs.push(label, unescaped(value[1]!))
+      if (pairs.length <= limits.labelsPerSeriesMax * 2) pairs.push(label, unescaped(value))
     } else {
-      if (inQuotes === null) throw reader.problem('expected equal')
+      if (quotedLabel === undefined) throw reader.problem('expected equal')
       if (!isFirst || content === 'labels')
         throw reader.problem('metric name must be the first item in the label set, and there once')
       name = label
@@ -173,32 +191,35 @@ function readLabels(reader: Reader, content: 'name and labels' | 'labels'): { na
 
 /** Adds the labels for type and unit, which replace labels of the same names in the exposition. */
 function withMetadata(pairs: readonly string[], type: MetricType, unit: string): string[] {
-  const own: string[] = []
-  if (type !== 'unknown') own.push(metricTypeLabel, type)
-  if (unit !== '') own.push(metricUnitLabel, unit)
-  const out = own.slice()
-  // An odd index in `own` is a value, so the label's name is not taken
-  for (let i = 0; i < pairs.length; i += 2)
-    if (!own.includes(pairs[i]!) || own.indexOf(pairs[i]!) % 2 === 1) out.push(pairs[i]!, pairs[i + 1]!)
+  const added: string[] = []
+  if (type !== 'unknown') added.push(metricTypeLabel, type)
+  if (unit !== '') added.push(metricUnitLabel, unit)
+  const out = added.slice()
+  for (let i = 0; i < pairs.length; i += 2) {
+    // Names are at the even indexes of `added`, and values at the odd ones
+    const index = added.indexOf(pairs[i]!)
+    const isReplaced = index >= 0 && index % 2 === 0
+    if (!isReplaced) out.push(pairs[i]!, pairs[i + 1]!)
+  }
   return out
 }
 
-function numberOf(reader: Reader, text: string, what: string): number {
+function requireNumber(reader: Reader, text: string, what: string): number {
   const value = parseNumber(text)
   if (value === null) throw reader.problem(`invalid ${what} ${quote(text)}`)
   return value
 }
 
-function timeOf(reader: Reader, text: string, what: string): number {
-  const seconds = numberOf(reader, text, what)
+function requireTimeMs(reader: Reader, text: string, what: string): number {
+  const seconds = requireNumber(reader, text, what)
   if (!Number.isFinite(seconds)) throw reader.problem(`invalid ${what} ${quote(text)}`)
   return Math.trunc(seconds * 1000)
 }
 
-function readValue(reader: Reader, { type, family, labels }: Sample2): number {
+function readValue(reader: Reader, { type, family, labels }: SampleLine): number {
   const text = reader.match(plainValue)?.[1]
   if (text === undefined) throw reader.problem('expected value after metric')
-  const value = numberOf(reader, text, 'value')
+  const value = requireNumber(reader, text, 'value')
   if (type === 'histogram' || type === 'gaugehistogram' || type === 'summary')
     throw reader.problem(`composite value required for metric type ${quote(type)}`)
   if (type === 'counter' && Number.isNaN(value)) throw reader.problem('counter sample value must not be NaN')
@@ -228,7 +249,7 @@ function readFields(reader: Reader): Map<string, string> | null {
 }
 
 /** Reads time, start time and exemplars, up to the end of the line. */
-function readTail(reader: Reader, sample: Sample2): void {
+function readTail(reader: Reader, sample: SampleLine): void {
   sample.timeMs = null
   sample.startTimeMs = 0
   const exemplars: Exemplar[] = []
@@ -237,23 +258,29 @@ function readTail(reader: Reader, sample: Sample2): void {
   while (!reader.take('\n')) {
     if (reader.take(' # {')) {
       const { pairs } = readLabels(reader, 'labels')
-      const found = reader.match(exemplarValue)
-      if (found === null) throw reader.problem('expected exemplar value and timestamp')
-      const value = numberOf(reader, found[1]!, 'exemplar value')
-      exemplars.push({ labels: sortedLabels(pairs), value, timeMs: timeOf(reader, found[2]!, 'exemplar timestamp') })
+      const [, valueText, timeText] = reader.match(exemplarValue) ?? []
+      if (valueText === undefined || timeText === undefined)
+        throw reader.problem('expected exemplar value and timestamp')
+      const value = requireNumber(reader, valueText, 'exemplar value')
+      const timeMs = requireTimeMs(reader, timeText, 'exemplar timestamp')
+      exemplars.push({ labels: sortedLabels(pairs), value, timeMs })
       continue
     }
-    const start = exemplars.length > 0 ? null : reader.match(startTime)
-    if (start !== null) {
+    // Only further exemplars may follow an exemplar
+    if (exemplars.length > 0) throw reader.problem('expected end of line')
+
+    const startText = reader.match(startTimestamp)?.[1]
+    if (startText !== undefined) {
       if (hasStart) throw reader.problem('duplicate start timestamp')
       hasStart = true
-      sample.startTimeMs = timeOf(reader, start[1]!, 'start timestamp')
+      sample.startTimeMs = requireTimeMs(reader, startText, 'start timestamp')
       continue
     }
-    const own = exemplars.length > 0 ? null : reader.match(time)
-    if (own === null) throw reader.problem('expected end of line')
+
+    const timeText = reader.match(timestamp)?.[1]
+    if (timeText === undefined) throw reader.problem('expected end of line')
     if (sample.timeMs !== null) throw reader.problem('duplicate timestamp')
     if (hasStart) throw reader.problem('timestamp must precede start timestamp')
-    sample.timeMs = timeOf(reader, own[1]!, 'timestamp')
+    sample.timeMs = requireTimeMs(reader, timeText, 'timestamp')
   }
 }

@@ -3,7 +3,12 @@
 import { bodyEntries, unknownFamily, type MetricEntry } from './entries.ts'
 import { lineReaderFor } from './dialects.ts'
 
-/** A text whose size is known. `read` fills `into` from a position on, except at the end of the text. */
+const LF = 10
+
+/**
+ * A text whose size is known. `read` copies bytes from a position on, and returns their number. It fills `into`
+ * completely, unless the text ends first.
+ */
 export type TextSource = Readonly<{ size: () => number; read: (into: Uint8Array, position: number) => number }>
 /** A text that is in memory. */
 export const textOf = (bytes: Uint8Array): TextSource => ({
@@ -21,20 +26,28 @@ export const textOf = (bytes: Uint8Array): TextSource => ({
  */
 export function* readTextPieces(source: TextSource, pieceBytes: number): Generator<MetricEntry> {
   const size = source.size()
-  const bytes = new Uint8Array(Math.min(pieceBytes, size) + 1)
+  const capacity = Math.min(pieceBytes, size)
+  // The reader needs a line feed after the piece
+  const bytes = new Uint8Array(capacity + 1)
   const reader = lineReaderFor('openmetrics')
   const family = unknownFamily()
-  for (let offset = 0, line = 0; ;) {
-    const length = source.read(bytes.subarray(0, -1), offset)
-    const isLast = length < bytes.length - 1 || offset + length >= size
-    bytes[length] = 10 // the reader needs a line feed at the end, for which `bytes` has one byte more
+
+  // The numbers of bytes and lines before the current piece
+  let offset = 0
+  let line = 0
+  for (;;) {
+    const length = source.read(bytes.subarray(0, capacity), offset)
+    const isLastPiece = length < capacity || offset + length >= size
+    bytes[length] = LF
     reader.open(bytes.subarray(0, length + 1), length, { line, offset })
-    const end = yield* bodyEntries(reader, family, { typeAndUnit: false })
-    if (isLast && end === 'end') return
-    // either the piece ends within this entry, or the entry is invalid; # EOF may be followed by more text
-    const cut = reader.start
-    if (isLast || cut === 0) throw reader.failure()
-    for (let at = bytes.indexOf(10); at >= 0 && at < cut; at = bytes.indexOf(10, at + 1)) line++
-    offset += cut
+    const outcome = yield* bodyEntries(reader, family, { typeAndUnit: false })
+    if (isLastPiece && outcome === 'end') return
+
+    // The reader has stopped at an entry that is cut off or invalid, or at a `# EOF` that more text follows. The next
+    // piece begins with that entry, unless this is the last piece, or the entry already had a whole piece to itself.
+    const consumedBytes = reader.start
+    if (isLastPiece || consumedBytes === 0) throw reader.failure()
+    for (let i = bytes.indexOf(LF); i >= 0 && i < consumedBytes; i = bytes.indexOf(LF, i + 1)) line++
+    offset += consumedBytes
   }
 }

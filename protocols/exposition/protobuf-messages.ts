@@ -1,24 +1,39 @@
-// Reads the messages within a MetricFamily field by field with protobufjs' reader. Field numbers: client_model
-// metrics.proto. Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
-//
-// The numbers in the comparisons are tags: a field's number × 8 + its wire type (0 varint, 1 double, 2 with a length).
-// The last argument of `skip` is the highest field number that the message has.
+// Reads the messages within a MetricFamily field by field with protobufjs' reader. Each `read…` function gets the
+// offset at which its message ends. Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
 import { messageOf, PromhiveError } from '../../src/core/base/errors.ts'
 import { limits } from '../../src/core/base/limits.ts'
 import type { Span } from '../../src/core/model/histogram.ts'
 import { sortedLabels, type Exemplar } from './entries.ts'
+import {
+  bucketTag,
+  exemplarTag,
+  histogramTag,
+  labelTag,
+  lastField,
+  metricTag,
+  quantileTag,
+  scalarTag,
+  spanTag,
+  summaryTag,
+  timestampTag,
+  wireType,
+  wireTypeBits,
+  wireTypeMask,
+} from './metrics-proto.ts'
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** For exemplars: an invalid one doesn't fail a scrape. */
 const lenientUtf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
+const varintBytesMax = 10
+
 /** The offsets of an Exemplar message in the body. It is decoded only if exemplars are stored. */
-export type ExemplarPlace = Readonly<{ start: number; end: number }>
+export type ExemplarRange = Readonly<{ start: number; end: number }>
 /** `quantiles` has a quantile and its value in turn. */
 export type SummaryMessage = { count: number; sum: number; quantiles: number[] }
-export type BucketMessage = { count: number; upperBound: number; exemplar: ExemplarPlace | null }
+export type BucketMessage = { count: number; upperBound: number; exemplar: ExemplarRange | null }
 export type HistogramMessage = {
   count: number
   countFloat: number
@@ -30,7 +45,7 @@ export type HistogramMessage = {
   zeroCountFloat: number
   negative: SideMessage
   positive: SideMessage
-  exemplars: ExemplarPlace[]
+  exemplars: ExemplarRange[]
 }
 
 /**
@@ -39,6 +54,7 @@ export type HistogramMessage = {
  */
 export class SideMessage {
   readonly spans: Span[] = []
+  /** An integer histogram has each count as the difference from the previous one. A float histogram has the counts. */
   readonly deltas: number[] = []
   readonly floats: number[] = []
   // The numbers of entries in use. The arrays may be longer, with leftovers of earlier messages.
@@ -47,7 +63,9 @@ export class SideMessage {
   floatCount = 0
 
   clear(): this {
-    this.spanCount = this.deltaCount = this.floatCount = 0
+    this.spanCount = 0
+    this.deltaCount = 0
+    this.floatCount = 0
     return this
   }
 }
@@ -69,13 +87,13 @@ export function emptyHistogram(negative = new SideMessage(), positive = new Side
   }
 }
 
-/** One object can read many messages in turn. */
+/** A decoded Metric message. One object is reused for many messages, so that a scrape makes little garbage. */
 export class MetricMessage {
-  /** Start and end offset of each LabelPair message. The list may be longer. */
+  /** Start and end offset of each LabelPair message. Only the first `labelCount` pairs are in use. */
   readonly labelRanges: number[] = []
   labelCount = 0
   readonly values = { counter: 0, gauge: 0, untyped: 0 }
-  exemplar: ExemplarPlace | null = null
+  exemplar: ExemplarRange | null = null
   summary: SummaryMessage | null = null
   histogram: HistogramMessage | null = null
   timeMs = 0
@@ -88,47 +106,54 @@ export class MetricMessage {
     this.#reader = protobuf.Reader.create(body)
   }
 
-  /** Becomes the message in body[start, end). Throws RangeError if it is invalid. */
+  /** Replaces all fields by those of the message in body[start, end). Throws RangeError if it is invalid. */
   read(start: number, end: number): this {
     const reader = this.#reader
     reader.pos = start
-    this.values.counter = this.values.gauge = this.values.untyped = 0
-    this.labelCount = this.timeMs = this.startTimeMs = 0
-    this.exemplar = this.summary = this.histogram = null
+    this.values.counter = 0
+    this.values.gauge = 0
+    this.values.untyped = 0
+    this.labelCount = 0
+    this.timeMs = 0
+    this.startTimeMs = 0
+    this.exemplar = null
+    this.summary = null
+    this.histogram = null
+
     while (reader.pos < end) {
       const tag = reader.uint32()
       switch (tag) {
-        case 10: {
-          // A label
-          const labelEnd = messageEnd(reader, end)
+        case metricTag.label: {
+          const labelEnd = readMessageEnd(reader, end)
           // Keeps at most one label beyond the limit, which is enough to reject this series without failing the others
           if (this.labelCount <= limits.labelsPerSeriesMax) {
             this.labelRanges[this.labelCount * 2] = reader.pos
-            this.labelRanges[this.labelCount++ * 2 + 1] = labelEnd
+            this.labelRanges[this.labelCount * 2 + 1] = labelEnd
+            this.labelCount++
           }
           reader.pos = labelEnd
           break
         }
-        case 18:
-          this.values.gauge = readValue(reader, messageEnd(reader, end), this)
+        case metricTag.gauge:
+          this.values.gauge = readValue(reader, readMessageEnd(reader, end), this)
           break
-        case 26:
-          this.values.counter = readValue(reader, messageEnd(reader, end), this)
+        case metricTag.counter:
+          this.values.counter = readValue(reader, readMessageEnd(reader, end), this)
           break
-        case 34:
-          this.summary = readSummary(reader, messageEnd(reader, end), this)
+        case metricTag.summary:
+          this.summary = readSummary(reader, readMessageEnd(reader, end), this)
           break
-        case 42:
-          this.values.untyped = readValue(reader, messageEnd(reader, end), this)
+        case metricTag.untyped:
+          this.values.untyped = readValue(reader, readMessageEnd(reader, end), this)
           break
-        case 48:
+        case metricTag.timeMs:
           this.timeMs = int64(reader)
           break
-        case 58:
-          this.histogram = readHistogram(reader, messageEnd(reader, end), this, this.#emptyHistogram())
+        case metricTag.histogram:
+          this.histogram = readHistogram(reader, readMessageEnd(reader, end), this, this.#emptyHistogram())
           break
         default:
-          skip(reader, tag, end, 7)
+          skipUnknownField(reader, tag, end, lastField.metric)
       }
     }
     return this
@@ -144,7 +169,7 @@ export class MetricMessage {
     return readLabelPairs(this.#reader.buf, this.labelRanges.slice(0, this.labelCount * 2))
   }
 
-  exemplarAt({ start, end }: ExemplarPlace): Exemplar {
+  exemplarAt({ start, end }: ExemplarRange): Exemplar {
     this.#reader.pos = start
     return readExemplarMessage(this.#reader, end)
   }
@@ -153,28 +178,29 @@ export class MetricMessage {
 /** Reads the Metric message in bytes[start, end). Throws RangeError if it is invalid, even in an exemplar. */
 export function readMetricMessage(body: Uint8Array, start: number, end: number): MetricMessage {
   const metric = new MetricMessage(body).read(start, end)
+  // The exemplars are decoded only to find errors in them
   const { exemplars = [], buckets = [] } = metric.histogram ?? {}
-  for (const place of [metric.exemplar, ...exemplars, ...buckets.map(({ exemplar }) => exemplar)])
-    if (place !== null) metric.exemplarAt(place)
+  for (const range of [metric.exemplar, ...exemplars, ...buckets.map(({ exemplar }) => exemplar)])
+    if (range !== null) metric.exemplarAt(range)
   return metric
 }
 
-function skipExemplar(reader: Reader, outerEnd: number): ExemplarPlace {
-  const end = messageEnd(reader, outerEnd)
+function skipExemplar(reader: Reader, outerEnd: number): ExemplarRange {
+  const end = readMessageEnd(reader, outerEnd)
   const start = reader.pos
   reader.pos = end
   return { start, end }
 }
 
-/** Reads Gauge, Counter or Untyped: in each, field 1 is the value. Only a Counter has an exemplar and a start time. */
+/** Returns the value of a Gauge, Counter or Untyped. A Counter's exemplar and start time are stored in `metric`. */
 function readValue(reader: Reader, end: number, metric: MetricMessage): number {
   let value = 0
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 9) value = reader.double()
-    else if (tag === 18) metric.exemplar = skipExemplar(reader, end)
-    else if (tag === 26) metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
-    else skip(reader, tag, end, 3)
+    if (tag === scalarTag.value) value = reader.double()
+    else if (tag === scalarTag.exemplar) metric.exemplar = skipExemplar(reader, end)
+    else if (tag === scalarTag.created) metric.startTimeMs = readTimestamp(reader, readMessageEnd(reader, end))
+    else skipUnknownField(reader, tag, end, lastField.scalar)
   }
   return value
 }
@@ -183,21 +209,21 @@ function readSummary(reader: Reader, end: number, metric: MetricMessage): Summar
   const summary: SummaryMessage = { count: 0, sum: 0, quantiles: [] }
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 8) summary.count = uvarint(reader)
-    else if (tag === 17) summary.sum = reader.double()
-    else if (tag === 26) {
-      const quantileEnd = messageEnd(reader, end)
+    if (tag === summaryTag.count) summary.count = uvarint(reader)
+    else if (tag === summaryTag.sum) summary.sum = reader.double()
+    else if (tag === summaryTag.quantile) {
+      const quantileEnd = readMessageEnd(reader, end)
       let quantile = 0
       let value = 0
       while (reader.pos < quantileEnd) {
-        const field = reader.uint32()
-        if (field === 9) quantile = reader.double()
-        else if (field === 17) value = reader.double()
-        else skip(reader, field, quantileEnd, 2)
+        const innerTag = reader.uint32()
+        if (innerTag === quantileTag.quantile) quantile = reader.double()
+        else if (innerTag === quantileTag.value) value = reader.double()
+        else skipUnknownField(reader, innerTag, quantileEnd, lastField.quantile)
       }
       summary.quantiles.push(quantile, value)
-    } else if (tag === 34) metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
-    else skip(reader, tag, end, 4)
+    } else if (tag === summaryTag.created) metric.startTimeMs = readTimestamp(reader, readMessageEnd(reader, end))
+    else skipUnknownField(reader, tag, end, lastField.summary)
   }
   return summary
 }
@@ -206,80 +232,83 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage, out: 
   while (reader.pos < end) {
     const tag = reader.uint32()
     switch (tag) {
-      case 8:
+      case histogramTag.count:
         out.count = uvarint(reader)
         break
-      case 33:
+      case histogramTag.countFloat:
         out.countFloat = reader.double()
         break
-      case 17:
+      case histogramTag.sum:
         out.sum = reader.double()
         break
-      case 26:
-        out.buckets.push(readBucket(reader, messageEnd(reader, end)))
+      case histogramTag.bucket:
+        out.buckets.push(readBucket(reader, readMessageEnd(reader, end)))
         break
-      case 40:
+      case histogramTag.schema:
         out.schema = reader.sint32()
         break
-      case 49:
+      case histogramTag.zeroThreshold:
         out.zeroThreshold = reader.double()
         break
-      case 56:
+      case histogramTag.zeroCount:
         out.zeroCount = uvarint(reader)
         break
-      case 65:
+      case histogramTag.zeroCountFloat:
         out.zeroCountFloat = reader.double()
         break
-      case 74:
-      case 80:
-      case 82:
-      case 89:
-      case 90:
-        readNativeBuckets(reader, tag, end, out.negative)
+      case histogramTag.negativeSpan:
+        appendSpan(reader, end, out.negative)
         break
-      case 98:
-      case 104:
-      case 106:
-      case 113:
-      case 114:
-        readNativeBuckets(reader, tag, end, out.positive)
+      case histogramTag.negativeDelta:
+      case histogramTag.packedNegativeDeltas:
+        readDeltas(reader, tag, end, out.negative)
         break
-      case 122:
-        metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
+      case histogramTag.negativeCount:
+      case histogramTag.packedNegativeCounts:
+        readDoubles(reader, tag, end, out.negative)
         break
-      case 130:
+      case histogramTag.positiveSpan:
+        appendSpan(reader, end, out.positive)
+        break
+      case histogramTag.positiveDelta:
+      case histogramTag.packedPositiveDeltas:
+        readDeltas(reader, tag, end, out.positive)
+        break
+      case histogramTag.positiveCount:
+      case histogramTag.packedPositiveCounts:
+        readDoubles(reader, tag, end, out.positive)
+        break
+      case histogramTag.created:
+        metric.startTimeMs = readTimestamp(reader, readMessageEnd(reader, end))
+        break
+      case histogramTag.exemplar:
         out.exemplars.push(skipExemplar(reader, end))
         break
       default:
-        skip(reader, tag, end, 16)
+        skipUnknownField(reader, tag, end, lastField.histogram)
     }
   }
   return out
-}
-
-/** Reads one field of the negative buckets (9 to 11) or the positive ones (12 to 14). */
-function readNativeBuckets(reader: Reader, tag: number, end: number, into: SideMessage): void {
-  // On both sides, the remainder is 0 for a span, 1 for integer deltas, and 2 for float counts
-  const field = (tag >>> 3) % 3
-  if (field === 0) into.spans[into.spanCount++] = readSpan(reader, messageEnd(reader, end))
-  else if (field === 1) readDeltas(reader, tag, end, into)
-  else readDoubles(reader, tag, end, into)
 }
 
 function readBucket(reader: Reader, end: number): BucketMessage {
   let count = 0
   let countFloat = 0
   let upperBound = 0
-  let exemplar: ExemplarPlace | null = null
+  let exemplar: ExemplarRange | null = null
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 8) count = uvarint(reader)
-    else if (tag === 17) upperBound = reader.double()
-    else if (tag === 26) exemplar = skipExemplar(reader, end)
-    else if (tag === 33) countFloat = reader.double()
-    else skip(reader, tag, end, 4)
+    if (tag === bucketTag.count) count = uvarint(reader)
+    else if (tag === bucketTag.upperBound) upperBound = reader.double()
+    else if (tag === bucketTag.exemplar) exemplar = skipExemplar(reader, end)
+    else if (tag === bucketTag.countFloat) countFloat = reader.double()
+    else skipUnknownField(reader, tag, end, lastField.bucket)
   }
   return { count: countFloat === 0 ? count : countFloat, upperBound, exemplar }
+}
+
+function appendSpan(reader: Reader, outerEnd: number, into: SideMessage): void {
+  into.spans[into.spanCount++] = readSpan(reader, readMessageEnd(reader, outerEnd))
 }
 
 function readSpan(reader: Reader, end: number): Span {
@@ -287,40 +316,45 @@ function readSpan(reader: Reader, end: number): Span {
   let length = 0
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 8) offset = reader.sint32()
-    else if (tag === 16) length = reader.uint32()
-    else skip(reader, tag, end, 2)
+    if (tag === spanTag.offset) offset = reader.sint32()
+    else if (tag === spanTag.length) length = reader.uint32()
+    else skipUnknownField(reader, tag, end, lastField.span)
   }
   return { offset, length }
 }
 
 function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage): void {
   const { deltas } = into
-  if ((tag & 7) === 2) {
-    for (const packedEnd = messageEnd(reader, end); reader.pos < packedEnd;) deltas[into.deltaCount++] = svarint(reader)
+  const isPacked = (tag & wireTypeMask) === wireType.delimited
+  if (isPacked) {
+    const packedEnd = readMessageEnd(reader, end)
+    while (reader.pos < packedEnd) deltas[into.deltaCount++] = svarint(reader)
     return
   }
   deltas[into.deltaCount++] = svarint(reader)
+
   // Go's client repeats the tag for each bucket. This fast path reads further deltas of up to three bytes. A longer
   // one is left to the next call.
   const { buf } = reader
-  let at = reader.pos
+  let offset = reader.pos
   let count = into.deltaCount
-  while (at + 4 <= end && buf[at] === tag) {
+  while (offset + 4 <= end && buf[offset] === tag) {
     // Without branches on the length, which the processor could not predict. `(byte << 24) >> 31` has all bits set if
     // the varint continues after that byte, and is otherwise 0.
-    const first = buf[at + 1]!
-    const second = buf[at + 2]! & ((first << 24) >> 31)
-    const third = buf[at + 3]! & ((second << 24) >> 31)
+    const first = buf[offset + 1]!
+    const second = buf[offset + 2]! & ((first << 24) >> 31)
+    const third = buf[offset + 3]! & ((second << 24) >> 31)
     if (third >= 0x80) break
-    at += 2 + (first >> 7) + (second >> 7)
+    // Skip the tag and the first byte, and one more byte for each continuation bit
+    offset += 2 + (first >> 7) + (second >> 7)
     const zigzag = (first & 0x7f) | ((second & 0x7f) << 7) | (third << 14)
     deltas[count++] = (zigzag >> 1) ^ -(zigzag & 1)
   }
   into.deltaCount = count
-  reader.pos = at
+  reader.pos = offset
 }
 
+/** Reads a signed varint in zig-zag encoding, whose lowest bit is the sign. Bit operators serve only below 2^31. */
 function svarint(reader: Reader): number {
   const zigzag = uvarint(reader)
   if (zigzag < 2 ** 31) return (zigzag >> 1) ^ -(zigzag & 1)
@@ -328,11 +362,12 @@ function svarint(reader: Reader): number {
 }
 
 function readDoubles(reader: Reader, tag: number, end: number, into: SideMessage): void {
-  if ((tag & 7) !== 2) {
+  const isPacked = (tag & wireTypeMask) === wireType.delimited
+  if (!isPacked) {
     into.floats[into.floatCount++] = reader.double()
     return
   }
-  const packedEnd = messageEnd(reader, end)
+  const packedEnd = readMessageEnd(reader, end)
   while (reader.pos < packedEnd) into.floats[into.floatCount++] = reader.double()
 }
 
@@ -342,13 +377,13 @@ function readExemplarMessage(reader: Reader, end: number): Exemplar {
   let timeMs: number | null = null
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 10) {
-      const labelEnd = messageEnd(reader, end)
+    if (tag === exemplarTag.label) {
+      const labelEnd = readMessageEnd(reader, end)
       if (ranges.length <= limits.labelsPerSeriesMax * 2) ranges.push(reader.pos, labelEnd)
       reader.pos = labelEnd
-    } else if (tag === 17) value = reader.double()
-    else if (tag === 26) timeMs = readTimestamp(reader, messageEnd(reader, end))
-    else skip(reader, tag, end, 3)
+    } else if (tag === exemplarTag.value) value = reader.double()
+    else if (tag === exemplarTag.time) timeMs = readTimestamp(reader, readMessageEnd(reader, end))
+    else skipUnknownField(reader, tag, end, lastField.exemplar)
   }
   return { labels: sortedLabels(readLabelPairs(reader.buf, ranges, lenientUtf8)), value, timeMs }
 }
@@ -359,15 +394,15 @@ function readTimestamp(reader: Reader, end: number): number {
   let nanos = 0
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 8) seconds = int64(reader)
-    else if (tag === 16) nanos = reader.int32()
-    else skip(reader, tag, end, 2)
+    if (tag === timestampTag.seconds) seconds = int64(reader)
+    else if (tag === timestampTag.nanos) nanos = reader.int32()
+    else skipUnknownField(reader, tag, end, lastField.timestamp)
   }
   return seconds * 1000 + Math.trunc(nanos / 1e6)
 }
 
-/** @param decode converts bytes to text. */
-function readLabelPairs(body: Uint8Array, ranges: readonly number[], decode = strictUtf8): string[] {
+/** @param ranges the start and end offset of each LabelPair message, in turn. */
+function readLabelPairs(body: Uint8Array, ranges: readonly number[], decoder = strictUtf8): string[] {
   const reader = protobuf.Reader.create(body)
   const pairs: string[] = []
   for (let i = 0; i < ranges.length; i += 2) {
@@ -378,12 +413,12 @@ function readLabelPairs(body: Uint8Array, ranges: readonly number[], decode = st
     try {
       while (reader.pos < end) {
         const tag = reader.uint32()
-        if (tag === 10) name = text(reader, end, decode)
-        else if (tag === 18) value = text(reader, end, decode)
-        else skip(reader, tag, end, 2)
+        if (tag === labelTag.name) name = readString(reader, end, decoder)
+        else if (tag === labelTag.value) value = readString(reader, end, decoder)
+        else skipUnknownField(reader, tag, end, lastField.label)
       }
     } catch (thrown) {
-      throw broken(thrown, ranges[i]!, reader.pos)
+      throw protobufProblem(thrown, ranges[i]!, reader.pos)
     }
     pairs.push(name, value)
   }
@@ -391,12 +426,12 @@ function readLabelPairs(body: Uint8Array, ranges: readonly number[], decode = st
 }
 
 /** A scrape error with the position. */
-export function broken(thrown: unknown, familyAt: number, at: number): PromhiveError {
+export function protobufProblem(thrown: unknown, familyOffset: number, offset: number): PromhiveError {
   if (thrown instanceof PromhiveError) return thrown
   return new PromhiveError(
     'SCRAPE',
-    `cannot parse protobuf: ${messageOf(thrown)} (metric family at offset ${familyAt}, offset ${at})`,
-    { offset: at },
+    `cannot parse protobuf: ${messageOf(thrown)} (metric family at offset ${familyOffset}, offset ${offset})`,
+    { offset },
     thrown,
   )
 }
@@ -411,7 +446,7 @@ function longUvarint(reader: Reader): number {
   const { buf, len } = reader
   let value = 0
   let scale = 1
-  for (let i = 0; i < 10; i++) {
+  for (let i = 0; i < varintBytesMax; i++) {
     if (reader.pos >= len) throw new RangeError('varint reaches over the end')
     const byte = buf[reader.pos++]!
     value += (byte & 0x7f) * scale
@@ -422,19 +457,19 @@ function longUvarint(reader: Reader): number {
 }
 
 /** Reads the length of a message and checks that the message ends within the surrounding one. */
-export function messageEnd(reader: Reader, end: number): number {
+export function readMessageEnd(reader: Reader, end: number): number {
   const length = uvarint(reader)
   if (length > end - reader.pos) throw new RangeError(`field of ${length} bytes, ${end - reader.pos} left`)
   return reader.pos + length
 }
 
-export function text(reader: Reader, end: number, decode = strictUtf8): string {
+export function readString(reader: Reader, end: number, decoder = strictUtf8): string {
   const start = reader.pos
-  const textEnd = messageEnd(reader, end)
+  const textEnd = readMessageEnd(reader, end)
   const from = reader.pos
   reader.pos = textEnd
   try {
-    return decode.decode(reader.buf.subarray(from, textEnd))
+    return decoder.decode(reader.buf.subarray(from, textEnd))
   } catch {
     reader.pos = start
     throw new RangeError('text is not valid UTF-8')
@@ -442,16 +477,18 @@ export function text(reader: Reader, end: number, decode = strictUtf8): string {
 }
 
 /**
- * Skips an unknown field. Throws for the known field numbers, 1 … `known`, because callers skip those only if the wire
- * type is wrong.
+ * Skips an unknown field. Throws for the field numbers up to `lastKnownField`, because callers pass those only if the
+ * wire type is wrong.
  */
-export function skip(reader: Reader, tag: number, end: number, known: number): void {
-  if (tag >>> 3 <= known)
-    throw new RangeError(tag >>> 3 === 0 ? `invalid tag ${tag}` : `wrong wire type ${tag & 7} for field ${tag >>> 3}`)
-  const wire = tag & 7
-  if (wire === 3 || wire === 4 || wire > 5) throw new RangeError(`invalid tag ${tag}`)
-  if (wire === 2) reader.pos = messageEnd(reader, end)
-  else reader.skipType(wire)
+export function skipUnknownField(reader: Reader, tag: number, end: number, lastKnownField: number): void {
+  const field = tag >>> wireTypeBits
+  const type = tag & wireTypeMask
+  if (field === 0) throw new RangeError(`invalid tag ${tag}`)
+  if (field <= lastKnownField) throw new RangeError(`wrong wire type ${type} for field ${field}`)
+
+  if (type === wireType.delimited) reader.pos = readMessageEnd(reader, end)
+  else if (type === wireType.varint || type === wireType.double || type === wireType.float) reader.skipType(type)
+  else throw new RangeError(`invalid tag ${tag}`)
   if (reader.pos > end) throw new RangeError('field reaches over the end of its message')
 }
 
@@ -459,7 +496,8 @@ function int64(reader: Reader): number {
   const start = reader.pos
   const unsigned = uvarint(reader)
   if (unsigned <= Number.MAX_SAFE_INTEGER) return unsigned
+  // The number is negative or very large, so protobufjs reads it again, as two halves of 32 bits
   reader.pos = start
   const value = reader.int64() as number | { low: number; high: number }
-  return typeof value === 'number' ? value : value.high * 4294967296 + (value.low >>> 0)
+  return typeof value === 'number' ? value : value.high * 2 ** 32 + (value.low >>> 0)
 }

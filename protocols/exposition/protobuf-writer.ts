@@ -1,10 +1,5 @@
-// Writes delimited MetricFamily messages, the only format with native histograms. Field numbers: client_model
-// metrics.proto.
-//
-//   MetricFamily   1 name, 2 help, 3 type, 4 metric, 5 unit
-//   Metric         1 label, 2 gauge, 3 counter, 4 summary, 5 untyped, 6 timestamp_ms, 7 histogram
-//
-// A row is one Metric. `labels.putPairs` writes its labels. `doubleAlways` writes a field even if it is 0.
+// Writes delimited MetricFamily messages, the only format with native histograms. family-writer.ts describes the calls.
+// A row is one Metric message. `ProtoWriter` omits fields that are 0 or empty, except with `doubleAlways`.
 import { ProtoWriter } from '../remote/protobuf.ts'
 import type {
   FamilyHead,
@@ -16,162 +11,175 @@ import type {
   RowLabels,
   SummaryRow,
 } from './family-writer.ts'
+import {
+  bucketField,
+  exemplarField,
+  familyField,
+  histogramField,
+  labelField,
+  metricField,
+  metricTypeNumber,
+  quantileField,
+  scalarField,
+  spanField,
+  summaryField,
+  timestampField,
+} from './metrics-proto.ts'
 
-/** MetricType by kind. Kinds that protobuf doesn't have are written as gauges. */
-const kinds: Readonly<Partial<Record<FamilyHead['kind'], number>>> = {
-  counter: 0,
-  summary: 2,
-  untyped: 3,
-  histogram: 4,
-  gaugehistogram: 5,
+/** Kinds that protobuf doesn't have are written as gauges. */
+const typeNumberByKind: Readonly<Partial<Record<FamilyHead['kind'], number>>> = metricTypeNumber
+const valueFieldByKind: Readonly<Partial<Record<FamilyHead['kind'], number>>> = {
+  counter: metricField.counter,
+  untyped: metricField.untyped,
 }
-const gauge = 1
 
 export class ProtobufWriter implements FamilyWriter {
   readonly #out: ProtoWriter
   /** The metrics of the current family. They are written after its length, which is known at its end. */
-  readonly #family = new ProtoWriter(1 << 14)
+  readonly #metrics = new ProtoWriter(1 << 14)
   #head: FamilyHead | null = null
+
   constructor(bytesExpected: number) {
     this.#out = new ProtoWriter(Math.max(4_096, bytesExpected))
   }
 
   family(head: FamilyHead): void {
-    this.#close()
+    this.#flushFamily()
     this.#head = head
   }
 
   number(labels: RowLabels, row: number, value: number, { createdMs, timeMs, exemplar }: RowDetails): void {
-    const out = this.#family
+    const out = this.#metrics
     const { kind } = this.#head!
-    out.message(4, () => {
+    out.message(familyField.metric, () => {
       labels.putPairs(out, row)
-      out.message(kind === 'counter' ? 3 : kind === 'untyped' ? 5 : 2, () => {
-        out.doubleAlways(1, value)
+      out.message(valueFieldByKind[kind] ?? metricField.gauge, () => {
+        out.doubleAlways(scalarField.value, value)
         if (kind !== 'counter') return
-        if (exemplar !== null) this.#exemplar(2, exemplar)
-        this.#time(3, createdMs)
+        if (exemplar !== null) this.#putExemplar(scalarField.exemplar, exemplar)
+        this.#putTime(scalarField.created, createdMs)
       })
-      out.int64(6, timeMs)
+      out.int64(metricField.timeMs, timeMs)
     })
   }
 
   histogram(
     labels: RowLabels,
     row: number,
-    { bounds, counts, at, sum, count, native, exemplars, createdMs, timeMs }: HistogramRow,
+    { bounds, counts, at: countsStart, sum, count, native, exemplars, createdMs, timeMs }: HistogramRow,
   ): void {
-    const out = this.#family
-    out.message(4, () => {
+    const out = this.#metrics
+    out.message(familyField.metric, () => {
       labels.putPairs(out, row)
-      out.message(7, () => {
-        out.uint64(1, count)
-        out.doubleAlways(2, sum)
-        // The counts of this row begin at index `at`. On the wire, they are cumulative.
-        let below = 0
+      out.message(metricField.histogram, () => {
+        out.uint64(histogramField.count, count)
+        out.doubleAlways(histogramField.sum, sum)
+
+        let cumulativeCount = 0
         for (let i = 0; i <= bounds.length; i++) {
-          const exemplar = exemplars?.[i]
-          below += counts[at + i]!
-          // the last bucket is implied, unless it has an exemplar
-          if (i === bounds.length && (exemplar === undefined || exemplar === null)) break
-          out.message(3, () => {
-            out.uint64(1, below)
-            out.doubleAlways(2, bounds[i] ?? Infinity)
-            if (exemplar !== undefined && exemplar !== null) this.#exemplar(3, exemplar)
+          const exemplar = exemplars?.[i] ?? null
+          cumulativeCount += counts[countsStart + i]!
+          // The bucket +Inf is implied, so it is written only if it has an exemplar
+          if (i === bounds.length && exemplar === null) break
+          out.message(histogramField.bucket, () => {
+            out.uint64(bucketField.count, cumulativeCount)
+            out.doubleAlways(bucketField.upperBound, bounds[i] ?? Infinity)
+            if (exemplar !== null) this.#putExemplar(bucketField.exemplar, exemplar)
           })
         }
+
         if (native !== null) {
-          out.sint64(5, native.schema)
-          out.double(6, native.zeroThreshold)
-          out.uint64(7, native.zeroCount)
-          this.#side(native.negative, 9, 10)
-          this.#side(native.positive, 12, 13)
-          // an empty span marks a native histogram that otherwise looks like a classic one
-          const isBare = native.zeroThreshold === 0 && native.zeroCount === 0
-          if (isBare && native.positive.spans.length === 0 && native.negative.spans.length === 0)
-            out.message(12, () => out.sint64(1, 0))
+          out.sint64(histogramField.schema, native.schema)
+          out.double(histogramField.zeroThreshold, native.zeroThreshold)
+          out.uint64(histogramField.zeroCount, native.zeroCount)
+          this.#putSide(native.negative, histogramField.negativeSpan, histogramField.negativeDelta)
+          this.#putSide(native.positive, histogramField.positiveSpan, histogramField.positiveDelta)
+          // An empty span marks a native histogram that would otherwise look like a classic one
+          const hasZeroBucket = native.zeroThreshold !== 0 || native.zeroCount !== 0
+          const hasSpans = native.positive.spans.length > 0 || native.negative.spans.length > 0
+          if (!hasZeroBucket && !hasSpans)
+            out.message(histogramField.positiveSpan, () => out.sint64(spanField.offset, 0))
         }
-        this.#time(15, createdMs)
+        this.#putTime(histogramField.created, createdMs)
       })
-      out.int64(6, timeMs)
+      out.int64(metricField.timeMs, timeMs)
     })
   }
 
   summary(labels: RowLabels, row: number, { quantiles, values, sum, count, createdMs, timeMs }: SummaryRow): void {
-    const out = this.#family
-    out.message(4, () => {
+    const out = this.#metrics
+    out.message(familyField.metric, () => {
       labels.putPairs(out, row)
-      out.message(4, () => {
-        out.uint64(1, count)
-        out.doubleAlways(2, sum)
+      out.message(metricField.summary, () => {
+        out.uint64(summaryField.count, count)
+        out.doubleAlways(summaryField.sum, sum)
         for (let i = 0; i < quantiles.length; i++) {
-          out.message(3, () => {
-            out.doubleAlways(1, quantiles[i]!)
-            out.doubleAlways(2, values[i]!)
+          out.message(summaryField.quantile, () => {
+            out.doubleAlways(quantileField.quantile, quantiles[i]!)
+            out.doubleAlways(quantileField.value, values[i]!)
           })
         }
-        this.#time(4, createdMs)
+        this.#putTime(summaryField.created, createdMs)
       })
-      out.int64(6, timeMs)
+      out.int64(metricField.timeMs, timeMs)
     })
   }
 
   finish(): Uint8Array {
-    this.#close()
+    this.#flushFamily()
     return this.#out.written()
   }
 
-  #close(): void {
-    const metrics = this.#family
+  /** Moves the current family to the output, with its length and its metadata. */
+  #flushFamily(): void {
+    const metrics = this.#metrics
     if (this.#head === null || metrics.length === 0) return
     const { name, help, kind, unit } = this.#head
-    const front = new ProtoWriter()
-    front.string(1, name)
-    front.string(2, help)
-    front.int64(3, kinds[kind] ?? gauge)
-    const back = new ProtoWriter()
-    back.string(5, unit)
-    this.#out.uvarint(front.length + metrics.length + back.length)
-    for (const part of [front, metrics, back]) this.#out.raw(part.written())
+    const beforeMetrics = new ProtoWriter()
+    beforeMetrics.string(familyField.name, name)
+    beforeMetrics.string(familyField.help, help)
+    beforeMetrics.int64(familyField.type, typeNumberByKind[kind] ?? metricTypeNumber.gauge)
+    const afterMetrics = new ProtoWriter()
+    afterMetrics.string(familyField.unit, unit)
+    this.#out.uvarint(beforeMetrics.length + metrics.length + afterMetrics.length)
+    for (const part of [beforeMetrics, metrics, afterMetrics]) this.#out.raw(part.written())
     metrics.length = 0
   }
 
   /** Writes the positive or the negative native buckets, each count as the difference from the previous one. */
-  #side({ spans, counts }: NativeSide, spanField: number, deltaField: number): void {
-    const out = this.#family
+  #putSide({ spans, counts }: NativeSide, spansField: number, deltasField: number): void {
+    const out = this.#metrics
     for (const { offset, length } of spans) {
-      out.message(spanField, () => {
-        out.sint64(1, offset)
-        out.uint64(2, length)
+      out.message(spansField, () => {
+        out.sint64(spanField.offset, offset)
+        out.uint64(spanField.length, length)
       })
     }
-    out.packedSint64(
-      deltaField,
-      Array.from(counts, (count, i) => count - (i === 0 ? 0 : counts[i - 1]!)),
-    )
+    const deltas = Array.from(counts, (count, i) => (i === 0 ? count : count - counts[i - 1]!))
+    out.packedSint64(deltasField, deltas)
   }
 
-  #exemplar(field: number, { labels, value, timeMs }: RowExemplar): void {
-    const out = this.#family
+  #putExemplar(field: number, { labels, value, timeMs }: RowExemplar): void {
+    const out = this.#metrics
     out.message(field, () => {
       for (let i = 0; i < labels.length; i += 2) {
-        out.message(1, () => {
-          out.string(1, labels[i]!)
-          out.string(2, labels[i + 1]!)
+        out.message(exemplarField.label, () => {
+          out.string(labelField.name, labels[i]!)
+          out.string(labelField.value, labels[i + 1]!)
         })
       }
-      out.doubleAlways(2, value)
-      this.#time(3, timeMs)
+      out.doubleAlways(exemplarField.value, value)
+      this.#putTime(exemplarField.time, timeMs)
     })
   }
 
   /** Writes a google.protobuf.Timestamp, unless the time is 0, which means that there is none. */
-  #time(field: number, timeMs: number): void {
+  #putTime(field: number, timeMs: number): void {
     if (timeMs === 0) return
     const seconds = Math.floor(timeMs / 1000)
-    this.#family.message(field, () => {
-      this.#family.int64(1, seconds)
-      this.#family.int64(2, Math.round((timeMs - seconds * 1000) * 1e6))
+    this.#metrics.message(field, () => {
+      this.#metrics.int64(timestampField.seconds, seconds)
+      this.#metrics.int64(timestampField.nanos, Math.round((timeMs - seconds * 1000) * 1e6))
     })
   }
 }

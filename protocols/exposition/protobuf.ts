@@ -15,33 +15,36 @@ import type { MetricType } from '../../src/core/model/metadata.ts'
 import type { ExpositionCursor } from './cursor.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { Fingerprint } from './fingerprint.ts'
+import { familyTag, lastField } from './metrics-proto.ts'
 import { printBoundLabel } from './numbers.ts'
 import {
-  broken,
+  protobufProblem,
   emptyHistogram,
   emptySummary,
-  messageEnd,
+  readMessageEnd,
   MetricMessage,
-  skip,
+  skipUnknownField,
   uvarint,
-  type ExemplarPlace,
+  type ExemplarRange,
   type HistogramMessage,
   type SideMessage,
 } from './protobuf-messages.ts'
 import { sharedText } from './shared-texts.ts'
 
 /** The index of each type is its number in protobuf. */
-const wireTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'] as const
-type WireType = (typeof wireTypes)[number]
+const protoTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'] as const
+type ProtoType = (typeof protoTypes)[number]
 
 /**
  * All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError
  * SCRAPE with the offset.
  */
 export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
-  const cursor = new ProtobufCursor(body, options, 0)
-  for (let found = cursor.next(); found !== 'end'; found = cursor.next()) {
-    if (found === 'metadata') {
+  // Entries have keys instead of fingerprints, so the seed does not matter
+  const unusedSeed = 0
+  const cursor = new ProtobufCursor(body, options, unusedSeed)
+  for (let kind = cursor.next(); kind !== 'end'; kind = cursor.next()) {
+    if (kind === 'metadata') {
       const { family, help, unit, type } = cursor.metadata
       yield { kind: 'help', family, help }
       if (unit !== '') yield { kind: 'unit', family, unit }
@@ -55,11 +58,14 @@ export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Ge
   }
 }
 
-/** The series that a Metric message can stand for. */
-const part = { value: 0, histogram: 1, count: 2, sum: 3, quantile: 4, bucket: 5 } as const
-/** By `part`: the suffix of the series' name. */
+/** The kinds of series that a Metric message can stand for. `histogram` is a native histogram. */
+const seriesPart = { value: 0, histogram: 1, count: 2, sum: 3, quantile: 4, bucket: 5 } as const
+/** By `seriesPart`: the suffix of the series' name. */
 const suffixes = ['', '', '_count', '_sum', '', '_bucket'] as const
 const noExemplars: readonly Exemplar[] = []
+// Placeholders in the cursor's columns, for a series without a bound, and for the float of a native histogram
+const noBound = 0
+const noValue = 0
 
 export class ProtobufCursor implements ExpositionCursor {
   readonly metadata = { family: '', help: '', unit: '', type: 'unknown' as MetricType }
@@ -77,29 +83,30 @@ export class ProtobufCursor implements ExpositionCursor {
 
   // The current family
   /** Its offset in the body, for error messages. */
-  #familyAt = 0
-  #wireType: WireType = 'counter'
-  /** By suffix, the fingerprint of the name, with type and unit if these are labels. */
-  readonly #ofNames = suffixes.map(() => new Fingerprint())
+  #familyOffset = 0
+  #protoType: ProtoType = 'counter'
+  /** By `seriesPart`: the fingerprint of the series' name, with type and unit if these are labels. */
+  readonly #nameFingerprints = suffixes.map(() => new Fingerprint())
   /** Start and end offset of each metric, in turn. */
-  readonly #metrics: number[] = []
+  readonly #metricRanges: number[] = []
   #metricCount = 0
   #metricsRead = 0
 
   // The current metric, with its series in columns
   readonly #metric: MetricMessage
-  /** The fingerprint of all its labels. `#ofLabel` is scratch space for that of one label. */
-  readonly #ofLabels = new Fingerprint()
-  readonly #ofLabel = new Fingerprint()
+  readonly #labelsFingerprint = new Fingerprint()
+  /** Reused for the fingerprint of each single label. */
+  readonly #labelScratch = new Fingerprint()
+  /** Null until a caller asks for the labels. */
   #labels: readonly string[] | null = null
   #histogram: Histogram | null = null
-  readonly #parts: number[] = []
+  readonly #partKinds: number[] = []
   #values = new Float64Array(8)
   readonly #bounds: number[] = []
-  readonly #exemplars: (ExemplarPlace | null)[] = []
+  readonly #exemplars: (ExemplarRange | null)[] = []
   #seriesCount = 0
   /** The index of the current series in these columns. */
-  #series = 0
+  #seriesIndex = 0
 
   /**
    * @param seed for the fingerprints, the hashes that identify series.
@@ -115,38 +122,48 @@ export class ProtobufCursor implements ExpositionCursor {
   }
 
   next(): 'metadata' | 'series' | 'end' {
-    if (++this.#series >= this.#seriesCount) {
+    this.#seriesIndex++
+    if (this.#seriesIndex >= this.#seriesCount) {
       if (this.#metricsRead === this.#metricCount) return this.#nextFamily()
       try {
         this.#readMetric(this.#metricsRead++)
       } catch (thrown) {
-        throw this.#brokenMetric(thrown)
+        throw this.#metricProblem(thrown)
       }
     }
+
     const { fingerprint } = this
-    const which = this.#parts[this.#series]!
-    // All parts without a suffix share the name of `part.value`. The last two parts have a bound as a further label.
-    fingerprint.copy(this.#ofNames[suffixes[which] === '' ? part.value : which]!)
-    fingerprint.addWord(this.#ofLabels.high)
-    fingerprint.addWord(this.#ofLabels.low)
-    if (which >= part.quantile) fingerprint.addFloat(this.#bounds[this.#series]!)
-    this.value = this.#values[this.#series]!
-    this.histogram = which === part.histogram ? this.#histogram : null
+    const partKind = this.#partKinds[this.#seriesIndex]!
+    // All kinds without a suffix have the same name as `seriesPart.value`
+    const nameIndex = suffixes[partKind] === '' ? seriesPart.value : partKind
+    fingerprint.copy(this.#nameFingerprints[nameIndex]!)
+    fingerprint.addWord(this.#labelsFingerprint.high)
+    fingerprint.addWord(this.#labelsFingerprint.low)
+    const hasBound = partKind === seriesPart.quantile || partKind === seriesPart.bucket
+    if (hasBound) fingerprint.addFloat(this.#bounds[this.#seriesIndex]!)
+
+    this.value = this.#values[this.#seriesIndex]!
+    this.histogram = partKind === seriesPart.histogram ? this.#histogram : null
     return 'series'
   }
 
   labels(): Labels {
     const { family, type, unit } = this.metadata
-    const which = this.#parts[this.#series]!
-    const pairs = ['__name__', family + suffixes[which]!]
+    const partKind = this.#partKinds[this.#seriesIndex]!
+    const pairs = ['__name__', family + suffixes[partKind]!]
     if (this.#options.typeAndUnitLabels && type !== 'unknown') pairs.push('__type__', type)
     if (this.#options.typeAndUnitLabels && unit !== '') pairs.push('__unit__', unit)
+
     // The labels for type and unit replace those of the same names in the exposition
-    const reserved = pairs.length > 2 ? pairs.filter((_, i) => i % 2 === 0) : []
-    const own = (this.#labels ??= this.#metric.labels())
-    for (let i = 0; i < own.length; i += 2) if (!reserved.includes(own[i]!)) pairs.push(own[i]!, own[i + 1]!)
-    if (which >= part.quantile)
-      pairs.push(which === part.bucket ? 'le' : 'quantile', printBoundLabel(this.#bounds[this.#series]!))
+    const hasMetadataLabels = pairs.length > 2
+    const reservedNames = hasMetadataLabels ? pairs.filter((_, i) => i % 2 === 0) : []
+    this.#labels ??= this.#metric.labels()
+    const exposed = this.#labels
+    for (let i = 0; i < exposed.length; i += 2)
+      if (!reservedNames.includes(exposed[i]!)) pairs.push(exposed[i]!, exposed[i + 1]!)
+
+    if (partKind === seriesPart.bucket) pairs.push('le', printBoundLabel(this.#bounds[this.#seriesIndex]!))
+    if (partKind === seriesPart.quantile) pairs.push('quantile', printBoundLabel(this.#bounds[this.#seriesIndex]!))
     return sortedLabels(pairs)
   }
 
@@ -158,33 +175,34 @@ export class ProtobufCursor implements ExpositionCursor {
     const metric = this.#metric
     try {
       if (this.histogram === null) {
-        const place = this.#exemplars[this.#series] ?? null
-        return place === null ? noExemplars : [metric.exemplarAt(place)]
+        const range = this.#exemplars[this.#seriesIndex] ?? null
+        return range === null ? noExemplars : [metric.exemplarAt(range)]
       }
       const { exemplars, buckets } = metric.histogram ?? emptyHistogram()
-      const places = exemplars.length > 0 ? exemplars : buckets.flatMap(({ exemplar }) => exemplar ?? [])
-      return places.map((place) => metric.exemplarAt(place)).filter(({ timeMs }) => timeMs !== null)
+      const ranges = exemplars.length > 0 ? exemplars : buckets.flatMap(({ exemplar }) => exemplar ?? [])
+      return ranges.map((range) => metric.exemplarAt(range)).filter(({ timeMs }) => timeMs !== null)
     } catch (thrown) {
-      throw this.#brokenMetric(thrown)
+      throw this.#metricProblem(thrown)
     }
   }
 
-  #brokenMetric(thrown: unknown): Error {
-    return broken(thrown, this.#familyAt, this.#metrics[this.#metricsRead * 2 - 2]!)
+  #metricProblem(thrown: unknown): Error {
+    const metricIndex = this.#metricsRead - 1
+    return protobufProblem(thrown, this.#familyOffset, this.#metricRanges[metricIndex * 2]!)
   }
 
   /** Skips families without metrics. */
   #nextFamily(): 'metadata' | 'end' {
     const reader = this.#reader
     while (reader.pos < reader.len) {
-      this.#familyAt = reader.pos
+      this.#familyOffset = reader.pos
       try {
         const length = uvarint(reader)
         if (length > reader.len - reader.pos)
           throw new RangeError(`message of ${length} bytes, ${reader.len - reader.pos} left`)
         this.#readFamily(reader.pos + length)
       } catch (thrown) {
-        throw broken(thrown, this.#familyAt, reader.pos)
+        throw protobufProblem(thrown, this.#familyOffset, reader.pos)
       }
       if (this.#metricCount > 0) return 'metadata'
     }
@@ -194,115 +212,128 @@ export class ProtobufCursor implements ExpositionCursor {
   #readFamily(end: number): void {
     const reader = this.#reader
     const { metadata } = this
-    metadata.family = metadata.help = metadata.unit = ''
-    this.#metricCount = this.#metricsRead = 0
-    let wireType = 0
+    metadata.family = ''
+    metadata.help = ''
+    metadata.unit = ''
+    this.#metricCount = 0
+    this.#metricsRead = 0
+
+    let typeNumber = 0
     while (reader.pos < end) {
       const tag = reader.uint32()
-      // A tag is the field number × 8 + the wire type. 34 is a metric, of which only the offsets are noted here.
-      if (tag === 34) {
-        const metricEnd = messageEnd(reader, end)
-        this.#metrics[this.#metricCount * 2] = reader.pos
-        this.#metrics[this.#metricCount++ * 2 + 1] = reader.pos = metricEnd
-      } else if (tag === 10) metadata.family = this.#text(end)
-      else if (tag === 18) metadata.help = this.#text(end)
-      else if (tag === 24) wireType = reader.uint32()
-      else if (tag === 42) metadata.unit = this.#text(end)
-      else skip(reader, tag, end, 5)
+      if (tag === familyTag.metric) {
+        // Only its offsets are noted here, because the family's type may follow its metrics
+        const metricEnd = readMessageEnd(reader, end)
+        this.#metricRanges[this.#metricCount * 2] = reader.pos
+        this.#metricRanges[this.#metricCount * 2 + 1] = metricEnd
+        this.#metricCount++
+        reader.pos = metricEnd
+      } else if (tag === familyTag.name) metadata.family = this.#readText(end)
+      else if (tag === familyTag.help) metadata.help = this.#readText(end)
+      else if (tag === familyTag.type) typeNumber = reader.uint32()
+      else if (tag === familyTag.unit) metadata.unit = this.#readText(end)
+      else skipUnknownField(reader, tag, end, lastField.family)
     }
     if (reader.pos !== end) throw new RangeError('field reaches over the end of its message')
     if (this.#metricCount === 0) return
+
     if (metadata.family === '') throw new RangeError('invalid metric name: empty')
-    const known = wireTypes[wireType]
-    if (known === undefined) throw new RangeError(`unknown metric type for metric "${metadata.family}": ${wireType}`)
-    this.#wireType = known
-    metadata.type = known === 'untyped' ? 'unknown' : known
-    this.#hashName(part.value)
-    if (known === 'counter' || known === 'gauge' || known === 'untyped') return
-    for (const which of [part.count, part.sum, part.bucket]) this.#hashName(which)
+    const protoType = protoTypes[typeNumber]
+    if (protoType === undefined)
+      throw new RangeError(`unknown metric type for metric "${metadata.family}": ${typeNumber}`)
+    this.#protoType = protoType
+    metadata.type = protoType === 'untyped' ? 'unknown' : protoType
+
+    this.#hashName(seriesPart.value)
+    if (protoType === 'counter' || protoType === 'gauge' || protoType === 'untyped') return
+    for (const partKind of [seriesPart.count, seriesPart.sum, seriesPart.bucket]) this.#hashName(partKind)
   }
 
-  #hashName(which: number): void {
+  #hashName(partKind: number): void {
     const { family, type, unit } = this.metadata
-    const fingerprint = this.#ofNames[which]!
+    const fingerprint = this.#nameFingerprints[partKind]!
     fingerprint.reset(this.#seed)
-    fingerprint.addText(family + suffixes[which]!)
+    fingerprint.addText(family + suffixes[partKind]!)
     if (!this.#options.typeAndUnitLabels) return
     fingerprint.addText(type)
     fingerprint.addText(unit)
   }
 
-  #text(outerEnd: number): string {
+  #readText(outerEnd: number): string {
     const reader = this.#reader
-    const end = messageEnd(reader, outerEnd)
+    const end = readMessageEnd(reader, outerEnd)
     const text = sharedText(this.#view, reader.pos, end)
     reader.pos = end
     return text
   }
 
-  /** Every metric has at least one series. */
+  /** Fills the columns with the series of a metric, of which there is at least one. */
   #readMetric(index: number): void {
-    const metric = this.#metric.read(this.#metrics[index * 2]!, this.#metrics[index * 2 + 1]!)
+    const metric = this.#metric.read(this.#metricRanges[index * 2]!, this.#metricRanges[index * 2 + 1]!)
     const { labelRanges, labelCount, values } = metric
     // The fingerprint ignores the order of labels. In protobuf, unlike in text, Prometheus treats the same labels in
     // another order as a duplicate of the series, which counts towards no limit.
-    this.#ofLabels.reset(this.#seed)
+    this.#labelsFingerprint.reset(this.#seed)
     for (let i = 0; i < labelCount * 2; i += 2) {
-      this.#ofLabel.reset(this.#seed)
-      this.#ofLabel.addBytes(this.#view, labelRanges[i]!, labelRanges[i + 1]!)
-      this.#ofLabels.addUnordered(this.#ofLabel)
+      this.#labelScratch.reset(this.#seed)
+      this.#labelScratch.addBytes(this.#view, labelRanges[i]!, labelRanges[i + 1]!)
+      this.#labelsFingerprint.addUnordered(this.#labelScratch)
     }
+
     this.#labels = null
-    this.#series = this.#seriesCount = 0
+    this.#seriesIndex = 0
+    this.#seriesCount = 0
     this.timeMs = metric.timeMs === 0 ? null : metric.timeMs // proto3 does not distinguish 0 from a missing time
     this.startTimeMs = metric.startTimeMs
-    const wireType = this.#wireType
-    if (wireType === 'counter') this.#push(part.value, values.counter, 0, metric.exemplar)
-    else if (wireType === 'gauge') this.#push(part.value, values.gauge)
-    else if (wireType === 'untyped') this.#push(part.value, values.untyped)
-    else if (wireType === 'summary') {
+
+    const protoType = this.#protoType
+    if (protoType === 'counter') this.#addSeries(seriesPart.value, values.counter, noBound, metric.exemplar)
+    else if (protoType === 'gauge') this.#addSeries(seriesPart.value, values.gauge)
+    else if (protoType === 'untyped') this.#addSeries(seriesPart.value, values.untyped)
+    else if (protoType === 'summary') {
       const { count, sum, quantiles } = metric.summary ?? emptySummary
-      this.#push(part.count, count)
-      this.#push(part.sum, sum)
-      for (let i = 0; i < quantiles.length; i += 2) this.#push(part.quantile, quantiles[i + 1]!, quantiles[i])
-    } else this.#pushHistogram(metric.histogram ?? emptyHistogram())
+      this.#addSeries(seriesPart.count, count)
+      this.#addSeries(seriesPart.sum, sum)
+      for (let i = 0; i < quantiles.length; i += 2)
+        this.#addSeries(seriesPart.quantile, quantiles[i + 1]!, quantiles[i])
+    } else this.#addHistogram(metric.histogram ?? emptyHistogram())
   }
 
-  #push(which: number, value: number, bound = 0, exemplar: ExemplarPlace | null = null): void {
-    const n = this.#seriesCount++
-    if (n === this.#values.length) this.#values = growTo(this.#values, n * 2)
-    this.#parts[n] = which
-    this.#values[n] = value
-    this.#bounds[n] = bound
-    this.#exemplars[n] = exemplar
+  #addSeries(partKind: number, value: number, bound = noBound, exemplar: ExemplarRange | null = null): void {
+    const index = this.#seriesCount++
+    if (index === this.#values.length) this.#values = growTo(this.#values, index * 2)
+    this.#partKinds[index] = partKind
+    this.#values[index] = value
+    this.#bounds[index] = bound
+    this.#exemplars[index] = exemplar
   }
 
-  #pushHistogram(message: HistogramMessage): void {
+  #addHistogram(message: HistogramMessage): void {
     const { nativeHistograms, keepClassic, convertClassic } = this.#options
     if (nativeHistograms && isNative(message)) {
-      this.#histogram = toHistogram(message, this.#wireType, this.metadata.family, this.#buckets)
-      this.#push(part.histogram, 0)
-      if (keepClassic && message.buckets.length > 0) this.#pushClassic(message)
+      this.#histogram = toHistogram(message, this.#protoType, this.metadata.family, this.#buckets)
+      this.#addSeries(seriesPart.histogram, noValue)
+      if (keepClassic && message.buckets.length > 0) this.#addClassicSeries(message)
       return
     }
-    if (keepClassic || !convertClassic) this.#pushClassic(message)
+    if (keepClassic || !convertClassic) this.#addClassicSeries(message)
     if (!convertClassic) return
-    this.#histogram = this.#convert(message, this.#wireType)
-    this.#push(part.histogram, 0)
+    this.#histogram = this.#convert(message, this.#protoType)
+    this.#addSeries(seriesPart.histogram, noValue)
   }
 
-  #pushClassic(histogram: HistogramMessage): void {
+  #addClassicSeries(histogram: HistogramMessage): void {
     const count = histogram.countFloat === 0 ? histogram.count : histogram.countFloat
-    this.#push(part.count, count)
-    this.#push(part.sum, histogram.sum)
+    this.#addSeries(seriesPart.count, count)
+    this.#addSeries(seriesPart.sum, histogram.sum)
     for (const bucket of histogram.buckets) {
-      this.#push(part.bucket, bucket.count, bucket.upperBound, bucket.exemplar)
+      this.#addSeries(seriesPart.bucket, bucket.count, bucket.upperBound, bucket.exemplar)
       if (bucket.upperBound === Infinity) return
     }
-    this.#push(part.bucket, count, Infinity)
+    this.#addSeries(seriesPart.bucket, count, Infinity)
   }
 
-  #convert(histogram: HistogramMessage, wireType: WireType): Histogram {
+  #convert(histogram: HistogramMessage, protoType: ProtoType): Histogram {
     const classic = this.#classic
     classic.clear()
     classic.setCount(histogram.countFloat === 0 ? histogram.count : histogram.countFloat)
@@ -310,7 +341,7 @@ export class ProtobufCursor implements ExpositionCursor {
     for (const bucket of histogram.buckets) classic.addBucket(bucket.upperBound, bucket.count)
     const { value: converted, problem } = classic.convert()
     if (problem !== null) throw new RangeError(`histogram "${this.metadata.family}": ${problem}`)
-    return wireType === 'gaugehistogram' ? { ...converted, counterReset: counterReset.gauge } : converted
+    return protoType === 'gaugehistogram' ? { ...converted, counterReset: counterReset.gauge } : converted
   }
 }
 
@@ -328,13 +359,13 @@ function isNative(histogram: HistogramMessage): boolean {
 /** Throws RangeError if spans and buckets do not match. */
 export function toHistogram(
   message: HistogramMessage,
-  wireType: WireType,
+  protoType: ProtoType,
   name: string,
   reused: ReusedBuckets | null = null,
 ): Histogram {
   const { positive, negative } = message
-  // a float histogram without observations also has float buckets
-  const hasFloats = positive.floatCount + negative.floatCount > 0
+  // The counts of a float histogram without observations are 0, so only its buckets show what it is
+  const hasFloats = positive.floatCount > 0 || negative.floatCount > 0
   const isFloat = message.countFloat > 0 || message.zeroCountFloat > 0 || hasFloats
   return compact({
     isFloat,
@@ -345,10 +376,10 @@ export function toHistogram(
     sum: message.sum,
     positiveSpans: checkedSpans(positive, isFloat, name, 'positive'),
     negativeSpans: checkedSpans(negative, isFloat, name, 'negative'),
-    positiveBuckets: bucketsOf(positive, isFloat, reused),
-    negativeBuckets: bucketsOf(negative, isFloat, reused),
+    positiveBuckets: absoluteCounts(positive, isFloat, reused),
+    negativeBuckets: absoluteCounts(negative, isFloat, reused),
     customBounds: null,
-    counterReset: wireType === 'gaugehistogram' ? counterReset.gauge : counterReset.unknown,
+    counterReset: protoType === 'gaugehistogram' ? counterReset.gauge : counterReset.unknown,
   })
 }
 
@@ -362,14 +393,21 @@ function checkedSpans(side: SideMessage, isFloat: boolean, name: string, sign: s
   return spanCount === 0 ? noSpans : spans.slice(0, spanCount)
 }
 
-function bucketsOf(
+function absoluteCounts(
   { deltas, deltaCount, floats, floatCount }: SideMessage,
   isFloat: boolean,
   reused: ReusedBuckets | null,
 ): Float64Array {
   const length = isFloat ? floatCount : deltaCount
   const out = reused?.take(length) ?? pooledBuckets(length)
-  if (isFloat) for (let i = 0; i < length; i++) out[i] = floats[i]!
-  else for (let i = 0, count = 0; i < length; i++) out[i] = count += deltas[i]!
+  if (isFloat) {
+    for (let i = 0; i < length; i++) out[i] = floats[i]!
+    return out
+  }
+  let count = 0
+  for (let i = 0; i < length; i++) {
+    count += deltas[i]!
+    out[i] = count
+  }
   return out
 }

@@ -23,13 +23,16 @@ export class SampleList implements FamilyWriter {
   number(labels: RowLabels, row: number, value: number, { timeMs }: RowDetails): void {
     this.#add('', labels.pairs(row), value, timeMs)
   }
-  histogram(labels: RowLabels, row: number, { bounds, counts, at, sum, count, timeMs }: HistogramRow): void {
+  histogram(
+    labels: RowLabels,
+    row: number,
+    { bounds, counts, at: countsStart, sum, count, timeMs }: HistogramRow,
+  ): void {
     const pairs = labels.pairs(row)
-    // The counts of this row begin at index `at`, and are not cumulative yet
-    let below = 0
+    let cumulativeCount = 0
     for (let i = 0; i < bounds.length; i++) {
-      below += counts[at + i]!
-      this.#add('_bucket', [...pairs, 'le', formatFloatG(bounds[i]!)], below, timeMs)
+      cumulativeCount += counts[countsStart + i]!
+      this.#add('_bucket', [...pairs, 'le', formatFloatG(bounds[i]!)], cumulativeCount, timeMs)
     }
     this.#add('_bucket', [...pairs, 'le', '+Inf'], count, timeMs)
     this.#add('_sum', pairs, sum, timeMs)
@@ -47,6 +50,7 @@ export class SampleList implements FamilyWriter {
     return new Uint8Array(0)
   }
 
+  /** @param suffix follows the family's name in the name of the series. */
   #add(suffix: string, labels: readonly string[], value: number, timeMs: number): void {
     const family = this.#family!
     this.samples.push({ family, name: family.name + suffix, labels, value, timeMs })

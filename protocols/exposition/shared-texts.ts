@@ -8,19 +8,26 @@ export const sharedBytesMax = { all: 1 << 19, one: 1 << 10 }
 /** Charged for each text, to bound the number of short ones. */
 const entryBytes = 32
 
-/** By hash: the text, and where its bytes are in `kept`. */
-const known = new Map<number, Readonly<{ text: string; at: number; length: number }>>()
-/** The bytes of the cached texts, to tell apart texts with the same hash. `keptBytes` of them are in use. */
-let kept: DataView = new DataView(new ArrayBuffer(0))
-let keptBytes = 0
+/** A collision only keeps a text out of the cache, so the seed need not be secret. */
+const hashSeed = 0
+
+/** Each entry has a text, and says where its bytes are in `storage`. */
+const entriesByHash = new Map<number, Readonly<{ text: string; offset: number; length: number }>>()
+/** The bytes of the cached texts, to tell apart texts with the same hash. `usedBytes` of them are in use. */
+let storage: DataView = new DataView(new ArrayBuffer(0))
+let usedBytes = 0
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** The text in view[start, end). Throws RangeError if it is not UTF-8. */
 export function sharedText(view: DataView, start: number, end: number): string {
   const length = end - start
-  const hash = hashRange(view, start, end, 0)
-  const found = known.get(hash)
-  if (found?.length === length && commonPrefix(kept, found.at, view, start, length) === length) return found.text
+  const hash = hashRange(view, start, end, hashSeed)
+  const cached = entriesByHash.get(hash)
+  if (cached?.length === length) {
+    const equalBytes = commonPrefix(storage, cached.offset, view, start, length)
+    if (equalBytes === length) return cached.text
+  }
+
   const bytes = new Uint8Array(view.buffer, view.byteOffset + start, length)
   let text: string
   try {
@@ -28,18 +35,18 @@ export function sharedText(view: DataView, start: number, end: number): string {
   } catch {
     throw new RangeError('text is not valid UTF-8')
   }
-  if (found === undefined && length <= sharedBytesMax.one) keep(hash, text, bytes)
+  if (cached === undefined && length <= sharedBytesMax.one) addToCache(hash, text, bytes)
   return text
 }
 
-function keep(hash: number, text: string, bytes: Uint8Array): void {
-  // A full cache starts empty again. The first call allocates it in the same way.
-  if (keptBytes + bytes.length >= kept.byteLength) {
-    kept = viewOf(new Uint8Array(sharedBytesMax.all))
-    keptBytes = 0
-    known.clear()
+function addToCache(hash: number, text: string, bytes: Uint8Array): void {
+  // A full cache starts empty again. This also allocates the storage at the first call, since it begins with size 0.
+  if (usedBytes + bytes.length >= storage.byteLength) {
+    storage = viewOf(new Uint8Array(sharedBytesMax.all))
+    usedBytes = 0
+    entriesByHash.clear()
   }
-  new Uint8Array(kept.buffer).set(bytes, keptBytes)
-  known.set(hash, { text, at: keptBytes, length: bytes.length })
-  keptBytes += bytes.length + entryBytes
+  new Uint8Array(storage.buffer).set(bytes, usedBytes)
+  entriesByHash.set(hash, { text, offset: usedBytes, length: bytes.length })
+  usedBytes += bytes.length + entryBytes
 }

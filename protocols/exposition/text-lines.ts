@@ -1,11 +1,19 @@
 // The grammar of the text format, in which blanks may surround every token.
-// LineReader has the fields that describe the current entry. `fail` records a problem and returns false, so
-// `return (this.fail(…), entry.problem)` records one and returns that kind. `classes` has for each byte: 1 a letter or
-// `_`, 2 a colon, 4 a digit, 0 no part of a name.
+// The base class, LineReader, has the fields that describe the current entry. Its `fail…` methods record a problem,
+// and return the value that signals it to the caller.
 import type { MetricType } from '../../src/core/model/metadata.ts'
 import { decodeText, latin1Text } from './line-text.ts'
 import { parseNumberBytes, readSimpleNumber } from './numbers.ts'
-import { classes, entry, LineReader, matches } from './line-reader.ts'
+import {
+  byteClass,
+  byteClasses,
+  entry,
+  failed,
+  hasTextAt,
+  labelNameClasses,
+  LineReader,
+  noName,
+} from './line-reader.ts'
 
 const textTypes: Readonly<Record<string, MetricType>> = {
   counter: 'counter',
@@ -15,15 +23,22 @@ const textTypes: Readonly<Record<string, MetricType>> = {
   untyped: 'unknown',
 }
 
+const NUL = 0
 const TAB = 9
 const LF = 10
 const SPACE = 32
 const QUOTE = 34
 const HASH = 35
 const COMMA = 44
+const DIGIT_ZERO = 48
 const EQUAL = 61
-const OPEN = 123
-const CLOSE = 125
+const OPEN_BRACE = 123
+const CLOSE_BRACE = 125
+
+/** The length of both `HELP` and `TYPE`. */
+const keywordLength = 4
+/** A longer timestamp is rejected without parsing it. */
+const timestampDigitsMax = 64
 
 export class TextLines extends LineReader {
   readonly dialect = 'text'
@@ -31,39 +46,43 @@ export class TextLines extends LineReader {
   next(): number {
     this.start = this.position
     const { bytes, end } = this
-    let at = this.position
-    while (at < end && (bytes[at] === SPACE || bytes[at] === TAB)) at++
+    let offset = this.position
+    while (offset < end && (bytes[offset] === SPACE || bytes[offset] === TAB)) offset++
     // Prometheus' lexer treats a zero byte at the start of an entry as the end of the input
-    if (at >= end || bytes[at] === 0) return entry.end
-    this.start = at
-    const c = bytes[at]!
-    if (c === LF) {
-      this.position = this.prefixEnd = at + 1
+    if (offset >= end || bytes[offset] === NUL) return entry.end
+
+    this.start = offset
+    const byte = bytes[offset]!
+    if (byte === LF) {
+      // An empty line counts as a comment
+      this.#endEntry(offset + 1)
       return entry.comment
     }
-    if (c === HASH) return this.#readComment(at)
-    const kind = classes[c]!
-    if (kind === 1 || kind === 2) {
-      this.nameStart = at
-      while (classes[bytes[++at]!]! !== 0);
-      this.nameEnd = at
+    if (byte === HASH) return this.#readComment(offset)
+
+    const firstClass = byteClasses[byte]!
+    if (firstClass === byteClass.letter || firstClass === byteClass.colon) {
+      this.nameStart = offset
+      offset++
+      while (byteClasses[bytes[offset]!] !== byteClass.other) offset++
+      this.nameEnd = offset
       this.labelCount = 0
-      const next = skipBlanks(bytes, at)
-      if (bytes[next] === OPEN) {
-        at = this.#readLabels(next + 1)
-        if (at < 0) return entry.problem
+      const afterBlanks = skipBlanks(bytes, offset)
+      if (bytes[afterBlanks] === OPEN_BRACE) {
+        offset = this.#readLabels(afterBlanks + 1)
+        if (offset === failed) return entry.problem
       }
-    } else if (c === OPEN) {
+    } else if (byte === OPEN_BRACE) {
       // The name must come within the braces
-      this.nameStart = -1
+      this.nameStart = noName
       this.labelCount = 0
-      at = this.#readLabels(at + 1)
-      if (at < 0) return entry.problem
-      if (this.nameStart < 0) return (this.fail('metric name not set', at), entry.problem)
+      offset = this.#readLabels(offset + 1)
+      if (offset === failed) return entry.problem
+      if (this.nameStart === noName) return this.failEntry('metric name not set', offset)
     } else {
-      return (this.fail('expected a valid start token', at), entry.problem)
+      return this.failEntry('expected a valid start token', offset)
     }
-    return this.readTail(at) ? entry.series : entry.problem
+    return this.readTail(offset) ? entry.series : entry.problem
   }
 
   /** Reads the value and the time that follow the name and labels. False if they are invalid. */
@@ -72,123 +91,139 @@ export class TextLines extends LineReader {
     const { bytes, end } = this
     this.hasTime = false
     this.hasExemplar = false
-    let at = from
-    while (bytes[at] === SPACE || bytes[at] === TAB) at++
-    const valueStart = at
-    at = readSimpleNumber(bytes, valueStart, this.number, 0)
-    if (at < 0 || !endsText(bytes[at]!)) {
-      at = valueStart
-      for (let c = bytes[at]!; c !== SPACE && c !== LF && c !== TAB && c !== OPEN && c !== 0; c = bytes[++at]!);
-      if (at === valueStart) return this.fail('expected value after metric', at)
-      const value = parseNumberBytes(bytes, valueStart, at)
-      if (value === null) return this.fail(`cannot parse ${this.excerpt(valueStart, at)} as a number`, valueStart)
-      this.number[0] = value
+    let offset = from
+    while (bytes[offset] === SPACE || bytes[offset] === TAB) offset++
+
+    const valueStart = offset
+    offset = readSimpleNumber(bytes, valueStart, this.parsedNumber, 0)
+    if (offset < 0 || !endsValue(bytes[offset]!)) {
+      // The fast reader has given up, as it does for `NaN` and `+Inf`. Find the end of the value, and parse it as text
+      for (offset = valueStart; ; offset++) {
+        const byte = bytes[offset]!
+        if (byte === SPACE || byte === LF || byte === TAB || byte === OPEN_BRACE || byte === NUL) break
+      }
+      if (offset === valueStart) return this.fail('expected value after metric', offset)
+      const value = parseNumberBytes(bytes, valueStart, offset)
+      if (value === null) return this.fail(`cannot parse ${this.excerpt(valueStart, offset)} as a number`, valueStart)
+      this.parsedNumber[0] = value
     }
-    this.value = this.number[0]!
-    while (bytes[at] === SPACE || bytes[at] === TAB) at++
-    if (bytes[at] !== LF) {
-      const timeStart = at
+    this.value = this.parsedNumber[0]!
+
+    while (bytes[offset] === SPACE || bytes[offset] === TAB) offset++
+    if (bytes[offset] !== LF) {
+      const timeStart = offset
       let time = 0
-      while (classes[bytes[at]!] === 4) time = time * 10 + bytes[at++]! - 48
-      if (at === timeStart) return this.fail('expected timestamp or new record', at)
-      // as a float, the largest int64 equals 2^63, so the digits are compared
-      if (time >= 2 ** 63 && !this.#isInt64(timeStart, at))
-        return this.fail(`timestamp ${this.excerpt(timeStart, at)} is out of range`, timeStart)
-      while (bytes[at] === SPACE || bytes[at] === TAB) at++
-      if (bytes[at] !== LF) return this.fail('expected next entry after timestamp', at)
+      while (byteClasses[bytes[offset]!] === byteClass.digit) time = time * 10 + bytes[offset++]! - DIGIT_ZERO
+      if (offset === timeStart) return this.fail('expected timestamp or new record', offset)
+      // A float rounds the largest int64 up to 2^63, so such a time is checked again by its digits
+      if (time >= 2 ** 63 && !this.#isInt64(timeStart, offset))
+        return this.fail(`timestamp ${this.excerpt(timeStart, offset)} is out of range`, timeStart)
+      while (bytes[offset] === SPACE || bytes[offset] === TAB) offset++
+      if (bytes[offset] !== LF) return this.fail('expected next entry after timestamp', offset)
       this.hasTime = true
       this.time = time
     }
-    if (at >= end) return this.fail('unexpected end of input', at)
-    this.position = at + 1
+
+    if (offset >= end) return this.fail('unexpected end of input', offset)
+    this.position = offset + 1
     return true
   }
 
   /**
    * Reads labels from the byte after the opening brace.
-   * @returns the offset after the closing brace, −1 for a problem.
+   * @returns the offset after the closing brace, `failed` for a problem.
    */
   #readLabels(from: number): number {
     const { bytes } = this
-    let at = skipBlanks(bytes, from)
+    let offset = skipBlanks(bytes, from)
     for (;;) {
-      const c = bytes[at]!
-      if (c === CLOSE) return at + 1
-      let nameStart = at
+      const byte = bytes[offset]!
+      if (byte === CLOSE_BRACE) return offset + 1
+
+      let nameStart = offset
       let nameEnd: number
-      const quoted = c === QUOTE
-      if (quoted) {
-        at = this.quotedEnd(at, 'multi-line')
-        if (at < 0) return -1
+      const isQuoted = byte === QUOTE
+      if (isQuoted) {
+        offset = this.skipQuoted(offset, 'multi-line')
+        if (offset === failed) return failed
         nameStart++
-        nameEnd = at - 1
-      } else if (classes[c] === 1) {
-        at++
-        while ((classes[bytes[at]!]! & 5) !== 0) at++
-        nameEnd = at
+        nameEnd = offset - 1
+      } else if (byteClasses[byte] === byteClass.letter) {
+        offset++
+        while ((byteClasses[bytes[offset]!]! & labelNameClasses) !== 0) offset++
+        nameEnd = offset
       } else {
-        this.fail('expected label name', at)
-        return -1
+        return this.failOffset('expected label name', offset)
       }
-      at = skipBlanks(bytes, at)
+      offset = skipBlanks(bytes, offset)
+
       // A quoted text without a value is the metric's name
-      if (quoted && (bytes[at] === COMMA || bytes[at] === CLOSE)) {
-        if (!this.setName(nameStart, nameEnd)) return -1
-        if (bytes[at] === CLOSE) return at + 1
-        at = skipBlanks(bytes, at + 1)
+      if (isQuoted && (bytes[offset] === COMMA || bytes[offset] === CLOSE_BRACE)) {
+        if (!this.setName(nameStart, nameEnd)) return failed
+        if (bytes[offset] === CLOSE_BRACE) return offset + 1
+        offset = skipBlanks(bytes, offset + 1)
         continue
       }
-      if (bytes[at] !== EQUAL) {
-        this.fail('expected equal', at)
-        return -1
-      }
-      at = skipBlanks(bytes, at + 1)
-      const valueStart = at
-      at = bytes[at] === QUOTE ? this.quotedEnd(at, 'multi-line') : (this.fail('expected label value', at), -1)
-      if (at < 0 || !this.addLabel(nameStart, nameEnd, valueStart + 1, at - 1)) return -1
-      at = skipBlanks(bytes, at)
-      if (bytes[at] === COMMA) at = skipBlanks(bytes, at + 1)
+
+      if (bytes[offset] !== EQUAL) return this.failOffset('expected equal', offset)
+      offset = skipBlanks(bytes, offset + 1)
+      const valueStart = offset
+      if (bytes[offset] !== QUOTE) return this.failOffset('expected label value', offset)
+      offset = this.skipQuoted(offset, 'multi-line')
+      if (offset === failed || !this.addLabel(nameStart, nameEnd, valueStart + 1, offset - 1)) return failed
+      offset = skipBlanks(bytes, offset)
+      if (bytes[offset] === COMMA) offset = skipBlanks(bytes, offset + 1)
     }
   }
 
   #readComment(from: number): number {
     const { bytes, end } = this
-    let at = from + 1
-    const lineEnd = bytes.indexOf(LF, at)
-    this.position = this.prefixEnd = lineEnd < 0 || lineEnd >= end ? end : lineEnd + 1
-    if (bytes[at] !== SPACE && bytes[at] !== TAB) return entry.comment
-    at = skipBlanks(bytes, at)
-    const isHelp = matches(bytes, at, 'HELP')
-    if (!isHelp && !matches(bytes, at, 'TYPE')) return entry.comment
-    at += 4
-    if (bytes[at] !== SPACE && bytes[at] !== TAB) return entry.comment
-    at = this.familyName(skipBlanks(bytes, at), isHelp ? 'HELP' : 'TYPE')
-    if (at < 0) return entry.problem
-    // a quoted family name may contain line feeds
-    const textEnd = bytes.indexOf(LF, at)
-    this.position = this.prefixEnd = textEnd + 1
-    this.textStart = Math.min(at + 1, textEnd)
+    let offset = from + 1
+    const lineEnd = bytes.indexOf(LF, offset)
+    const hasLineEnd = lineEnd >= 0 && lineEnd < end
+    this.#endEntry(hasLineEnd ? lineEnd + 1 : end)
+
+    // Only `# HELP ` and `# TYPE ` begin metadata. Anything else is a plain comment
+    if (bytes[offset] !== SPACE && bytes[offset] !== TAB) return entry.comment
+    offset = skipBlanks(bytes, offset)
+    const isHelp = hasTextAt(bytes, offset, 'HELP')
+    if (!isHelp && !hasTextAt(bytes, offset, 'TYPE')) return entry.comment
+    offset += keywordLength
+    if (bytes[offset] !== SPACE && bytes[offset] !== TAB) return entry.comment
+
+    offset = this.readFamilyName(skipBlanks(bytes, offset), isHelp ? 'HELP' : 'TYPE')
+    if (offset === failed) return entry.problem
+    // A quoted family name may contain line feeds, so the entry may end on a later line
+    const textEnd = bytes.indexOf(LF, offset)
+    this.#endEntry(textEnd + 1)
+    this.textStart = Math.min(offset + 1, textEnd)
     this.textEnd = textEnd
-    return this.metadata(isHelp ? entry.help : entry.type, textTypes)
+    return this.checkMetadata(isHelp ? entry.help : entry.type, textTypes)
+  }
+
+  /** Ends a comment or metadata before this offset. */
+  #endEntry(offset: number): void {
+    this.prefixEnd = offset
+    this.position = offset
   }
 
   #isInt64(start: number, end: number): boolean {
-    return end - start <= 64 && BigInt(latin1Text(this.bytes, start, end)) < 2n ** 63n
+    return end - start <= timestampDigitsMax && BigInt(latin1Text(this.bytes, start, end)) < 2n ** 63n
   }
 
   help(): string {
     // Only `\\` and `\n` are escapes here
     const text = decodeText(this.bytes, this.textStart, this.textEnd)
-    return text.includes('\\') ? text.replace(/\\([\\n])/g, (_, c: string) => (c === 'n' ? '\n' : c)) : text
+    return text.includes('\\') ? text.replace(/\\([\\n])/g, (_, char: string) => (char === 'n' ? '\n' : char)) : text
   }
 }
 
-function endsText(c: number): boolean {
-  return c === LF || c === SPACE || c === TAB
+function endsValue(byte: number): boolean {
+  return byte === LF || byte === SPACE || byte === TAB
 }
 
 function skipBlanks(bytes: Uint8Array, from: number): number {
-  let at = from
-  while (bytes[at] === SPACE || bytes[at] === TAB) at++
-  return at
+  let offset = from
+  while (bytes[offset] === SPACE || bytes[offset] === TAB) offset++
+  return offset
 }

@@ -21,10 +21,14 @@ export type TextWriterOptions = Readonly<{
   bytesExpected: number
 }>
 
-const open = 0x7b
-const close = 0x7d
+const openBrace = 0x7b
+const closeBrace = 0x7d
 const space = 0x20
 const newline = 0x0a
+const digitZero = 0x30
+const asciiMax = 0x7f
+/** Integers below this have at most 15 digits, and are written digit by digit. */
+const plainIntegerLimit = 1e15
 
 /** The encoded metric names with which the lines of a family begin. */
 type Names = Readonly<{
@@ -42,8 +46,10 @@ export class TextWriter implements FamilyWriter {
   #head: FamilyHead | null = null
   /** Null until the first row of the current family. */
   #names: Names | null = null
+  /** The last bounds or quantiles that were written, and their encoded labels. */
   #bounds: ArrayLike<number> | null = null
   #boundLabels: readonly Uint8Array[] = []
+
   constructor(options: TextWriterOptions) {
     this.#out = new ByteWriter(Math.max(4_096, options.bytesExpected))
     this.#openMetrics = options.openMetrics
@@ -57,42 +63,41 @@ export class TextWriter implements FamilyWriter {
   }
 
   number(labels: RowLabels, row: number, value: number, details: RowDetails): void {
-    const names = this.#begin()
-    this.#series(names.value, labels, row, null)
+    const names = this.#beginRow()
+    this.#putSeries(names.value, labels, row, null)
     putNumber(this.#out, value)
-    this.#end(details.timeMs, details.exemplar)
+    this.#endLine(details.timeMs, details.exemplar)
     if (this.#createdSeries && details.createdMs !== 0 && this.#head!.kind === 'counter')
-      this.#created(labels, row, details.createdMs)
+      this.#putCreated(labels, row, details.createdMs)
   }
 
   histogram(labels: RowLabels, row: number, histogram: HistogramRow): void {
-    const names = this.#begin()
-    const { bounds, counts, at, sum, count, exemplars, createdMs, timeMs } = histogram
-    const boundLabels = this.#labelsOf(bounds, 'le')
-    // The counts of this row begin at index `at`, and are not cumulative yet
-    let below = 0
+    const names = this.#beginRow()
+    const { bounds, counts, at: countsStart, sum, count, exemplars, createdMs, timeMs } = histogram
+    const boundLabels = this.#encodeBoundLabels(bounds, 'le')
+    let cumulativeCount = 0
     for (let i = 0; i < bounds.length; i++) {
-      below += counts[at + i]!
-      this.#series(names.bucket, labels, row, boundLabels[i]!)
-      putNumber(this.#out, below)
-      this.#end(timeMs, exemplars?.[i] ?? null)
+      cumulativeCount += counts[countsStart + i]!
+      this.#putSeries(names.bucket, labels, row, boundLabels[i]!)
+      putNumber(this.#out, cumulativeCount)
+      this.#endLine(timeMs, exemplars?.[i] ?? null)
     }
-    this.#series(names.bucket, labels, row, infiniteBound)
+    this.#putSeries(names.bucket, labels, row, infiniteBound)
     putNumber(this.#out, count)
-    this.#end(timeMs, exemplars?.[bounds.length] ?? null)
-    this.#sumAndCount(names, labels, row, sum, count, createdMs, timeMs)
+    this.#endLine(timeMs, exemplars?.[bounds.length] ?? null)
+    this.#putSumAndCount(names, labels, row, sum, count, createdMs, timeMs)
   }
 
   summary(labels: RowLabels, row: number, summary: SummaryRow): void {
-    const names = this.#begin()
+    const names = this.#beginRow()
     const { quantiles, values, sum, count, createdMs, timeMs } = summary
-    const quantileLabels = this.#labelsOf(quantiles, 'quantile')
+    const quantileLabels = this.#encodeBoundLabels(quantiles, 'quantile')
     for (let i = 0; i < quantiles.length; i++) {
-      this.#series(names.value, labels, row, quantileLabels[i]!)
+      this.#putSeries(names.value, labels, row, quantileLabels[i]!)
       putNumber(this.#out, values[i]!)
-      this.#end(timeMs, null)
+      this.#endLine(timeMs, null)
     }
-    this.#sumAndCount(names, labels, row, sum, count, createdMs, timeMs)
+    this.#putSumAndCount(names, labels, row, sum, count, createdMs, timeMs)
   }
 
   finish(): Uint8Array {
@@ -100,7 +105,7 @@ export class TextWriter implements FamilyWriter {
     return this.#out.written()
   }
 
-  #sumAndCount(
+  #putSumAndCount(
     names: Names,
     labels: RowLabels,
     row: number,
@@ -109,42 +114,44 @@ export class TextWriter implements FamilyWriter {
     createdMs: number,
     timeMs: number,
   ): void {
-    this.#series(names.sum, labels, row, null)
+    this.#putSeries(names.sum, labels, row, null)
     putNumber(this.#out, sum)
-    this.#end(timeMs, null)
-    this.#series(names.count, labels, row, null)
+    this.#endLine(timeMs, null)
+    this.#putSeries(names.count, labels, row, null)
     putNumber(this.#out, count)
-    this.#end(timeMs, null)
-    if (this.#createdSeries && createdMs !== 0) this.#created(labels, row, createdMs)
+    this.#endLine(timeMs, null)
+    if (this.#createdSeries && createdMs !== 0) this.#putCreated(labels, row, createdMs)
   }
 
-  #created(labels: RowLabels, row: number, createdMs: number): void {
-    this.#series(this.#names!.created, labels, row, null)
+  #putCreated(labels: RowLabels, row: number, createdMs: number): void {
+    this.#putSeries(this.#names!.created, labels, row, null)
     putNumber(this.#out, createdMs / 1000)
     this.#out.u8(newline)
   }
 
   /** Returns the names of the current family. For its first row, also writes its HELP, TYPE and UNIT lines. */
-  #begin(): Names {
+  #beginRow(): Names {
     if (this.#names !== null) return this.#names
     const { name, help, kind, unit } = this.#head!
     const family = this.#openMetrics ? openMetricsName(name, kind) : name
-    const type = this.#openMetrics ? (kind === 'untyped' ? 'unknown' : kind) : (textKinds[kind] ?? kind)
+    const type = this.#openMetrics ? openMetricsType(kind) : (textKinds[kind] ?? kind)
     putText(this.#out, `# HELP ${family} ${escapeHelp(help, this.#openMetrics)}\n# TYPE ${family} ${type}\n`)
     if (unit !== '' && this.#openMetrics) putText(this.#out, `# UNIT ${family} ${unit}\n`)
-    const value = this.#openMetrics && kind === 'counter' ? `${family}_total` : name
+
+    const valueName = this.#openMetrics && kind === 'counter' ? `${family}_total` : name
+    const hasGaugeSuffixes = this.#openMetrics && kind === 'gaugehistogram'
     this.#names = {
-      value: utf8Bytes(value),
+      value: utf8Bytes(valueName),
       bucket: utf8Bytes(`${name}_bucket`),
-      sum: utf8Bytes(`${name}${kind === 'gaugehistogram' && this.#openMetrics ? '_gsum' : '_sum'}`),
-      count: utf8Bytes(`${name}${kind === 'gaugehistogram' && this.#openMetrics ? '_gcount' : '_count'}`),
+      sum: utf8Bytes(hasGaugeSuffixes ? `${name}_gsum` : `${name}_sum`),
+      count: utf8Bytes(hasGaugeSuffixes ? `${name}_gcount` : `${name}_count`),
       created: utf8Bytes(`${family}_created`),
     }
     return this.#names
   }
 
   /** The encoded label for each bound, such as `,le="0.5"`. Cached, because rows mostly share their bounds. */
-  #labelsOf(bounds: ArrayLike<number>, name: 'le' | 'quantile'): readonly Uint8Array[] {
+  #encodeBoundLabels(bounds: ArrayLike<number>, name: 'le' | 'quantile'): readonly Uint8Array[] {
     if (bounds !== this.#bounds) {
       const print = this.#openMetrics ? printBoundLabel : formatFloatG
       this.#boundLabels = Array.from(bounds, (bound) => utf8Bytes(`,${name}="${print(bound)}"`))
@@ -153,31 +160,32 @@ export class TextWriter implements FamilyWriter {
     return this.#boundLabels
   }
 
-  /** Writes a line up to its value: the name, the labels and a space. `more` is a further label, such as `,le="1"`. */
-  #series(name: Uint8Array, labels: RowLabels, row: number, more: Uint8Array | null): void {
+  /** Writes a line up to its value: the name, the labels and a space. `boundLabel` is a text such as `,le="1"`. */
+  #putSeries(name: Uint8Array, labels: RowLabels, row: number, boundLabel: Uint8Array | null): void {
     const out = this.#out
     putBytes(out, name, 0, name.length)
     const start = out.length
     labels.putText(out, row)
-    if (more !== null) putBytes(out, more, 0, more.length)
+    if (boundLabel !== null) putBytes(out, boundLabel, 0, boundLabel.length)
     out.reserve(32) // the brace, the space and a number
     if (out.length > start) {
-      out.bytes[start] = open // each label begins with a comma, and the brace replaces the first one
-      out.bytes[out.length++] = close
+      out.bytes[start] = openBrace // each label begins with a comma, and the brace replaces the first one
+      out.bytes[out.length++] = closeBrace
     }
     out.bytes[out.length++] = space
   }
 
-  #end(timeMs: number, exemplar: RowExemplar | null): void {
+  #endLine(timeMs: number, exemplar: RowExemplar | null): void {
     if (timeMs !== 0) putText(this.#out, this.#openMetrics ? ` ${timeMs / 1000}` : ` ${timeMs}`)
-    if (exemplar !== null && this.#openMetrics) this.#exemplar(exemplar)
+    if (exemplar !== null && this.#openMetrics) this.#putExemplar(exemplar)
     this.#out.u8(newline)
   }
 
-  #exemplar({ labels, value, timeMs }: RowExemplar): void {
+  #putExemplar({ labels, value, timeMs }: RowExemplar): void {
     const pairs: string[] = []
     for (let i = 0; i < labels.length; i += 2) pairs.push(`${labels[i]!}="${escapeValue(labels[i + 1]!)}"`)
-    putText(this.#out, ` # {${pairs.join()}} ${formatFloatG(value)}${timeMs === 0 ? '' : ` ${timeMs / 1000}`}`)
+    const time = timeMs === 0 ? '' : ` ${timeMs / 1000}`
+    putText(this.#out, ` # {${pairs.join()}} ${formatFloatG(value)}${time}`)
   }
 }
 
@@ -190,10 +198,13 @@ const textKinds: Readonly<Partial<Record<FamilyHead['kind'], string>>> = {
   gaugehistogram: 'histogram',
 }
 
+const openMetricsType = (kind: FamilyHead['kind']): string => (kind === 'untyped' ? 'unknown' : kind)
+
 /** The family's name in OpenMetrics, which is without the suffix that its samples must have. */
 export function openMetricsName(name: string, kind: FamilyHead['kind']): string {
-  const ending = kind === 'counter' ? '_total' : kind === 'info' ? '_info' : ''
-  return ending !== '' && name.endsWith(ending) ? name.slice(0, -ending.length) : name
+  if (kind !== 'counter' && kind !== 'info') return name
+  const suffix = kind === 'counter' ? '_total' : '_info'
+  return name.endsWith(suffix) ? name.slice(0, -suffix.length) : name
 }
 
 export function escapeValue(text: string): string {
@@ -209,17 +220,18 @@ export function escapeHelp(text: string, openMetrics: boolean): string {
 export function putBytes(out: ByteWriter, from: Uint8Array, start: number, end: number): void {
   out.reserve(end - start)
   const bytes = out.bytes
-  let at = out.length
-  for (let i = start; i < end; i++) bytes[at++] = from[i]!
-  out.length = at
+  let offset = out.length
+  for (let i = start; i < end; i++) bytes[offset++] = from[i]!
+  out.length = offset
 }
 
+/** Copies ASCII byte by byte. At the first other character, it starts again with the UTF-8 encoder. */
 export function putText(out: ByteWriter, text: string): void {
   out.reserve(text.length)
   const start = out.length
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i)
-    if (code >= 128) {
+    if (code > asciiMax) {
       out.length = start
       out.raw(utf8Bytes(text))
       return
@@ -230,25 +242,27 @@ export function putText(out: ByteWriter, text: string): void {
 
 /** Writes integers digit by digit and other numbers in Go's format. */
 export function putNumber(out: ByteWriter, value: number): void {
-  if (!(value >= 0 && value < 1e15 && Math.floor(value) === value) || Object.is(value, -0))
-    return putText(out, formatFloatG(value))
+  const isPlainInteger = value >= 0 && value < plainIntegerLimit && Math.floor(value) === value
+  if (!isPlainInteger || Object.is(value, -0)) return putText(out, formatFloatG(value))
+
   out.reserve(16)
   const bytes = out.bytes
-  let rest = value
+  let remaining = value
   let digits = 1
   for (let limit = 10; value >= limit; limit *= 10) digits++
-  let at = out.length + digits
-  out.length = at
+  let offset = out.length + digits
+  out.length = offset
+
   // The digits are written from the last one. Below 2^31, the faster arithmetic of 32-bit integers takes over.
-  while (rest >= 2 ** 31) {
-    const next = Math.floor(rest / 10)
-    bytes[--at] = 48 + (rest - next * 10)
-    rest = next
+  while (remaining >= 2 ** 31) {
+    const quotient = Math.floor(remaining / 10)
+    bytes[--offset] = digitZero + (remaining - quotient * 10)
+    remaining = quotient
   }
-  let small = rest | 0
+  let remainingInt32 = remaining | 0
   do {
-    const next = (small / 10) | 0
-    bytes[--at] = 48 + small - next * 10
-    small = next
-  } while (small > 0)
+    const quotient = (remainingInt32 / 10) | 0
+    bytes[--offset] = digitZero + remainingInt32 - quotient * 10
+    remainingInt32 = quotient
+  } while (remainingInt32 > 0)
 }

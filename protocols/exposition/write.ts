@@ -46,14 +46,14 @@ export class FamilyWriter {
   #families = new Map<string, WrittenFamily>()
 
   write(families: readonly MetricFamily[], format: WrittenFormat): Uint8Array {
-    const before = format === this.#format ? this.#families : null
+    const previousFamilies = format === this.#format ? this.#families : null
     this.#format = format
     this.#families = new Map()
     const openMetrics = format === 'openmetrics'
     const texts: string[] = []
-    for (const family of merged(families)) {
+    for (const family of mergeByName(families)) {
       if (family.samples.length === 0) continue
-      const written = updated(before?.get(family.name), family, openMetrics)
+      const written = updateLines(previousFamilies?.get(family.name), family, openMetrics)
       this.#families.set(family.name, written)
       texts.push(written.head)
       for (const { text } of written.lines) texts.push(text)
@@ -63,32 +63,37 @@ export class FamilyWriter {
   }
 }
 
-function merged(families: readonly MetricFamily[]): Iterable<MetricFamily> {
+function mergeByName(families: readonly MetricFamily[]): Iterable<MetricFamily> {
   const byName = new Map<string, MetricFamily>()
   for (const family of families) {
-    const known = byName.get(family.name)
-    byName.set(family.name, known === undefined ? family : { ...known, samples: known.samples.concat(family.samples) })
+    const earlier = byName.get(family.name)
+    byName.set(
+      family.name,
+      earlier === undefined ? family : { ...earlier, samples: earlier.samples.concat(family.samples) },
+    )
   }
   return byName.values()
 }
 
-/** Returns the lines of a family. Reuses `known`, its lines in the last exposition, and changes them in place. */
-function updated(known: WrittenFamily | undefined, family: MetricFamily, openMetrics: boolean): WrittenFamily {
+/** Returns the lines of a family. `cached` has its lines of the last exposition, which are changed in place. */
+function updateLines(cached: WrittenFamily | undefined, family: MetricFamily, openMetrics: boolean): WrittenFamily {
   const { help, kind, samples } = family
   // OpenMetrics names a counter's family without the suffix of its samples
   const isTotal = openMetrics && kind === 'counter'
   const name = isTotal ? family.name.replace(/_total$/, '') : family.name
-  const written =
-    known?.help === help && known.kind === kind
-      ? known
-      : { help, kind, head: `# HELP ${name} ${escapeHelp(help, openMetrics)}\n# TYPE ${name} ${kind}\n`, lines: [] }
+  const hasSameHead = cached?.help === help && cached.kind === kind
+  const written = hasSameHead
+    ? cached
+    : { help, kind, head: `# HELP ${name} ${escapeHelp(help, openMetrics)}\n# TYPE ${name} ${kind}\n`, lines: [] }
+
   const { lines } = written
   for (let i = 0; i < samples.length; i++) {
     const { suffix, labels, value } = samples[i]!
     let line = lines[i]
     if (line?.suffix !== suffix || !labelsEqual(line.labels, labels)) {
       const start = `${name}${isTotal ? '_total' : suffix}${printLabels(labels, openMetrics)} `
-      line = lines[i] = { suffix, labels, start, value, text: '' }
+      line = { suffix, labels, start, value, text: '' }
+      lines[i] = line
     } else if (Object.is(line.value, value)) continue
     line.value = value
     // OpenMetrics prints values like bounds: 1 is `1.0`
@@ -104,13 +109,14 @@ function printLabels(labels: readonly string[], openMetrics: boolean): string {
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     const value = labels[i + 1]!
-    const bound = openMetrics && (name === 'le' || name === 'quantile') && Number.isFinite(Number(value))
-    parts.push(pair(name, bound ? printBoundLabel(Number(value)) : value))
+    const isBound = name === 'le' || name === 'quantile'
+    const needsCanonicalForm = openMetrics && isBound && Number.isFinite(Number(value))
+    parts.push(printLabel(name, needsCanonicalForm ? printBoundLabel(Number(value)) : value))
   }
   return `{${parts.join(',')}}`
 }
 
-function pair(name: string, value: string): string {
+function printLabel(name: string, value: string): string {
   return `${isLegacyLabelName(name) ? name : quoted(name)}="${escapeValue(value)}"`
 }
 

@@ -8,12 +8,13 @@ export class GobWriter {
   uint(value: number): this {
     if (value < 128) return this.#byte(value)
     const bytes: number[] = []
-    for (let rest = value; rest > 0; rest = Math.floor(rest / 256)) bytes.unshift(rest % 256)
+    for (let remaining = value; remaining > 0; remaining = Math.floor(remaining / 256)) bytes.unshift(remaining % 256)
     this.#byte(256 - bytes.length)
     for (const byte of bytes) this.#byte(byte)
     return this
   }
 
+  /** The lowest bit is the sign. */
   int(value: number): this {
     return this.uint(value < 0 ? -value * 2 - 1 : value * 2)
   }
@@ -48,27 +49,47 @@ export class GobWriter {
 /** The id of the predefined type `string`. */
 export const gobString = 6
 
+/** `key`, `elem` and the `type` of a field are the ids of other types. */
 export type GobType =
   | Readonly<{ kind: 'map'; name: string; key: number; elem: number }>
   | Readonly<{ kind: 'struct'; name: string; fields: readonly (readonly [name: string, type: number])[] }>
   /** A type with an encoding of its own. */
   | Readonly<{ kind: 'opaque'; name: string }>
 
+// In a struct, each field is preceded by the increase of its number, and a 0 follows the last one
+const nextField = 1
+const endOfStruct = 0
+/** A type's description is a struct with one field set. This is that field's number for each kind. */
+const fieldByKind = { struct: 3, map: 4, opaque: 5 } as const
+
 /**
- * Writes the description of a type, as a gob struct: each `uint(1)` advances to the next field, and each `uint(0)` ends
- * a struct.
+ * Writes the description of a type.
  * @param id 64 or more, because lower ids are predefined.
  */
 export function defineType(out: GobWriter, id: number, type: GobType): void {
   out.message((into) => {
-    // A negative id marks a description. Its field 3 describes a struct, 4 a map, and 5 a type with its own encoding.
-    into.int(-id).uint(type.kind === 'map' ? 4 : type.kind === 'struct' ? 3 : 5)
-    into.uint(1).uint(1).text(type.name).uint(1).int(id).uint(0)
-    if (type.kind === 'map') into.uint(1).int(type.key).uint(1).int(type.elem)
-    if (type.kind === 'struct') {
-      into.uint(1).uint(type.fields.length)
-      for (const [name, field] of type.fields) into.uint(1).text(name).uint(1).int(field).uint(0)
+    // A negative id marks a description
+    into.int(-id)
+    into.uint(fieldByKind[type.kind])
+    into.uint(nextField)
+    putNameAndId(into, type.name, id)
+
+    if (type.kind === 'map') {
+      into.uint(nextField).int(type.key)
+      into.uint(nextField).int(type.elem)
     }
-    into.uint(0).uint(0)
+    if (type.kind === 'struct') {
+      into.uint(nextField).uint(type.fields.length)
+      for (const [name, fieldType] of type.fields) putNameAndId(into, name, fieldType)
+    }
+    // End the struct of the kind, and then the description around it
+    into.uint(endOfStruct).uint(endOfStruct)
   })
+}
+
+/** Writes a struct of a name and a type id. */
+function putNameAndId(out: GobWriter, name: string, id: number): void {
+  out.uint(nextField).text(name)
+  out.uint(nextField).int(id)
+  out.uint(endOfStruct)
 }

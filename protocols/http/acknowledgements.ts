@@ -33,13 +33,16 @@ export type AcknowledgementComment = Readonly<{
 }>
 
 export function printAcknowledgementComment({ note, fingerprint, firingSinceMs }: AcknowledgementComment): string {
-  return `Acknowledged${note === '' ? '' : `: ${note}`} (alert ${fingerprint}, firing since ${new Date(firingSinceMs).toISOString()})`
+  const noteText = note === '' ? '' : `: ${note}`
+  return `Acknowledged${noteText} (alert ${fingerprint}, firing since ${new Date(firingSinceMs).toISOString()})`
 }
+
+/** Matches the comment at the head of this file. Its groups are the note, the fingerprint and the time. */
+const commentPattern = /^Acknowledged(?:: (.*))? \(alert ([0-9a-f]{16}), firing since ([-+\d:.T]{23,26}Z)\)$/s
 
 /** Null for any other comment. */
 export function parseAcknowledgementComment(comment: string): AcknowledgementComment | null {
-  const [, note = '', fingerprint, time = ''] = pattern.exec(comment) ?? []
+  const [, note = '', fingerprint, time = ''] = commentPattern.exec(comment) ?? []
   const firingSinceMs = Date.parse(time)
   return fingerprint === undefined || Number.isNaN(firingSinceMs) ? null : { note, fingerprint, firingSinceMs }
 }
-const pattern = /^Acknowledged(?:: (.*))? \(alert ([0-9a-f]{16}), firing since ([-+\d:.T]{23,26}Z)\)$/s

@@ -1,4 +1,5 @@
-// Responses of /api/promhive/backups.
+// The responses of /api/promhive/backups, and the names of a backup's files. A backup has the blocks of samples, and
+// the server's state, which is everything else.
 
 /** The folders of a backup that are not blocks. */
 export const stateFolders: readonly string[] = [
@@ -46,8 +47,8 @@ export type BackupFile = Readonly<{ path: string; bytes: number }>
 export type BackupPart = Readonly<{ node: string; files: readonly BackupFile[]; state?: readonly BackupFile[] }>
 
 /**
- * `skipped` has the nodes that could not write their part, whose shards are in the parts of others. Release 0.2 omits
- * it.
+ * `skipped` lists the nodes that could not write their part. Their shards are in the parts of other nodes. Release 0.2
+ * omits this list.
  */
 export type Backup = Readonly<{
   name: string

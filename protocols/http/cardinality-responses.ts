@@ -1,6 +1,7 @@
-// The responses of /api/promhive/cardinality/*: what has grown in the head, and who uses a metric.
+// The responses of /api/promhive/cardinality/*: what has grown in the head, and who uses a metric. A metric's
+// observed time is how long its reads have been tracked, without the times in which the server was stopped.
 
-/** `value` is the present number, of which `added` are new. */
+/** A metric name or label value. `value` is the present number of its series, of which `added` are new. */
 export type Grown = Readonly<{ name: string; added: number; value: number }>
 
 /** Each list has the entries with the most additions first. */

@@ -1,6 +1,6 @@
 // The response of /api/promhive/changes: the series that behaved differently in a range than before it. The web
 // application and the command line describe them with the same words. The time before the range is the baseline.
-import { farthestFrom, levelStepOf, medianOf } from './level-step.ts'
+import { farthestFrom, findLevelStep, median } from './level-step.ts'
 
 export const changesApi = 'api/promhive/changes'
 
@@ -58,67 +58,89 @@ export type ChangeFormats = Readonly<{
   time: (timeMs: number) => string
 }>
 
+type Point = Readonly<{ level: number; timeMs: number }>
+
+/** How a sentence names each quantity other than the tail. The value of a gauge needs no name. */
+const quantityTexts = { value: '', rate: 'the rate ', mean: 'the mean ', observations: 'observations ' }
+
 /** The extreme of the range is mentioned if it is this many times as far from the baseline as the median or average. */
 const extremeFactor = 1.5
 
 /** Such as "rose from 2% to 95%". It never says why: a change at the time of an alert need not be its cause. */
 export function changeSentence(change: SeriesChange, { startMs, timesMs }: Changes, formats: ChangeFormats): string {
   const { before, during, quantity, presence, values, replaced, bound } = change
-  const points = values.flatMap((level, step) =>
-    level !== null && timesMs[step]! > startMs ? [{ level, timeMs: timesMs[step]! }] : [],
-  )
+  const points: Point[] = []
+  for (const [step, level] of values.entries()) {
+    const timeMs = timesMs[step]!
+    if (level !== null && timeMs > startMs) points.push({ level, timeMs })
+  }
+
   if (replaced !== undefined) {
     const time = points.length === 0 ? '' : ` at about ${formats.time(points[0]!.timeMs)}`
     return `${replacementText(replaced, change.metric)}${time}`
   }
   if (presence === 'began') return during === null ? 'began' : `began, at ${formats.value(during)}`
-  if (before === null || during === null) return before === null ? 'ended' : `ended, after ${formats.value(before)}`
+  if (before === null) return 'ended'
+  if (during === null) return `ended, after ${formats.value(before)}`
 
-  const subject =
-    quantity === 'tail'
-      ? `the share above ${formats.bound(bound!)} `
-      : { value: '', rate: 'the rate ', mean: 'the mean ', observations: 'observations ' }[quantity]
-  return `${subject}${movementText(before, points, presence, formats)}${presence === 'ended' ? ', then it ended' : ''}`
+  const subject = quantity === 'tail' ? `the share above ${formats.bound(bound!)} ` : quantityTexts[quantity]
+  const ending = presence === 'ended' ? ', then it ended' : ''
+  return `${subject}${movementText(before, points, presence, formats)}${ending}`
 }
 
-/** Names one label, because a new version also changes others, such as its revision. */
+/** Names only one changed label, preferably `version`, because a new version also changes others such as `revision`. */
 function replacementText(replaced: Readonly<Record<string, string>>, metric: SeriesChange['metric']): string {
   const name = 'version' in replaced ? 'version' : Object.keys(replaced)[0]!
   return `the label ${name} changed from ${JSON.stringify(replaced[name])} to ${JSON.stringify(metric[name] ?? '')}`
 }
 
-/** @param points the values within the range; at least one. */
+/**
+ * Describes how a series has moved away from its baseline.
+ * @param before the average in the baseline.
+ * @param points the values within the range; at least one.
+ */
 function movementText(
   before: number,
-  points: readonly Readonly<{ level: number; timeMs: number }>[],
+  points: readonly Point[],
   presence: SeriesChange['presence'],
-  { value: text, time }: ChangeFormats,
+  formats: ChangeFormats,
 ): string {
   const levels = points.map(({ level }) => level)
   // A jump to a new steady level, which lasts from the index `first` to `last`; null for a ramp, a spike or noise
-  const step = levelStepOf(levels, before)
+  const step = findLevelStep(levels, before)
+
+  // The sentence names the typical level, unless the series has a peak that is much farther from the baseline
   const extreme = farthestFrom(before, levels)
-  const usual = step?.level ?? medianOf(levels, before)
-  const average = levels.reduce((sum, one) => sum + one, 0) / levels.length
-  const usualDistance = Math.min(Math.abs(usual - before), Math.abs(average - before))
-  const isPeak = step === null && Math.abs(extreme - before) > extremeFactor * usualDistance
-  const level = isPeak ? extreme : usual
-  const verb = level > before ? 'rose' : 'fell'
+  const typical = step?.level ?? median(levels, before)
+  const average = levels.reduce((sum, level) => sum + level, 0) / levels.length
+  const typicalDistance = Math.min(Math.abs(typical - before), Math.abs(average - before))
+  const isPeak = step === null && Math.abs(extreme - before) > extremeFactor * typicalDistance
+  const level = isPeak ? extreme : typical
+  const hasRisen = level > before
+  const verb = hasRisen ? 'rose' : 'fell'
 
-  // A step at the very start of the range may have happened earlier
-  const from = step !== null && step.first > 0 ? ` at about ${time(points[step.first]!.timeMs)}` : ''
-  const until = step !== null && step.last < points.length - 1 ? `, until about ${time(points[step.last]!.timeMs)}` : ''
-
-  if (text(level) === text(before)) {
-    if (presence === 'ended' || level === before) return `stayed at about ${text(before)}`
-    // One more event of a large count does not show in its rounded value
-    return `${verb} by ${text(Math.abs(level - before))} from ${text(before)}${from}${until}`
+  let timing = ''
+  if (step !== null) {
+    // A step at the very start of the range may have happened earlier
+    if (step.first > 0) timing += ` at about ${formats.time(points[step.first]!.timeMs)}`
+    if (step.last < points.length - 1) timing += `, until about ${formats.time(points[step.last]!.timeMs)}`
   }
-  const qualifier = isPeak ? `as ${level > before ? 'much' : 'little'} as ` : ''
-  return `${verb} from ${text(before)} to ${qualifier}${text(level)}${from}${until}`
+
+  const levelText = formats.value(level)
+  const beforeText = formats.value(before)
+  if (levelText === beforeText) {
+    if (presence === 'ended' || level === before) return `stayed at about ${beforeText}`
+    // Rounding hides a small change of a large count, so the difference is named instead
+    return `${verb} by ${formats.value(Math.abs(level - before))} from ${beforeText}${timing}`
+  }
+  const peakWords = hasRisen ? 'as much as ' : 'as little as '
+  return `${verb} from ${beforeText} to ${isPeak ? peakWords : ''}${levelText}${timing}`
 }
 
-/** For an empty result, which is good news only if something was compared. */
+/**
+ * The sentence for an empty result. It says whether anything was compared, because only then is that good news.
+ * @param count formats a number.
+ */
 export const nothingChangedText = ({ compared }: Changes, count: (series: number) => string): string =>
   compared === 0
     ? 'No series has enough samples in this range and before it to be compared.'

@@ -1,4 +1,7 @@
 // The response of /api/v1/cluster: plain data for `promhive cluster` and status pages.
+//
+// A shard's records are its log entries, each with the samples of one write. A node drains to hand over its replicas
+// and work before it leaves. `ok-to-stop` and `drain` are verbs of `promhive cluster`.
 import type { NodeState } from './node-states.ts'
 
 /** A target that only one machine scrapes, such as one on loopback. */
@@ -95,8 +98,8 @@ export type ReplicaStatus = Readonly<{
   isDamaged?: boolean
 }>
 /**
- * Lost samples between two times (RFC 3339): the number of shards, and the least number of records, 0 if unknown.
- * `from` is null if all earlier samples are lost.
+ * Describes the samples that are lost between `from` and `until` (RFC 3339). `from` is null if all earlier samples are
+ * lost. `shards` counts the affected shards. At least `records` records are lost; 0 if their number is unknown.
  */
 export type GoneStatus = Readonly<{ records: number; shards: number; from: string | null; until: string }>
 export type NatsServerStatus = Readonly<{ name: string; state: 'current' | 'behind' | 'missing' }>

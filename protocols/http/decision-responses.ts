@@ -1,7 +1,9 @@
-// Answers of an Alertmanager about its decisions, at /api/promhive/decisions and /api/promhive/history.
+// The responses in which an Alertmanager explains why it has notified or not. /api/promhive/decisions lists its
+// decisions by alert group, and /api/promhive/history by time. Times are RFC 3339.
 
 /** A decision about a group of alerts: to notify or not. */
 export type DecisionResponse = Readonly<{
+  // Such as `sent`, `silenced` or `failed` (`DecisionKind` in src/alerting/alertmanager/notifying/decisions.ts)
   decision: string
   at: string
   /** The last time, if the same decision was repeated. */
@@ -9,6 +11,7 @@ export type DecisionResponse = Readonly<{
   /** How often it was made, if it was repeated. */
   times?: number
   receiver?: string
+  // The reason in words, or the ids of the silences, the inhibiting alert or the time intervals
   why?: string
   group?: string
   alerts: readonly Readonly<{ fingerprint: string; labels: Readonly<Record<string, string>> }>[]

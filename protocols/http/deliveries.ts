@@ -1,4 +1,5 @@
-// The last deliveries of an Alertmanager's receivers, and tests of them.
+// The API that tells whether an Alertmanager's receivers work: the last deliveries of each integration, and test
+// notifications. A saved receiver is one that a user has stored through the API, not in the configuration file.
 
 export const deliveriesPath = 'api/promhive/deliveries'
 /** Tests a receiver of the configuration file. */

@@ -2,7 +2,7 @@
 // wherever it is pasted. An incident is the history of one alert, from pending to resolved.
 import type { DataEnd, Incident, IncidentEvent } from './incidents.ts'
 
-/** The server and the browser each have their own code for time zones and labels. */
+/** The caller supplies these functions, because the server and the browser format times and labels differently. */
 export type Format = Readonly<{
   time: (ms: number) => string
   duration: (ms: number) => string
@@ -11,28 +11,41 @@ export type Format = Readonly<{
 
 export type TimelineRow = Readonly<{ atMs: number; text: string }>
 
-/** Events around an incident: those that belong into the timeline, others, and what is missing from both. */
+/** Events that happened around an incident, such as restarts and deployments. */
 export type Surroundings = Readonly<{
+  /** The events that concern the alert, and so join its timeline. */
   related: readonly TimelineRow[]
+  /** The other events, which get a table of their own. */
   elsewhere: readonly TimelineRow[]
+  /** Sentences about what is missing from both. */
   notes: readonly string[]
 }>
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
 /**
- * Escapes Markdown's special characters, and replaces line breaks and control characters with spaces. Also interrupts
- * `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow it.
+ * Markdown's special characters, and one character each of `://`, `www.` and `@`. Escaping these interrupts an address,
+ * which renderers would otherwise link together with the backslashes that follow it.
  */
-const escapedText = (text: string): string =>
-  text.replace(/[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+const characterToEscape = /[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi
+const breaksAndControls = /[\p{Cc}\p{Zl}\p{Zp}]+/gu
+const controlExceptLineFeedAndTab = /[^\P{Cc}\n\t]/gu
+/** A word that begins with a URL. It is a capturing group, so that `split` keeps it. */
+const urlWord = /(https?:\/\/[^\s\p{C}<>"`\\]+)/iu
+const fenceLengthMin = 3
+
+/** Escapes a text for Markdown, and puts it on one line. */
+const escapePlainText = (text: string): string =>
+  text.replace(characterToEscape, '\\$&').replace(breaksAndControls, ' ')
 
 /** Where a URL ends: before a parenthesis that it has not opened, and before the punctuation of its sentence. */
 function urlLength(word: string): number {
   let length = 0
-  for (let i = 0, depth = 0; i < word.length; i++) {
-    if (word[i] === '(') depth++
-    else if (word[i] === ')' && --depth < 0) break
+  let openParentheses = 0
+  for (let i = 0; i < word.length; i++) {
+    if (word[i] === '(') openParentheses++
+    else if (word[i] === ')') openParentheses--
+    if (openParentheses < 0) break
     if (!".,:;!?'".includes(word[i]!)) length = i + 1
   }
   return length
@@ -42,21 +55,22 @@ function urlLength(word: string): number {
  * Makes a user's text safe for Markdown. URLs become links in angle brackets, where they need no escapes.
  * @param bar replaces `|` in URLs, which would end the cell of a table.
  */
-function escaped(text: string, bar = '|'): string {
+function escapeUserText(text: string, bar = '|'): string {
   const link = (word: string, length: number): string =>
-    `<${word.slice(0, length).replaceAll('|', bar)}>${escapedText(word.slice(length))}`
-  // The pattern has a capturing group, so the parts with odd indexes are the URLs
+    `<${word.slice(0, length).replaceAll('|', bar)}>${escapePlainText(word.slice(length))}`
+  // The parts with odd indexes are the URLs
   return text
-    .split(/(https?:\/\/[^\s\p{C}<>"`\\]+)/iu)
-    .map((part, i) => (i % 2 === 0 ? escapedText(part) : link(part, urlLength(part))))
+    .split(urlWord)
+    .map((part, i) => (i % 2 === 0 ? escapePlainText(part) : link(part, urlLength(part))))
     .join('')
 }
 
 /** The fence is longer than any run of backticks in the text, so that the text cannot close the block. */
 function codeBlock(text: string): string {
-  const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
-  // The pattern matches all control characters except line feeds and tabs
-  return `${fence}\n${text.replace(/[^\P{Cc}\n\t]/gu, ' ')}\n${fence}`
+  const backtickRuns: readonly string[] = text.match(/`+/g) ?? []
+  const fenceLength = backtickRuns.reduce((length, run) => Math.max(length, run.length + 1), fenceLengthMin)
+  const fence = '`'.repeat(fenceLength)
+  return `${fence}\n${text.replace(controlExceptLineFeedAndTab, ' ')}\n${fence}`
 }
 
 const endTexts = {
@@ -74,8 +88,8 @@ export function dataEndText({ cause, target, hasOtherTargets }: DataEnd): string
 }
 
 /**
- * A notification is about a group of alerts, and so is the Alertmanager's reason for it. These reasons explain why a
- * firing alert is in a notification other than the first.
+ * The Alertmanager's reason for a notification concerns a whole group of alerts. These texts reword it for one firing
+ * alert, to explain why that alert is notified again.
  */
 const reasonTexts: Readonly<Record<string, string>> = {
   'first notification': '',
@@ -84,17 +98,19 @@ const reasonTexts: Readonly<Record<string, string>> = {
   'repeat interval elapsed': ', as a reminder',
 }
 
+/** An empty text gets no prefix either. */
+const withPrefix = (prefix: string, text: string): string => (text === '' ? '' : prefix + text)
+
 function notificationText(event: Extract<IncidentEvent, { kind: 'notified' }>): string {
   const { receiver, integration, status, outcome, detail, reason = detail, error = '' } = event
   const message = `${receiver} (${integration}) that it is ${status}`
-  if (outcome === 'failed') return `Failed to notify ${message}${detail === '' ? '' : `: ${detail}`}`
+  if (outcome === 'failed') return `Failed to notify ${message}${withPrefix(': ', detail)}`
 
-  const why = status === 'firing' ? (reasonTexts[reason] ?? `: ${reason}`) : ''
-  return `Notified ${message}${why}${error === '' ? '' : `. It was sent as plain text after: ${error}`}`
+  const reasonText = status === 'firing' ? (reasonTexts[reason] ?? `: ${reason}`) : ''
+  return `Notified ${message}${reasonText}${withPrefix('. It was sent as plain text after: ', error)}`
 }
 
 export function eventText(event: IncidentEvent, hasFired: boolean, format: Format): string {
-  const part = (before: string, text: string): string => (text === '' ? '' : before + text)
   switch (event.kind) {
     case 'pending':
       return 'Pending'
@@ -105,10 +121,12 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
       return hasFired || event.reason !== 'resolved' ? endTexts[event.reason] : 'Ended without firing'
     case 'notified':
       return notificationText(event)
-    case 'silenced':
-      return `Silenced${part(' by ', event.createdBy)} until ${format.time(event.untilMs)}${part(': ', event.comment)}`
+    case 'silenced': {
+      const author = withPrefix(' by ', event.createdBy)
+      return `Silenced${author} until ${format.time(event.untilMs)}${withPrefix(': ', event.comment)}`
+    }
     case 'acknowledged':
-      return `Acknowledged${part(' by ', event.name)}${part(': ', event.note)}`
+      return `Acknowledged${withPrefix(' by ', event.name)}${withPrefix(': ', event.note)}`
     case 'unsilenced':
       return 'A silence or acknowledgement ended'
     case 'inhibited':
@@ -118,36 +136,39 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
   }
 }
 
+/** The items of the list below the title. */
+function factLines(incident: Incident, format: Format, url: string): string[] {
+  const { labels, annotations, value, firedMs, endMs, failedReceivers } = incident
+  const lines = [`- Labels: ${escapeUserText(format.labels(labels))}`]
+  if (firedMs === null || endMs === null) lines.push(`- State: ${incident.state}`)
+  else lines.push(`- Fired for: ${format.duration(endMs - firedMs)}`)
+  if (failedReceivers !== undefined) lines.push(`- Not delivered to: ${escapeUserText(failedReceivers.join(', '))}`)
+  if (value !== null) lines.push(`- Value: ${value}`)
+  for (const [name, text] of Object.entries(annotations))
+    lines.push(`- ${escapeUserText(name)}: ${escapeUserText(text)}`)
+  lines.push(`- Link: <${url}>`)
+  return lines
+}
+
+function timelineTable(title: string, rows: readonly TimelineRow[], format: Format): string {
+  const escapedBar = '\\|'
+  const lines = rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escapeUserText(text, escapedBar)} |`)
+  return [`| Time | ${title} |`, '| --- | --- |', ...lines].join('\n')
+}
+
 /** @param url the address of the incident's page. */
 export function markdownOf(incident: Incident, format: Format, url: string, surroundings?: Surroundings): string {
-  const { labels, annotations, rule, value, firedMs, endMs, failedReceivers, timeline } = incident
+  const { labels, rule, firedMs, timeline } = incident
   const { related = [], elsewhere = [], notes = [] } = surroundings ?? {}
-  const facts = [
-    `- Labels: ${escaped(format.labels(labels))}`,
-    ...(firedMs === null || endMs === null
-      ? [`- State: ${incident.state}`]
-      : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
-    ...(failedReceivers === undefined ? [] : [`- Not delivered to: ${escaped(failedReceivers.join(', '))}`]),
-    ...(value === null ? [] : [`- Value: ${value}`]),
-    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
-    `- Link: <${url}>`,
-  ]
-  const table = (title: string, rows: readonly TimelineRow[]): string =>
-    [
-      `| Time | ${title} |`,
-      '| --- | --- |',
-      ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text, '\\|')} |`),
-    ].join('\n')
+  const facts = factLines(incident, format, url)
   const recorded = timeline.map((event) => ({ atMs: event.atMs, text: eventText(event, firedMs !== null, format) }))
   const rows = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
-  const parts = [
-    `# ${escaped(labels['alertname'] ?? 'Incident')}`,
-    facts.join('\n'),
-    ...(rule === null ? [] : [codeBlock(rule.expr)]),
-    table('Event', rows),
-    ...(elsewhere.length === 0 ? [] : [table('Elsewhere', elsewhere)]),
-    ...(incident.isTimelineShortened ? [shortenedTimelineNote] : []),
-    ...notes.map((note) => escaped(note)),
-  ]
+
+  const parts = [`# ${escapeUserText(labels['alertname'] ?? 'Incident')}`, facts.join('\n')]
+  if (rule !== null) parts.push(codeBlock(rule.expr))
+  parts.push(timelineTable('Event', rows, format))
+  if (elsewhere.length > 0) parts.push(timelineTable('Elsewhere', elsewhere, format))
+  if (incident.isTimelineShortened) parts.push(shortenedTimelineNote)
+  for (const note of notes) parts.push(escapeUserText(note))
   return `${parts.join('\n\n')}\n`
 }

@@ -1,4 +1,5 @@
-// The record of incidents. An incident is one alert from pending to resolved. Times are ms since the epoch.
+// The API for the record of incidents, which is the server's stored history of alerts. An incident is one alert from
+// pending to resolved. Times are ms since the epoch.
 //
 //   GET /api/promhive/incidents                 IncidentList      parameters: the filter, `limit` (100, at most 1,000) and `after`
 //   GET /api/promhive/incidents/summary         IncidentSummary   parameters: the filter, and `timezone` (such as Europe/Berlin; UTC)

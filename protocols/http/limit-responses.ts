@@ -38,15 +38,23 @@ export type TenantLimitsResponse = Pick<LimitsResponse, 'limits' | 'refusals'> &
     }>[]
   }>
 
-/**
- * `by` is a label name for the limit on the series with one `value` of that label. It is `__total__` for the limit on
- * all series, and `__memory__` for what the memory allows; `value` is then ''. Only `enforced` limits refuse series.
- * `limit` and `used` are numbers of series; in a hive, estimated from this node's shards.
- */
-export type LimitUse = Readonly<{ by: string; value: string; limit: number; used: number; enforced: boolean }>
+/** How much of one series limit is used. */
+export type LimitUse = Readonly<{
+  // A label name, for the limit on the series with one value of that label. `__total__` stands for the limit on all
+  // series, and `__memory__` for what the memory allows
+  by: string
+  // The value of that label; '' for the two other limits
+  value: string
+  // Numbers of series. In a hive, they are estimated from this node's shards
+  limit: number
+  used: number
+  // Only an enforced limit refuses series
+  enforced: boolean
+}>
 
 /**
- * The samples of this node's writers that a limit has refused. `metric` and `label` name their main source, or are ''.
+ * Counts the samples that this node has written and that a limit has refused. `by` and `value` name the limit, as in
+ * `LimitUse`. `metric` and `label` name the main source of the refused series, or are ''.
  */
 export type LimitRefusal = Readonly<{
   by: string

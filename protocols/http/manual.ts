@@ -16,7 +16,8 @@ export type ManualGroup = Readonly<{ title: string; entries: readonly ManualEntr
 export type ManualContents = Readonly<{ version: string; groups: readonly ManualGroup[] }>
 
 export type ManualBlock =
-  Readonly<{ kind: 'html'; html: string }> | Readonly<{ kind: 'code'; text: string; language: string }>
+  | Readonly<{ kind: 'html'; html: string }>
+  | Readonly<{ kind: 'code'; text: string; language: string }>
 export type ManualHeading = Readonly<{ text: string; anchor: string; depth: number }>
 export type ManualPage = Readonly<{
   title: string
@@ -27,12 +28,17 @@ export type ManualPage = Readonly<{
   moved?: Readonly<Record<string, string>>
 }>
 
-/** Where a link to this page leads instead; undefined if the page has the text. `anchor` is '' for its top. */
+/**
+ * Redirects an old link to a section that has moved to another page. Returns the section's present address, or
+ * undefined if it has not moved.
+ * @param anchor '' for the top of the page.
+ */
 export function movedLink({ blocks, moved = {} }: ManualPage, anchor: string): string | undefined {
   if (Object.hasOwn(moved, anchor)) return moved[anchor]
 
-  // The first entry of a page that is gone is its former title
-  return blocks.length === 0 ? Object.values(moved)[0] : undefined
+  // If the whole page is gone, the first entry of `moved` says where its title has gone
+  const isPageGone = blocks.length === 0
+  return isPageGone ? Object.values(moved)[0] : undefined
 }
 
 /** In the order in which a search lists them. */

@@ -1,5 +1,5 @@
-// Finds the metrics and their types in the responses for names and metadata. A declared type takes precedence.
-// Without one, the type is guessed from the name.
+// Derives the metrics and their types from two responses of the API: the names of all series, and the metadata. A type
+// that the metadata declares takes precedence. Without one, the type is guessed from the name.
 
 const types = ['counter', 'gauge', 'histogram', 'summary'] as const
 type MetricType = (typeof types)[number] | 'unknown'
@@ -12,33 +12,43 @@ export type Metric = Readonly<{
 }>
 export type Metadata = Readonly<Record<string, readonly Readonly<{ type: string; help: string }>[]>>
 
+const timeInSecondsSuffix = /_(timestamp|m?time|expiry|expiration)_seconds$/
+/** `threads_created` is a count. */
+const timeSuffix = /_(timestamp|cert_expiry|(?<!threads_)created)$/
+
 /**
  * Whether a gauge of this name may hold seconds since 1970. Some hold a duration instead, which only their value shows.
  */
 export const mayBeTimestamp = (name: string): boolean =>
-  /_(timestamp|m?time|expiry|expiration)_seconds$|_(timestamp|cert_expiry|(?<!threads_)created)$|^ALERTS_FOR_STATE$/.test(
-    name,
-  )
+  timeInSecondsSuffix.test(name) || timeSuffix.test(name) || name === 'ALERTS_FOR_STATE'
 
 /** Groups names to metrics: `_bucket`, `_sum` and `_count` of a histogram are one metric. */
 export function metricsOf(names: readonly string[], metadata: Metadata): Metric[] {
-  const all = new Set(names)
-  const found = new Map<string, Metric>()
-  const declared = (name: string): MetricType | undefined => types.find((type) => type === metadata[name]?.[0]?.type)
-  const typeOf = (name: string): MetricType => {
-    const type = declared(name)
+  const seriesNames = new Set(names)
+  const declaredType = (name: string): MetricType | undefined => {
+    const declared = metadata[name]?.[0]?.type
+    return types.find((type) => type === declared)
+  }
+  const declaredOrGuessedType = (name: string): MetricType => {
+    const type = declaredType(name)
     if (type !== undefined) return type
-    if (all.has(`${name}_bucket`)) return 'histogram'
-    if (all.has(`${name}_sum`) && all.has(`${name}_count`)) return 'summary'
+    if (seriesNames.has(`${name}_bucket`)) return 'histogram'
+    if (seriesNames.has(`${name}_sum`) && seriesNames.has(`${name}_count`)) return 'summary'
     return /_(total|count|sum)$/.test(name) ? 'counter' : 'unknown'
   }
-  for (const series of names) {
-    const family = series.replace(/_(bucket|sum|count)$/, '')
-    const name = declared(series) === undefined && ['histogram', 'summary'].includes(typeOf(family)) ? family : series
-    const type = typeOf(name)
+
+  const metrics = new Map<string, Metric>()
+  for (const seriesName of names) {
+    // A series belongs to a histogram or summary, unless it has a declared type of its own
+    const family = seriesName.replace(/_(bucket|sum|count)$/, '')
+    const isPartOfFamily =
+      declaredType(seriesName) === undefined && ['histogram', 'summary'].includes(declaredOrGuessedType(family))
+    const name = isPartOfFamily ? family : seriesName
+    const type = declaredOrGuessedType(name)
     // OpenMetrics declares a counter without its suffix
-    const help = (metadata[name] ?? metadata[name.replace(/_total$/, '')])?.[0]?.help ?? ''
-    found.set(name, { name, type, help, hasBuckets: type === 'histogram' && all.has(`${name}_bucket`) })
+    const entries = metadata[name] ?? metadata[name.replace(/_total$/, '')]
+    const help = entries?.[0]?.help ?? ''
+    metrics.set(name, { name, type, help, hasBuckets: type === 'histogram' && seriesNames.has(`${name}_bucket`) })
   }
-  return [...found.values()]
+  return [...metrics.values()]
 }

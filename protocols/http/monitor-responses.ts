@@ -1,4 +1,5 @@
-// The response of /api/v1/status/monitors.
+// The response of /api/v1/status/monitors. A monitor is a Kubernetes resource of prometheus-operator that the server
+// reads, such as a ServiceMonitor or a PrometheusRule.
 
 /**
  * `used`: it is scraped or evaluated. `rejected`: it is invalid. `unselected`: the selectors exclude it.

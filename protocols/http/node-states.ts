@@ -14,15 +14,19 @@ export const hasLeft = (node: Listed | undefined): boolean => node?.state === 'l
 export const currentNodes = <Node extends Listed>({ nodes }: List<Node>): Node[] =>
   nodes.filter((node) => !hasLeft(node))
 
-/** The current nodes except `own`. */
-export const otherNodes = <Node extends Listed>(list: List<Node>, own: number): Node[] =>
-  currentNodes(list).filter(({ number }) => number !== own)
+/** The current nodes except the one with this number. */
+export const otherNodes = <Node extends Listed>(list: List<Node>, localNumber: number): Node[] =>
+  currentNodes(list).filter(({ number }) => number !== localNumber)
 
-/** Finds a node by name, or else by number. Nodes that have left may have the name of their replacement. */
+/**
+ * Finds a node by name, or else by number. A node that has left may have the same name as its replacement, so a current
+ * node is preferred, and then the newest.
+ */
 export function findNode<T extends Readonly<{ number: number; name: string; state: NodeState }>>(
   nodes: readonly T[],
-  given: string,
+  nameOrNumber: string,
 ): T | undefined {
-  const named = nodes.filter(({ name }) => name === given)
-  return named.find((node) => !hasLeft(node)) ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === given)
+  const namesakes = nodes.filter(({ name }) => name === nameOrNumber)
+  const byName = namesakes.find((node) => !hasLeft(node)) ?? namesakes.at(-1)
+  return byName ?? nodes.find(({ number }) => String(number) === nameOrNumber)
 }

@@ -8,9 +8,12 @@ export type Page = Readonly<{
    * navigation has no link to the page.
    */
   group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
-  /** The page whose link is highlighted while this one is open. */
+  /** The key of the parent page, whose link is highlighted while this one is open. */
   of?: string
-  /** What a server must have to show the page. `history` is a bucket, and `monitors` are Kubernetes resources. */
+  /**
+   * What a server must have to show the page. `history` is a bucket, `monitors` are resources of prometheus-operator,
+   * and `saved routes` are Alertmanager configurations that users store through the API.
+   */
   needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors' | 'saved routes'
   /** The page concerns the whole server, so tenants get no link to it. */
   wholeServer?: boolean

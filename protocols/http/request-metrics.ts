@@ -1,14 +1,26 @@
-// How metrics about requests are recognized, by the dashboard of a job and by the services of the overview.
+// Recognizes metrics about requests by their names. The web application uses this to build the dashboard of a job, and
+// to list the services on its overview page.
 
-/** The endings of metrics that count requests, and below of those that measure their duration. */
+/** The endings of metrics that count requests, as in `http_requests_total` and `grpc_server_handled_total`. */
 export const countSuffix = /[_.](requests?|responses?|calls|handled)(_count)?(_total)?$/
+/**
+ * The endings of metrics that measure the duration of requests. There are three forms:
+ * - a word for requests, then perhaps one for time, then the unit: `http_request_duration_seconds`;
+ * - `duration` and the unit after `server`: `http_server_duration_milliseconds`;
+ * - OpenTelemetry's name without a unit: `http.server.request.duration`.
+ */
 export const durationSuffix =
   /[_.](((requests?|responses?|calls?|handling)([_.](duration|latency|time))?|(?<=server[_.])duration)_(milli)?seconds|request\.duration)$/
 
-/** Patterns for the values of a status label that mean a failure of the server: in HTTP or gRPC, and in words. */
+/** A pattern for PromQL that matches the status codes of HTTP and gRPC that mean a failure of the server. */
 export const failures = '5..|Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss'
+/** Like `failures`, for a status label whose values are words. */
 export const failureWords = '(?i).*(error|fail).*'
 
-/** A sort key for metric names: 0 for requests that a program serves, 2 for those that it sends, 1 if it is unclear. */
-export const requestRank = (name: string): number =>
-  /client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1
+const ranks = { served: 0, unclear: 1, sent: 2 }
+
+/** A sort key for metric names: first the requests that a program serves, and last those that it sends. */
+export function requestRank(name: string): number {
+  if (/client|upstream|outgoing/.test(name)) return ranks.sent
+  return /http|grpc|server/.test(name) ? ranks.served : ranks.unclear
+}

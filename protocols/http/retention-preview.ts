@@ -1,5 +1,6 @@
 // A preview of what retention rules remove from the disk of one server or node. The rules are either those of its
-// file, or others that a user is trying out.
+// file, or others that a user is trying out. A rule says how long the series that match a selector are kept. All other
+// series have the general retention (--storage.tsdb.retention.time).
 
 export type RuleRemoval = Readonly<{
   atMs: number

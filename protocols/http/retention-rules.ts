@@ -8,16 +8,12 @@ export type RetentionRuleData = Readonly<{
   timeMs: number
 }>
 
-/**
- * `members`: other nodes of the hive are not ready for the rules. `file`: the file differs from the loaded rules.
- * `clock`: the time is in doubt. `sidecar`: a Thanos sidecar has yet to upload a block. With the others, a block cannot
- * be rewritten now.
- */
+/** Why samples stay for now. With `space`, `damage`, `busy` and `failure`, a block cannot be rewritten. */
 export const retentionHoldReasons = [
-  'members',
-  'file',
-  'clock',
-  'sidecar',
+  'members', // Other nodes of the hive are not ready for the rules
+  'file', // The file differs from the loaded rules
+  'clock', // The time is in doubt
+  'sidecar', // A Thanos sidecar has yet to upload a block
   'space',
   'damage',
   'busy',

@@ -83,17 +83,24 @@ export type SkipResponse = WindowResponse & ScheduleWarnings & Readonly<{ alsoSk
 /** Whether `startsAt` of a `SkipRequest` is a day. */
 export const isDay = (text: string): boolean => /^\d{4}-\d\d-\d\d$/.test(text)
 
+/** A UUID of version 8. The groups are everything up to its last hyphen, and the window's start in hexadecimal. */
 const idPattern = /^([0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-)([0-9a-f]{12})$/
-const noStart = '0'.repeat(12)
+// The positions in a UUID of its version digit and of its last group
+const versionIndex = 14
+const lastGroupIndex = 24
+const lastGroupLength = 12
+/** The last group of a schedule's own id. */
+const noStart = '0'.repeat(lastGroupLength)
 
 /** Makes a schedule's id from a random UUID: sets its version to 8, and its last group to zeros. */
-export const scheduleIdFrom = (uuid: string): string => `${uuid.slice(0, 14)}8${uuid.slice(15, 24)}${noStart}`
+export const scheduleIdFrom = (uuid: string): string =>
+  `${uuid.slice(0, versionIndex)}8${uuid.slice(versionIndex + 1, lastGroupIndex)}${noStart}`
 
 export const isScheduleId = (id: string): boolean => id.endsWith(noStart) && idPattern.test(id)
 
 /** The id of the silence for the window that starts at `startMs`. */
 export const occurrenceId = (scheduleId: string, startMs: number): string =>
-  scheduleId.slice(0, 24) + startMs.toString(16).padStart(12, '0')
+  scheduleId.slice(0, lastGroupIndex) + startMs.toString(16).padStart(lastGroupLength, '0')
 
 /** An occurrence is the silence of one window. Null for the id of any other silence. */
 export function parseOccurrenceId(id: string): Readonly<{ scheduleId: string; startMs: number }> | null {

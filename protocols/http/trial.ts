@@ -1,8 +1,7 @@
 // The report of `promhive try`, and the wording that its page and the terminal share.
 //
 // A trial runs Promhive (`ours`) beside a Prometheus (`theirs`), and compares them. Each comparison has a subject and a
-// verdict. With --config.file, the trial also scrapes the targets itself (`scrapes`). `obstacles` are the things that a
-// migration would not carry over. `listsOf` has the titles of further lists of remarks.
+// verdict. A remark is any other finding, such as a rule that cannot fire.
 
 export const trialPath = '/api/promhive/trial'
 export const migrationGuidePath = `${trialPath}/migration.md`
@@ -42,6 +41,7 @@ export type Usage = Readonly<{ cores: number; memoryBytes: number }>
 
 export type TrialReport = Readonly<{
   prometheus: Readonly<{ url: string; version: string }>
+  // Whether the trial also scrapes the targets itself, which it does with --config.file
   scrapes: boolean
   /** What the first round of comparisons is doing; '' once it is complete. */
   progress: string
@@ -51,6 +51,7 @@ export type TrialReport = Readonly<{
   /** Null without --max-samples. */
   samplesMax: number | null
   comparisons: readonly Comparison[]
+  // The things that a migration would not carry over
   obstacles: readonly Remark[]
   /** Without figures, `note` says why. */
   cost: Readonly<{ figures: Readonly<{ ours: Usage; theirs: Usage }> | null; note: string }>
@@ -65,19 +66,20 @@ export type TrialReport = Readonly<{
 }>
 
 export const isDifference = ({ verdict }: Outcome): boolean => verdict === 'different' || verdict === 'version'
-export const withVerdict = (all: readonly Comparison[], wanted: Verdict): Comparison[] =>
-  all.filter(({ verdict }) => verdict === wanted)
+export const withVerdict = (comparisons: readonly Comparison[], wanted: Verdict): Comparison[] =>
+  comparisons.filter(({ verdict }) => verdict === wanted)
 
 /** For each subject that has comparisons, their numbers in the order of `verdicts`. */
 export function tallyOf({ comparisons }: TrialReport): Readonly<{ title: string; counts: readonly number[] }>[] {
   return Object.entries(subjects).flatMap(([key, title]) => {
-    const own = comparisons.filter(({ subject }) => subject === key)
-    return own.length === 0
-      ? []
-      : [{ title, counts: Object.keys(verdicts).map((one) => withVerdict(own, one as Verdict).length) }]
+    const ofSubject = comparisons.filter(({ subject }) => subject === key)
+    if (ofSubject.length === 0) return []
+    const counts = Object.keys(verdicts).map((verdict) => withVerdict(ofSubject, verdict as Verdict).length)
+    return [{ title, counts }]
   })
 }
 
+/** The report's lists of remarks that are not empty, other than `obstacles` and `switchedOff`, with their titles. */
 export function listsOf({
   cannotFire,
   shortRanges,
@@ -90,7 +92,7 @@ export function listsOf({
     'Noisiest rules of the last week': noisiest,
     'Would have been notified': notified,
   }
-  return Object.entries(lists).filter(([, { length }]) => length > 0)
+  return Object.entries(lists).filter(([, remarks]) => remarks.length > 0)
 }
 
 /** Rows of name, Promhive's figure, that of Prometheus, and their ratio. */
@@ -99,7 +101,8 @@ export function costRows({ cost: { figures } }: TrialReport): string[][] {
   const row = (name: string, key: keyof Usage, text: (value: number) => string): string[] => {
     const ours = figures.ours[key]
     const theirs = figures.theirs[key]
-    return [name, text(ours), text(theirs), theirs > 0 ? `${(ours / theirs).toFixed(1)} ×` : '']
+    const ratio = theirs > 0 ? `${(ours / theirs).toFixed(1)} ×` : ''
+    return [name, text(ours), text(theirs), ratio]
   }
   return [
     row('CPU', 'cores', (cores) => `${(100 * cores).toFixed(1)} % of a core`),
@@ -107,6 +110,7 @@ export function costRows({ cost: { figures } }: TrialReport): string[][] {
   ]
 }
 
+/** The advice with which the report ends. */
 export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles }: TrialReport): string {
   if (problems.length > 0) return 'This report is incomplete. Solve the problems at its top.'
   if (progress !== '') return 'Let the comparison finish.'
@@ -114,10 +118,11 @@ export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles
   if (!scrapes)
     return 'Run the trial with the flags and the --config.file of your Prometheus, to compare targets, stored series, alerts and cost.'
   // Stored series do not count: Prometheus 3 writes le="1" as le="1.0", so most targets differ even after the remedies
-  if (comparisons.some((one) => isDifference(one) && one.subject !== 'stored'))
+  if (comparisons.some((comparison) => isDifference(comparison) && comparison.subject !== 'stored'))
     return 'Apply the remedies before you migrate: a change in Prometheus can stop an alert from firing.'
   const needsReview = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')
-  return `${needsReview ? 'Check what is not equal or would not move. ' : ''}Let the trial run through a busy day, and then migrate.`
+  const reviewAdvice = needsReview ? 'Check what is not equal or would not move. ' : ''
+  return `${reviewAdvice}Let the trial run through a busy day, and then migrate.`
 }
 
 export function readingText({ samplesRead, samplesMax }: TrialReport): string {

@@ -1,49 +1,63 @@
 // Addresses as memberlist sends them: 4 or 16 bytes. An IPv4-mapped address in 16 bytes is an IPv4 address.
 import { PromhiveError } from '../../src/core/base/errors.ts'
 
+const ipv4Bytes = 4
+const ipv6Bytes = 16
+/** An IPv6 address is written in groups of two bytes. */
+const ipv6Groups = 8
+
 export function printIp(bytes: Uint8Array): string {
-  if (bytes.length === 4) return bytes.join('.')
-  if (bytes.length !== 16) throw new PromhiveError('DECODE', `cannot decode address: it has ${bytes.length} bytes`)
-  const groups = Array.from({ length: 8 }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!)
-  if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) return bytes.subarray(12).join('.')
-  // the longest run of zeros is omitted, or the first one of several equally long runs (RFC 5952)
-  let from = 0
-  // Starts at 1, because a single zero is not omitted
-  let longest = 1
-  for (let i = 0; i < 8; i++) {
-    let to = i
-    while (groups[to] === 0) to++
-    if (to - i > longest) {
-      from = i
-      longest = to - i
-    }
+  if (bytes.length === ipv4Bytes) return bytes.join('.')
+  if (bytes.length !== ipv6Bytes)
+    throw new PromhiveError('DECODE', `cannot decode address: it has ${bytes.length} bytes`)
+
+  const groups = Array.from({ length: ipv6Groups }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!)
+  // The form ::ffff:a.b.c.d
+  const isMappedIpv4 = groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff
+  if (isMappedIpv4) return bytes.subarray(ipv6Bytes - ipv4Bytes).join('.')
+
+  // The longest run of zeros is written as `::`, unless it is a single zero (RFC 5952)
+  const texts = groups.map((group) => group.toString(16))
+  const { start, length } = longestZeroRun(groups)
+  if (length < 2) return texts.join(':')
+  return `${texts.slice(0, start).join(':')}::${texts.slice(start + length).join(':')}`
+}
+
+/** Of several runs with the same length, returns the first. */
+function longestZeroRun(groups: readonly number[]): Readonly<{ start: number; length: number }> {
+  let longest = { start: 0, length: 0 }
+  for (let start = 0; start < groups.length; start++) {
+    let end = start
+    while (groups[end] === 0) end++
+    if (end - start > longest.length) longest = { start, length: end - start }
   }
-  const text = groups.map((group) => group.toString(16))
-  return longest === 1 ? text.join(':') : `${text.slice(0, from).join(':')}::${text.slice(from + longest).join(':')}`
+  return longest
 }
 
 /** @throws PromhiveError BAD_REQUEST if the text is not an address */
 export function parseIp(text: string): Uint8Array {
-  const wrong = (): PromhiveError => new PromhiveError('BAD_REQUEST', `${JSON.stringify(text)} is not an IP address`)
-  const four = (part: string): number[] => {
-    // 256 stands for a part that is not a number, which the next line rejects
-    const bytes = part.split('.').map((byte) => (/^\d{1,3}$/.test(byte) ? Number(byte) : 256))
-    if (bytes.length !== 4 || bytes.some((byte) => byte > 255)) throw wrong()
-    return bytes
+  const invalid = (): PromhiveError => new PromhiveError('BAD_REQUEST', `${JSON.stringify(text)} is not an IP address`)
+  const parseIpv4 = (dotted: string): number[] => {
+    const parts = dotted.split('.')
+    const areBytes = parts.every((part) => /^\d{1,3}$/.test(part) && Number(part) <= 0xff)
+    if (parts.length !== ipv4Bytes || !areBytes) throw invalid()
+    return parts.map(Number)
   }
-  if (!text.includes(':')) return Uint8Array.from(four(text))
-  const halves = text.split('::')
-  const groups = halves.map((half) =>
-    half === ''
-      ? []
-      : half.split(':').flatMap((group) => {
-          if (group.includes('.')) return four(group)
-          if (!/^[0-9a-f]{1,4}$/i.test(group)) throw wrong()
-          const value = parseInt(group, 16)
-          return [value >> 8, value & 255]
-        }),
-  )
-  const length = groups.reduce((sum, bytes) => sum + bytes.length, 0)
-  if (halves.length > 2 || (halves.length === 2 ? length > 14 : length !== 16)) throw wrong()
-  return Uint8Array.from([...groups[0]!, ...Array.from({ length: 16 - length }, () => 0), ...(groups[1] ?? [])])
+  const parseGroup = (group: string): number[] => {
+    if (group.includes('.')) return parseIpv4(group)
+    if (!/^[0-9a-f]{1,4}$/i.test(group)) throw invalid()
+    const value = parseInt(group, 16)
+    return [value >> 8, value & 0xff]
+  }
+  if (!text.includes(':')) return Uint8Array.from(parseIpv4(text))
+
+  // `::` may occur once, and stands for at least one group of zeros
+  const halves = text.split('::').map((half) => (half === '' ? [] : half.split(':').flatMap(parseGroup)))
+  if (halves.length > 2) throw invalid()
+  const [head = [], tail = []] = halves
+  const omittedBytes = ipv6Bytes - head.length - tail.length
+  const hasGap = halves.length === 2
+  const hasValidLength = hasGap ? omittedBytes >= 2 : omittedBytes === 0
+  if (!hasValidLength) throw invalid()
+  return Uint8Array.from([...head, ...new Uint8Array(omittedBytes), ...tail])
 }

@@ -1,9 +1,14 @@
 // Messages of HashiCorp's memberlist, with which Alertmanagers find each other, detect failed nodes and spread updates.
 //
-//   packet   [label] [checksum] message                       message  type <1b> · fields (MessagePack)
-//   compound 7 · count <1b> · lengths <2b each> · messages    user     8 · data
-//   compress 9 · fields: Algo, Buf (lzw.ts)                   label    244 · length <1b> · text
-//   checksum 12 · CRC-32 <4b> of the rest
+// In this layout, · separates the parts, and the numbers are those of `types`:
+//
+//   packet     [label] · [checksum] · message
+//   message    type <1 byte> · fields in MessagePack
+//   compound   7 · count <1 byte> · lengths <2 bytes each> · messages
+//   user       8 · data
+//   compress   9 · the fields Algo and Buf (lzw.ts)
+//   checksum   12 · CRC-32 of the rest <4 bytes>
+//   label      244 · length <1 byte> · text
 //
 // memberlist's "user" is the program that embeds it, here the Alertmanager. The label (--cluster.label) keeps clusters
 // apart; '' means none. A node raises its incarnation, a counter, to refute a report that it is suspect or dead.
@@ -13,7 +18,7 @@ import { ByteWriter, utf8Bytes } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { parseIp, printIp } from './ip.ts'
 import { expandLzw } from './lzw.ts'
-import { bytesOf, MsgpackReader, numberOf, textOf, writeFields, type Fields } from './msgpack.ts'
+import { bytesField, MsgpackReader, numberField, textField, writeFields, type Fields } from './msgpack.ts'
 
 export type NodeAddress = Readonly<{ host: string; port: number }>
 
@@ -22,7 +27,9 @@ export type AliveMessage = Readonly<{
   node: string
   incarnation: number
   address: NodeAddress
+  /** Bytes that memberlist passes on for its user. */
   meta: Uint8Array
+  /** The node's protocol versions; see `versions` below. */
   versions: Uint8Array
 }>
 export type SuspectMessage = Readonly<{ kind: 'suspect'; node: string; incarnation: number; from: string }>
@@ -37,7 +44,13 @@ export type IndirectPingMessage = Source &
 export type AckMessage = Readonly<{ kind: 'ack' | 'nack'; sequence: number }>
 export type UserMessage = Readonly<{ kind: 'user'; data: Uint8Array }>
 export type Message =
-  AliveMessage | SuspectMessage | DeadMessage | PingMessage | IndirectPingMessage | AckMessage | UserMessage
+  | AliveMessage
+  | SuspectMessage
+  | DeadMessage
+  | PingMessage
+  | IndirectPingMessage
+  | AckMessage
+  | UserMessage
 
 export const types = {
   ping: 0, indirectPing: 1, ack: 2, suspect: 3, alive: 4, dead: 5, pushPull: 6, compound: 7, user: 8, compress: 9,
@@ -52,7 +65,14 @@ export const versions = Uint8Array.of(1, 5, 2, 0, 0, 0)
 /** The largest state that peers exchange. */
 export const stateBytesMax = 20 << 20
 const expandedBytesMax = 2 * stateBytesMax
+/** How deeply compound and compressed messages may be nested. */
 const depthMax = 4
+const typeBytes = 1
+const checksumBytes = 4
+/** The type of a label and its length, or the type of a compound message and its count. */
+const prefixBytes = 2
+/** The value of the field `Algo` for LZW, the only compression that memberlist has. */
+const lzwAlgorithm = 0
 
 export function encodeMessage(message: Message): Uint8Array {
   const writer = new ByteWriter(message.kind === 'user' ? message.data.length + 1 : 128)
@@ -105,69 +125,80 @@ function sourceFields({ source, sourceNode }: Source): Record<string, string | n
   return source === null ? {} : { SourceAddr: parseIp(source.host), SourcePort: source.port, SourceNode: sourceNode }
 }
 
-/** @param bytes a message with its type. @throws PromhiveError DECODE, ShortError */
+/**
+ * @param bytes a message with its type.
+ * @throws PromhiveError DECODE, or ShortError if the message is cut off.
+ */
 export function decodeMessage(bytes: Uint8Array): Message {
   const type = bytes[0]
-  if (type === types.user) return { kind: 'user', data: bytes.subarray(1) }
-  const fields = new MsgpackReader(bytes, 1).fields()
+  if (type === types.user) return { kind: 'user', data: bytes.subarray(typeBytes) }
+  const fields = new MsgpackReader(bytes, typeBytes).fields()
   switch (type) {
     case types.alive:
-      return { kind: 'alive', node: textOf(fields, 'Node'), ...nodeFields(fields) }
+      return { kind: 'alive', node: textField(fields, 'Node'), ...nodeFields(fields) }
     case types.suspect:
     case types.dead: {
       const kind = type === types.dead ? 'dead' : 'suspect'
       return {
         kind,
-        node: textOf(fields, 'Node'),
-        incarnation: numberOf(fields, 'Incarnation'),
-        from: textOf(fields, 'From'),
+        node: textField(fields, 'Node'),
+        incarnation: numberField(fields, 'Incarnation'),
+        from: textField(fields, 'From'),
       }
     }
     case types.ping:
-      return { kind: 'ping', sequence: numberOf(fields, 'SeqNo'), node: textOf(fields, 'Node'), ...sourceOf(fields) }
+      return {
+        kind: 'ping',
+        sequence: numberField(fields, 'SeqNo'),
+        node: textField(fields, 'Node'),
+        ...decodeSource(fields),
+      }
     case types.indirectPing: {
-      const target = addressOf(fields, 'Target', 'Port')
+      const target = decodeAddress(fields, 'Target', 'Port')
       const nack = fields.get('Nack') === true
       return {
         kind: 'indirectPing',
-        sequence: numberOf(fields, 'SeqNo'),
-        node: textOf(fields, 'Node'),
+        sequence: numberField(fields, 'SeqNo'),
+        node: textField(fields, 'Node'),
         target,
         nack,
-        ...sourceOf(fields),
+        ...decodeSource(fields),
       }
     }
     case types.ack:
     case types.nack:
-      return { kind: type === types.ack ? 'ack' : 'nack', sequence: numberOf(fields, 'SeqNo') }
+      return { kind: type === types.ack ? 'ack' : 'nack', sequence: numberField(fields, 'SeqNo') }
     default:
       throw new PromhiveError('DECODE', `message type (${type}) not supported`)
   }
 }
 
+/** Decodes the fields that describe a node, both in an `alive` message and in a node's full state. */
 export function nodeFields(fields: Fields): Pick<AliveMessage, 'incarnation' | 'address' | 'meta' | 'versions'> {
-  const address = addressOf(fields, 'Addr', 'Port')
+  const address = decodeAddress(fields, 'Addr', 'Port')
   return {
-    incarnation: numberOf(fields, 'Incarnation'),
+    incarnation: numberField(fields, 'Incarnation'),
     address,
-    meta: bytesOf(fields, 'Meta').slice(),
-    versions: versionsOf(fields),
+    meta: bytesField(fields, 'Meta').slice(),
+    versions: decodeVersions(fields),
   }
 }
 
 /** Go sends a list of bytes either as a byte string or as numbers. */
-function versionsOf(fields: Fields): Uint8Array {
+function decodeVersions(fields: Fields): Uint8Array {
   const value = fields.get('Vsn')
-  return Array.isArray(value) ? Uint8Array.from(value, Number) : bytesOf(fields, 'Vsn').slice()
+  return Array.isArray(value) ? Uint8Array.from(value, Number) : bytesField(fields, 'Vsn').slice()
 }
-function addressOf(fields: Fields, host: string, port: string): NodeAddress {
-  return { host: printIp(bytesOf(fields, host)), port: numberOf(fields, port) }
+
+function decodeAddress(fields: Fields, hostField: string, portField: string): NodeAddress {
+  return { host: printIp(bytesField(fields, hostField)), port: numberField(fields, portField) }
 }
-function sourceOf(fields: Fields): Source {
-  const known = bytesOf(fields, 'SourceAddr').length > 0 && numberOf(fields, 'SourcePort') > 0
+
+function decodeSource(fields: Fields): Source {
+  const hasSource = bytesField(fields, 'SourceAddr').length > 0 && numberField(fields, 'SourcePort') > 0
   return {
-    source: known ? addressOf(fields, 'SourceAddr', 'SourcePort') : null,
-    sourceNode: textOf(fields, 'SourceNode'),
+    source: hasSource ? decodeAddress(fields, 'SourceAddr', 'SourcePort') : null,
+    sourceNode: textField(fields, 'SourceNode'),
   }
 }
 
@@ -177,7 +208,9 @@ export const compoundOverhead = 2
 /** Encodes 1 to 255 messages as one packet. */
 export function encodePacket(messages: readonly Uint8Array[], label: string): Uint8Array {
   const size = messages.reduce((sum, { length }) => sum + length + compoundOverhead, 0)
-  const writer = new ByteWriter(size + 3 * label.length + 9)
+  // UTF-8 has at most three bytes for each character of the label
+  const headerBytesMax = prefixBytes + 3 * label.length + typeBytes + checksumBytes + prefixBytes
+  const writer = new ByteWriter(headerBytesMax + size)
   writeLabel(writer, label)
   writer.u8(types.checksum)
   // Room for the checksum, which is filled in below
@@ -192,7 +225,7 @@ export function encodePacket(messages: readonly Uint8Array[], label: string): Ui
     }
   }
   for (const message of messages) writer.raw(message)
-  writer.view.setUint32(start - 4, crc32(writer.bytes.subarray(start, writer.length)))
+  writer.view.setUint32(start - checksumBytes, crc32(writer.bytes.subarray(start, writer.length)))
   return writer.written()
 }
 
@@ -204,46 +237,55 @@ export function writeLabel(writer: ByteWriter, label: string): void {
   writer.raw(bytes)
 }
 
-/** Calls `each` for every message of a packet. @throws PromhiveError DECODE, also if the packet has another label */
-export function decodePacket(packet: Uint8Array, label: string, each: (message: Uint8Array) => void): void {
-  const { found, rest } = splitLabel(packet)
-  if (found !== label)
-    throw new PromhiveError('DECODE', `discarding packet with unacceptable label ${JSON.stringify(found)}`)
-  let bytes = rest
-  if (bytes.length >= 5 && bytes[0] === types.checksum) {
-    const expected = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
-    bytes = bytes.subarray(5)
+/** Calls `onMessage` for each message of a packet. Throws PromhiveError DECODE, also if it has another label. */
+export function decodePacket(packet: Uint8Array, label: string, onMessage: (message: Uint8Array) => void): void {
+  const { receivedLabel, body } = splitLabel(packet)
+  if (receivedLabel !== label)
+    throw new PromhiveError('DECODE', `discarding packet with unacceptable label ${JSON.stringify(receivedLabel)}`)
+
+  let bytes = body
+  if (bytes.length >= typeBytes + checksumBytes && bytes[0] === types.checksum) {
+    const expected = new DataView(bytes.buffer, bytes.byteOffset).getUint32(typeBytes)
+    bytes = bytes.subarray(typeBytes + checksumBytes)
     if (crc32(bytes) !== expected) throw new PromhiveError('DECODE', 'invalid checksum of a packet')
   }
-  unpack(bytes, each, 0)
+  unwrap(bytes, onMessage)
 }
 
-function splitLabel(bytes: Uint8Array): { found: string; rest: Uint8Array } {
-  if (bytes[0] !== types.label) return { found: '', rest: bytes }
-  const end = 2 + (bytes[1] ?? 0)
-  if (end === 2 || bytes.length < end)
+function splitLabel(bytes: Uint8Array): { receivedLabel: string; body: Uint8Array } {
+  if (bytes[0] !== types.label) return { receivedLabel: '', body: bytes }
+  const labelBytes = bytes[typeBytes] ?? 0
+  const end = prefixBytes + labelBytes
+  if (labelBytes === 0 || bytes.length < end)
     throw new PromhiveError('DECODE', 'cannot decode label; packet has been truncated')
-  return { found: new TextDecoder().decode(bytes.subarray(2, end)), rest: bytes.subarray(end) }
+  return { receivedLabel: new TextDecoder().decode(bytes.subarray(prefixBytes, end)), body: bytes.subarray(end) }
 }
 
-function unpack(bytes: Uint8Array, each: (message: Uint8Array) => void, depth: number): void {
+/** Calls `onMessage` with this message or, if it is compressed or compound, with those that it contains. */
+function unwrap(bytes: Uint8Array, onMessage: (message: Uint8Array) => void, depth = 0): void {
   if (depth > depthMax) throw new PromhiveError('DECODE', 'messages within messages')
-  if (bytes[0] === types.compress) return unpack(expand(new MsgpackReader(bytes, 1).fields()), each, depth + 1)
-  if (bytes[0] !== types.compound) return each(bytes)
-  const count = bytes[1] ?? 0
-  let at = 2 + 2 * count
+  if (bytes[0] === types.compress) {
+    const fields = new MsgpackReader(bytes, typeBytes).fields()
+    return unwrap(expand(fields), onMessage, depth + 1)
+  }
+  if (bytes[0] !== types.compound) return onMessage(bytes)
+
+  const count = bytes[typeBytes] ?? 0
+  let start = prefixBytes + compoundOverhead * count
   for (let i = 0; i < count; i++) {
-    const end = at + ((bytes[2 + 2 * i]! << 8) | bytes[3 + 2 * i]!)
-    // the packet was cut off, but its first messages are complete
-    if (!(end <= bytes.length)) return
-    unpack(bytes.subarray(at, end), each, depth + 1)
-    at = end
+    const lengthOffset = prefixBytes + compoundOverhead * i
+    const length = (bytes[lengthOffset]! << 8) | bytes[lengthOffset + 1]!
+    const end = start + length
+    // If the packet was cut off, its first messages are still complete
+    if (end > bytes.length) return
+    unwrap(bytes.subarray(start, end), onMessage, depth + 1)
+    start = end
   }
 }
 
 /** Decompresses a message. @throws PromhiveError */
 export function expand(fields: Fields): Uint8Array {
-  if (numberOf(fields, 'Algo') !== 0)
-    throw new PromhiveError('DECODE', `cannot decompress unknown algorithm ${numberOf(fields, 'Algo')}`)
-  return expandLzw(bytesOf(fields, 'Buf'), expandedBytesMax)
+  if (numberField(fields, 'Algo') !== lzwAlgorithm)
+    throw new PromhiveError('DECODE', `cannot decompress unknown algorithm ${numberField(fields, 'Algo')}`)
+  return expandLzw(bytesField(fields, 'Buf'), expandedBytesMax)
 }

@@ -20,6 +20,17 @@ export class ShortError extends Error {
   }
 }
 
+/** The first byte of each type. The `fix…` types keep a small value or size in the low bits of that byte. */
+const format = {
+  fixmap: 0x80, fixarray: 0x90, fixstr: 0xa0, nil: 0xc0, false: 0xc2, true: 0xc3, bin8: 0xc4, bin16: 0xc5, bin32: 0xc6,
+  float32: 0xca, float64: 0xcb, uint8: 0xcc, uint16: 0xcd, uint32: 0xce, uint64: 0xcf, int8: 0xd0, int16: 0xd1,
+  int32: 0xd2, int64: 0xd3, str8: 0xd9, str16: 0xda, str32: 0xdb, array16: 0xdc, map16: 0xde, negativeFixint: 0xe0,
+} as const // prettier-ignore
+/** An integer below this is its own first byte. */
+const fixintLimit = 0x80
+const fixstrBytesMax = 31
+const str16BytesMax = 0xffff
+
 const depthMax = 8
 const decoder = new TextDecoder()
 
@@ -27,20 +38,23 @@ const decoder = new TextDecoder()
 export class MsgpackReader {
   readonly bytes: Uint8Array
   readonly #view: DataView
-  at: number
-  constructor(bytes: Uint8Array, at = 0) {
+  offset: number
+
+  constructor(bytes: Uint8Array, offset = 0) {
     this.bytes = bytes
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    this.at = at
+    this.offset = offset
   }
 
   /** Advances by `count` bytes, and returns the offset of the first one. */
   #take(count: number): number {
-    const from = this.at
+    const from = this.offset
     if (from + count > this.bytes.length) throw new ShortError(from + count)
-    this.at = from + count
+    this.offset = from + count
     return from
   }
+
+  /** Reads the next bytes as a view. */
   raw(count: number): Uint8Array {
     const from = this.#take(count)
     return this.bytes.subarray(from, from + count)
@@ -48,69 +62,76 @@ export class MsgpackReader {
 
   /** Reads a map of fields. @throws ShortError, PromhiveError DECODE */
   fields(): Fields {
-    const value = this.value(0)
-    if (!(value instanceof Map)) throw new PromhiveError('DECODE', `cannot decode message: no map at offset ${this.at}`)
+    const value = this.value()
+    if (!(value instanceof Map))
+      throw new PromhiveError('DECODE', `cannot decode message: no map at offset ${this.offset}`)
     return value
   }
 
-  value(depth: number): Field {
+  value(depth = 0): Field {
     if (depth > depthMax) throw new PromhiveError('DECODE', 'cannot decode message: nested too deeply')
     const type = this.bytes[this.#take(1)]!
-    // The first byte gives the type. Small integers, and the sizes of small maps, lists and texts, are part of it.
-    if (type < 0x80) return type
-    if (type < 0x90) return this.#map(type & 15, depth)
-    if (type < 0xa0) return this.#list(type & 15, depth)
-    if (type < 0xc0) return this.raw(type & 31)
-    if (type >= 0xe0) return type - 256
+    if (type < fixintLimit) return type
+    if (type < format.fixarray) return this.#map(type - format.fixmap, depth)
+    if (type < format.fixstr) return this.#list(type - format.fixarray, depth)
+    if (type < format.nil) return this.raw(type - format.fixstr)
+    if (type >= format.negativeFixint) return type - 256
+
     const view = this.#view
     switch (type) {
-      case 0xc0:
+      case format.nil:
         return null
-      case 0xc2:
-      case 0xc3:
-        return type === 0xc3
-      case 0xc4:
-      case 0xd9:
+      case format.false:
+        return false
+      case format.true:
+        return true
+      case format.bin8:
+      case format.str8:
         return this.raw(view.getUint8(this.#take(1)))
-      case 0xc5:
-      case 0xda:
+      case format.bin16:
+      case format.str16:
         return this.raw(view.getUint16(this.#take(2)))
-      case 0xc6:
-      case 0xdb:
+      case format.bin32:
+      case format.str32:
         return this.raw(view.getUint32(this.#take(4)))
-      case 0xca:
+      case format.float32:
         return view.getFloat32(this.#take(4))
-      case 0xcb:
+      case format.float64:
         return view.getFloat64(this.#take(8))
-      case 0xcc:
+      case format.uint8:
         return view.getUint8(this.#take(1))
-      case 0xcd:
+      case format.uint16:
         return view.getUint16(this.#take(2))
-      case 0xce:
+      case format.uint32:
         return view.getUint32(this.#take(4))
-      case 0xcf:
+      case format.uint64:
         return Number(view.getBigUint64(this.#take(8)))
-      case 0xd0:
+      case format.int8:
         return view.getInt8(this.#take(1))
-      case 0xd1:
+      case format.int16:
         return view.getInt16(this.#take(2))
-      case 0xd2:
+      case format.int32:
         return view.getInt32(this.#take(4))
-      case 0xd3:
+      case format.int64:
         return Number(view.getBigInt64(this.#take(8)))
-      case 0xdc:
+      case format.array16:
         return this.#list(view.getUint16(this.#take(2)), depth)
-      case 0xde:
+      case format.map16:
         return this.#map(view.getUint16(this.#take(2)), depth)
       default:
-        throw new PromhiveError('DECODE', `cannot decode message: type 0x${type.toString(16)} at offset ${this.at - 1}`)
+        throw new PromhiveError(
+          'DECODE',
+          `cannot decode message: type 0x${type.toString(16)} at offset ${this.offset - 1}`,
+        )
     }
   }
+
   #list(count: number, depth: number): Field[] {
     const out: Field[] = []
     for (let i = 0; i < count; i++) out.push(this.value(depth + 1))
     return out
   }
+
   #map(count: number, depth: number): Fields {
     const out = new Map<string, Field>()
     for (let i = 0; i < count; i++) {
@@ -122,21 +143,22 @@ export class MsgpackReader {
   }
 }
 
-/** The field's value, or 0 if it is missing or of another type. */
-export function numberOf(fields: Fields, name: string): number {
+// These functions return 0, no bytes or '' for a field that is missing or of another type.
+
+export function numberField(fields: Fields, name: string): number {
   const value = fields.get(name)
   return typeof value === 'number' ? value : 0
 }
-export function bytesOf(fields: Fields, name: string): Uint8Array {
+export function bytesField(fields: Fields, name: string): Uint8Array {
   const value = fields.get(name)
   return value instanceof Uint8Array ? value : new Uint8Array(0)
 }
-export function textOf(fields: Fields, name: string): string {
-  return decoder.decode(bytesOf(fields, name))
+export function textField(fields: Fields, name: string): string {
+  return decoder.decode(bytesField(fields, name))
 }
 
-/** The encoded names of fields. There are about twenty. */
-const names = new Map<string, Uint8Array>()
+/** A cache for the names of fields, of which there are about twenty. */
+const encodedNames = new Map<string, Uint8Array>()
 
 /** Writes a map of fields, with texts and bytes in the raw form. */
 export function writeFields(
@@ -144,35 +166,38 @@ export function writeFields(
   fields: Readonly<Record<string, string | number | boolean | Uint8Array>>,
 ): void {
   const entries = Object.entries(fields)
-  // The header of a map with at most 15 entries
-  writer.u8(0x80 | entries.length)
+  // No message has more than the 15 entries that a fixmap can hold
+  writer.u8(format.fixmap | entries.length)
   for (const [name, value] of entries) {
-    let encoded = names.get(name)
-    if (encoded === undefined) names.set(name, (encoded = utf8Bytes(name)))
+    let encoded = encodedNames.get(name)
+    if (encoded === undefined) {
+      encoded = utf8Bytes(name)
+      encodedNames.set(name, encoded)
+    }
     writeRaw(writer, encoded)
-    if (typeof value === 'boolean') writer.u8(value ? 0xc3 : 0xc2)
+    if (typeof value === 'boolean') writer.u8(value ? format.true : format.false)
     else if (typeof value === 'number') writeNumber(writer, value)
     else writeRaw(writer, typeof value === 'string' ? utf8Bytes(value) : value)
   }
 }
 
 function writeNumber(writer: ByteWriter, value: number): void {
-  if (value < 0x80) writer.u8(value)
+  if (value < fixintLimit) writer.u8(value)
   else {
-    writer.u8(0xce)
+    writer.u8(format.uint32)
     writer.u32be(value)
   }
 }
 
 function writeRaw(writer: ByteWriter, bytes: Uint8Array): void {
   const { length } = bytes
-  if (length < 32) writer.u8(0xa0 | length)
-  else if (length < 0x10000) {
-    writer.u8(0xda)
+  if (length <= fixstrBytesMax) writer.u8(format.fixstr | length)
+  else if (length <= str16BytesMax) {
+    writer.u8(format.str16)
     writer.u8(length >> 8)
     writer.u8(length & 0xff)
   } else {
-    writer.u8(0xdb)
+    writer.u8(format.str32)
     writer.u32be(length)
   }
   writer.raw(bytes)

@@ -3,10 +3,11 @@
 // The "user" is the program that embeds memberlist, here the Alertmanager. A message may begin with a label
 // (--cluster.label), which keeps clusters apart; '' means none.
 //
-//   push-pull 6 · fields: Nodes, UserStateLen, Join · fields of each node · state of the user          answered by the same
-//   user      8 · fields: UserMsgLen · data
-//   ping      0 · as in a packet                                                                        answered by ack
-//   error    13 · fields: Error
+//   message     type   what follows the type                                                       response
+//   push-pull   6      the fields Nodes, UserStateLen, Join; those of each node; the user's state  push-pull
+//   user        8      the field UserMsgLen; the data
+//   ping        0      the same as in a packet (messages.ts)                                       ack
+//   error       13     the field Error
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { parseIp } from './ip.ts'
@@ -22,13 +23,16 @@ import {
   type PingMessage,
   type UserMessage,
 } from './messages.ts'
-import { MsgpackReader, numberOf, ShortError, textOf, writeFields } from './msgpack.ts'
+import { MsgpackReader, numberField, ShortError, textField, writeFields } from './msgpack.ts'
 
 const nodeStates = ['alive', 'suspect', 'dead', 'left'] as const
 export type NodeState = (typeof nodeStates)[number]
 export type NodeEntry = Omit<AliveMessage, 'kind' | 'node'> & Readonly<{ name: string; state: NodeState }>
 
-/** A node's full state: the nodes that it knows, and the user's shared state. */
+/**
+ * A node's full state: the nodes that it knows, and the user's shared state. `join` is set if the sender is joining the
+ * cluster.
+ */
 export type PushPull = Readonly<{ kind: 'pushPull'; join: boolean; nodes: readonly NodeEntry[]; state: Uint8Array }>
 export type StreamError = Readonly<{ kind: 'error'; message: string }>
 export type StreamMessage = PushPull | StreamError | UserMessage | PingMessage | AckMessage
@@ -36,7 +40,8 @@ export type StreamMessage = PushPull | StreamError | UserMessage | PingMessage |
 const nodesMax = 1 << 20
 
 export function encodePushPull({ join, nodes, state }: Omit<PushPull, 'kind'>, label: string): Uint8Array {
-  const writer = new ByteWriter(state.length + 128 * nodes.length + 64)
+  const estimatedBytes = state.length + 128 * nodes.length + 64
+  const writer = new ByteWriter(estimatedBytes)
   writeLabel(writer, label)
   writer.u8(types.pushPull)
   writeFields(writer, { Nodes: nodes.length, UserStateLen: state.length, Join: join })
@@ -69,18 +74,15 @@ export function encodeStreamMessage(message: Uint8Array, label: string): Uint8Ar
 
 /**
  * @param bytes everything received so far
- * @returns the message, or the minimum number of bytes it needs
+ * @returns the message or, if it is not complete yet, the number of bytes that must at least have arrived
  * @throws PromhiveError DECODE, TOO_LARGE
  */
 export function decodeStreamMessage(bytes: Uint8Array, label: string): StreamMessage | number {
   try {
     const reader = new MsgpackReader(bytes)
-    let found = ''
-    // A label is its type, one byte for its length, and its text. Without one, the first byte is read again.
-    if (reader.raw(1)[0] === types.label) found = new TextDecoder().decode(reader.raw(reader.raw(1)[0]!))
-    else reader.at = 0
-    if (found !== label)
-      throw new PromhiveError('DECODE', `discarding stream with unacceptable label ${JSON.stringify(found)}`)
+    const receivedLabel = readLabel(reader)
+    if (receivedLabel !== label)
+      throw new PromhiveError('DECODE', `discarding stream with unacceptable label ${JSON.stringify(receivedLabel)}`)
     return decodeBody(reader)
   } catch (thrown) {
     if (!(thrown instanceof ShortError)) throw thrown
@@ -90,42 +92,56 @@ export function decodeStreamMessage(bytes: Uint8Array, label: string): StreamMes
   }
 }
 
+const readByte = (reader: MsgpackReader): number => reader.raw(1)[0]!
+
+/** Reads the label at the start of a stream: its type, one byte for its length, and its text. */
+function readLabel(reader: MsgpackReader): string {
+  if (readByte(reader) !== types.label) {
+    // That byte is the type of the message, and has to be read again
+    reader.offset = 0
+    return ''
+  }
+  const length = readByte(reader)
+  return new TextDecoder().decode(reader.raw(length))
+}
+
 function decodeBody(reader: MsgpackReader): StreamMessage {
-  const type = reader.raw(1)[0]!
+  const start = reader.offset
+  const type = readByte(reader)
   if (type === types.compress) {
     const inner = new MsgpackReader(expand(reader.fields()))
     try {
-      if (inner.bytes[0] !== types.compress) return decodeBody(inner)
+      const isCompressedTwice = inner.bytes[0] === types.compress
+      if (!isCompressedTwice) return decodeBody(inner)
     } catch (thrown) {
-      // the decompressed message is final: waiting for more bytes can't help
+      // More bytes cannot complete a decompressed message, so a ShortError becomes the error below
       if (!(thrown instanceof ShortError)) throw thrown
     }
     throw new PromhiveError('DECODE', 'compressed message is not whole')
   }
-  const start = reader.at - 1
+
   const fields = reader.fields()
   switch (type) {
     case types.pushPull: {
-      const count = bounded(numberOf(fields, 'Nodes'), nodesMax, 'number of nodes in header')
-      const stateBytes = bounded(numberOf(fields, 'UserStateLen'), stateBytesMax, 'user state length')
+      const count = requireAtMost(numberField(fields, 'Nodes'), nodesMax, 'number of nodes in header')
+      const stateBytes = requireAtMost(numberField(fields, 'UserStateLen'), stateBytesMax, 'user state length')
       const nodes: NodeEntry[] = []
       for (let i = 0; i < count; i++) {
         const node = reader.fields()
         nodes.push({
-          name: textOf(node, 'Name'),
-          state: nodeStates[numberOf(node, 'State')] ?? 'dead',
+          name: textField(node, 'Name'),
+          state: nodeStates[numberField(node, 'State')] ?? 'dead',
           ...nodeFields(node),
         })
       }
       return { kind: 'pushPull', join: fields.get('Join') === true, nodes, state: reader.raw(stateBytes) }
     }
-    case types.user:
-      return {
-        kind: 'user',
-        data: reader.raw(bounded(numberOf(fields, 'UserMsgLen'), stateBytesMax, 'user message length')),
-      }
+    case types.user: {
+      const length = requireAtMost(numberField(fields, 'UserMsgLen'), stateBytesMax, 'user message length')
+      return { kind: 'user', data: reader.raw(length) }
+    }
     case types.error:
-      return { kind: 'error', message: textOf(fields, 'Error') }
+      return { kind: 'error', message: textField(fields, 'Error') }
     case types.ping:
     case types.ack:
       return decodeMessage(reader.bytes.subarray(start)) as PingMessage | AckMessage
@@ -136,7 +152,7 @@ function decodeBody(reader: MsgpackReader): StreamMessage {
   }
 }
 
-function bounded(value: number, most: number, what: string): number {
-  if (value >= 0 && value <= most) return value
+function requireAtMost(value: number, limit: number, what: string): number {
+  if (value >= 0 && value <= limit) return value
   throw new PromhiveError('TOO_LARGE', `${what} (${value}) exceeds limit`)
 }

@@ -1,12 +1,14 @@
 // Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its
 // labels are created only when the series is new.
 //
-//   metric    1 name  2 help  3 unit  5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
-//   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
+// The series cache maps a key to the series' handle, the number by which the storage knows it. `#key` is built in three
+// steps, so that the series of one metric or data point share their prefix:
 //
-// `metric` lists protobuf field numbers. The code compares tags, which are the field number * 8 + the wire type: 0x2a
-// is a gauge, 0x3a a sum, 0x4a a histogram, 0x52 an exponential histogram and 0x5a a summary. `key` is the layout of a
-// series' key in the cache, which gives its handle: the number by which the storage knows the series.
+//   for the metric       id of its scope │ kind of metric │ name │ unit           (naming.ts)
+//   for the data point   its attributes │ `endOfAttributes`
+//   for the series       which part of a histogram or summary it is │ its bound
+//
+// `reader.at` is the reader's offset. `reader.span()` reads the length of a field, and returns its end.
 //
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
@@ -23,10 +25,11 @@ import { tooFarAhead, WriteDecoder } from '../remote/write-decoder.ts'
 import { addExplicit, addExponential, addNumbers, type DeltaStreams } from './delta-streams.ts'
 import { readExemplars, type PointExemplar } from './exemplars.ts'
 import { customHistogram, exponentialHistogram, staleHistogram, type ExplicitPoint } from './histogram.ts'
-import { MetricText, Naming, NamingProblem, seriesParts, type SeriesPart } from './naming.ts'
+import { MetricHeader, Naming, NamingProblem, seriesParts, type SeriesPart } from './naming.ts'
 import { readOutline } from './outline.ts'
 import { Point, pointTags, type PointKind } from './points.ts'
 import type { OtlpTranslation } from './series-labels.ts'
+import { dataTag, metricTag } from './tags.ts'
 
 export type OtlpOptions = OtlpTranslation &
   Readonly<{
@@ -42,23 +45,30 @@ export type OtlpOptions = OtlpTranslation &
   }>
 
 /** The fields of a metric that contain its data points. */
-const dataFields = new Map<number, PointKind>([
-  [0x2a, 'number'],
-  [0x3a, 'number'],
-  [0x4a, 'histogram'],
-  [0x52, 'exponential'],
-  [0x5a, 'summary'],
+const pointKindByTag = new Map<number, PointKind>([
+  [metricTag.gauge, 'number'],
+  [metricTag.sum, 'number'],
+  [metricTag.histogram, 'histogram'],
+  [metricTag.exponentialHistogram, 'exponential'],
+  [metricTag.summary, 'summary'],
 ])
 const temporality = { delta: 1, cumulative: 2 }
 
+const endOfAttributes = 0
+/** The bound of a series that is neither a bucket nor a quantile. It is not used. */
+const noBound = 0
+/** The value of every sample of target_info. */
+const infoValue = 1
+
 const pointsPerStep = 1_000
 /** The most samples of target_info per request, for resources whose data points are far apart. */
-const infosMax = 1_000
+const targetInfoSamplesMax = 1_000
 
 /** Rejects one data point, because the request's tenant may not write its labels. Unrelated to OTLP's scopes. */
 class OutsideOfScope extends Error {}
 
 export class OtlpDecoder extends WriteDecoder {
+  /** The zeros to be added at the start times of series, with the option `startZeros`. */
   readonly zeros = new StartZeros()
   /**
    * The generated samples of target_info. They are appended separately, so that a rejected one is not reported as a
@@ -81,7 +91,7 @@ export class OtlpDecoder extends WriteDecoder {
   readonly #options: OtlpOptions
   readonly #key = new ByteWriter(4096)
   readonly #point = new Point()
-  readonly #metric = new MetricText()
+  readonly #metric = new MetricHeader()
   #nowMs = 0
   /** The range of the current resource's data points, which target_info must cover. */
   #earliestMs = Infinity
@@ -90,19 +100,18 @@ export class OtlpDecoder extends WriteDecoder {
   #hasDeltas = false
   #hasCumulative = false
   /** Where the search for the metric's next data point begins. */
-  #dataAt = 0
+  #nextPointOffset = 0
+  /** Whether the current metric may have data points that are not read yet. */
   #hasPoints = false
   /** The number that `streams` has for the current resource and scope; 0 until a delta needs it. */
-  #sender = 0
-  /**
-   * The lengths of two prefixes of `#key`. All data points of the metric share the first, and all series of the current
-   * data point share the second.
-   */
-  #prefixLength = 0
-  #keyLength = 0
+  #senderNumber = 0
+  /** The length of the prefix of `#key` that all data points of the current metric share. */
+  #metricKeyLength = 0
+  /** The length of the prefix that all series of the current data point share. */
+  #pointKeyLength = 0
   /** The offsets of the current data point in the message. */
-  #start = 0
-  #end = 0
+  #pointStart = 0
+  #pointEnd = 0
 
   constructor(
     appender: Appender,
@@ -116,6 +125,7 @@ export class OtlpDecoder extends WriteDecoder {
     this.naming = new Naming(options, cache)
   }
 
+  /** The base class calls this only from `decode`. Callers of this decoder use `steps` instead. */
   protected message(): void {
     throw new Error('BUG: this decoder reads in steps')
   }
@@ -123,8 +133,10 @@ export class OtlpDecoder extends WriteDecoder {
   /** Reads a message, a few data points per step. After PromhiveError DECODE, the columns must not be used. */
   *steps(bytes: Uint8Array, nowMs: number): Steps {
     const { reader, naming } = this
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    const startOffset = 0
     // These calls also forget the previous message, and remove idle series and streams
-    this.begin(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), bytes.length, nowMs, 0)
+    this.begin(bytes, view, bytes.length, nowMs, startOffset)
     naming.begin(reader, nowMs, this.cache.partition)
     this.#nowMs = nowMs
     this.streams.begin(nowMs)
@@ -136,14 +148,16 @@ export class OtlpDecoder extends WriteDecoder {
     this.infiniteBounds = 0
     this.points = 0
     this.pointsTaken = 0
+
     for (const resource of readOutline(reader)) {
       naming.enterResource(resource)
       this.#earliestMs = Infinity
       this.#latestMs = 0
-      this.#hasDeltas = this.#hasCumulative = false
+      this.#hasDeltas = false
+      this.#hasCumulative = false
       for (const scope of resource.scopes) {
         naming.enterScope(scope)
-        this.#sender = 0
+        this.#senderNumber = 0
         // `metrics` has the start and the end offset of each metric
         for (let i = 0; i < scope.metrics.length; i += 2) {
           this.#enterMetric(scope.metrics[i]!, scope.metrics[i + 1]!)
@@ -153,10 +167,12 @@ export class OtlpDecoder extends WriteDecoder {
           }
         }
       }
-      if (this.#earliestMs <= this.#latestMs) this.#addTargetInfo()
+      const hadPoints = this.#earliestMs <= this.#latestMs
+      if (hadPoints) this.#addTargetInfo()
     }
   }
 
+  /** Finds the parts of the Metric message in [start, end), and prepares to read its data points. */
   #enterMetric(start: number, end: number): void {
     const { reader } = this
     const metric = this.#metric
@@ -166,31 +182,35 @@ export class OtlpDecoder extends WriteDecoder {
     let dataStart = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      const isData = dataFields.has(tag)
-      if (!isData && tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) {
+      const isData = pointKindByTag.has(tag)
+      const isText = tag === metricTag.name || tag === metricTag.description || tag === metricTag.unit
+      if (!isData && !isText) {
         reader.skip(tag)
         continue
       }
-      const stop = reader.span()
-      if (tag === 0x0a) {
+      const fieldEnd = reader.span()
+      if (tag === metricTag.name) {
         metric.nameStart = reader.at
-        metric.nameEnd = stop
-      } else if (tag === 0x12) {
+        metric.nameEnd = fieldEnd
+      } else if (tag === metricTag.description) {
         metric.helpStart = reader.at
-        metric.helpEnd = stop
-      } else if (tag === 0x1a) {
+        metric.helpEnd = fieldEnd
+      } else if (tag === metricTag.unit) {
         metric.unitStart = reader.at
-        metric.unitEnd = stop
+        metric.unitEnd = fieldEnd
       } else {
-        metric.field = tag
+        metric.dataTag = tag
         dataStart = reader.at
-        metric.dataEnd = stop
+        metric.dataEnd = fieldEnd
       }
-      reader.at = stop
+      reader.at = fieldEnd
     }
-    this.#dataAt = dataStart
+
+    this.#nextPointOffset = dataStart
     let hasPoints = false
-    this.#guarded(() => (hasPoints = this.#enterData(dataStart, metric.dataEnd)))
+    this.#catchNamingProblem(() => {
+      hasPoints = this.#enterData(dataStart, metric.dataEnd)
+    })
     this.#hasPoints = hasPoints
   }
 
@@ -198,7 +218,7 @@ export class OtlpDecoder extends WriteDecoder {
    * Runs `work`. If it throws a NamingProblem, reports the problem to the sender and returns false. The metric's
    * remaining data points are then skipped.
    */
-  #guarded(work: () => unknown): boolean {
+  #catchNamingProblem(work: () => unknown): boolean {
     try {
       work()
       return true
@@ -216,28 +236,32 @@ export class OtlpDecoder extends WriteDecoder {
   #enterData(start: number, end: number): boolean {
     const { reader } = this
     const metric = this.#metric
-    const kind = dataFields.get(metric.field)
+    const kind = pointKindByTag.get(metric.dataTag)
     if (kind === undefined)
-      throw new NamingProblem(`metric ${quote(this.naming.nameOf(metric))} has no data of a kind that is known`)
+      throw new NamingProblem(`metric ${quote(this.naming.readName(metric))} has no data of a kind that is known`)
+
     reader.at = start
     reader.end = end
     let points = 0
-    let given = 0
+    let givenTemporality = 0
     while (reader.at < end) {
       const tag = reader.tag()
-      if (tag === 0x10) given = reader.uint32()
-      else if (tag === 0x18) metric.isMonotonic = reader.uint32() !== 0
+      if (tag === dataTag.temporality) givenTemporality = reader.uint32()
+      else if (tag === dataTag.isMonotonic) metric.isMonotonic = reader.uint32() !== 0
       else {
-        if (tag === 0x0a) points++
+        if (tag === dataTag.point) points++
         reader.skip(tag)
       }
     }
     this.points += points
-    if (metric.field !== 0x2a && kind !== 'summary') {
-      const isDelta = given === temporality.delta
-      if (given !== temporality.cumulative && (!isDelta || this.#options.deltas === 'refuse')) {
+
+    const hasTemporality = metric.dataTag !== metricTag.gauge && kind !== 'summary'
+    if (hasTemporality) {
+      const isDelta = givenTemporality === temporality.delta
+      const isAcceptedDelta = isDelta && this.#options.deltas !== 'refuse'
+      if (givenTemporality !== temporality.cumulative && !isAcceptedDelta) {
         throw new NamingProblem(
-          `invalid temporality and type combination for metric ${quote(this.naming.nameOf(metric))}`,
+          `invalid temporality and type combination for metric ${quote(this.naming.readName(metric))}`,
         )
       }
       if (isDelta) this.#hasDeltas = true
@@ -245,39 +269,42 @@ export class OtlpDecoder extends WriteDecoder {
       metric.isDelta = isDelta
       metric.isKeptDelta = isDelta && this.#options.deltas === 'keep'
     }
+
     if (points === 0) {
-      if (this.emptyMetrics++ === 0) this.emptyName = this.naming.nameOf(metric)
+      if (this.emptyMetrics === 0) this.emptyName = this.naming.readName(metric)
+      this.emptyMetrics++
       return false
     }
     if (this.wantsMetadata(metric.nameStart, metric.nameEnd))
-      this.addMetadata(this.naming.familyOf(metric), this.naming.metadataOf(metric))
+      this.addMetadata(this.naming.familyName(metric), this.naming.readMetadata(metric))
     this.naming.beginKey(metric, this.#key)
-    this.#prefixLength = this.#key.length
+    this.#metricKeyLength = this.#key.length
     return true
   }
 
   /** Reads some of the metric's next data points. */
   #readPoints(): void {
     const { reader } = this
-    const { dataEnd, field } = this.#metric
-    const kind = dataFields.get(field)!
-    reader.at = this.#dataAt
+    const { dataEnd } = this.#metric
+    const kind = pointKindByTag.get(this.#metric.dataTag)!
+    reader.at = this.#nextPointOffset
     reader.end = dataEnd
-    const isGood = this.#guarded(() => {
-      for (let points = 0; reader.at < dataEnd && points < pointsPerStep;) {
+    const canContinue = this.#catchNamingProblem(() => {
+      let points = 0
+      while (reader.at < dataEnd && points < pointsPerStep) {
         const tag = reader.tag()
-        if (tag !== 0x0a) {
+        if (tag !== dataTag.point) {
           reader.skip(tag)
           continue
         }
-        this.#key.length = this.#prefixLength
+        this.#key.length = this.#metricKeyLength
         const problemsBefore = this.problemCount
         const end = reader.span()
         try {
           this.#readPoint(kind, end)
         } catch (thrown) {
           if (!(thrown instanceof OutsideOfScope)) throw thrown
-          this.refuse(thrown.message + this.#forMetric())
+          this.refuse(thrown.message + this.#forMetricText())
           reader.at = end
         }
         if (this.problemCount === problemsBefore) this.pointsTaken++
@@ -285,22 +312,23 @@ export class OtlpDecoder extends WriteDecoder {
         points++
       }
     })
-    this.#dataAt = reader.at
-    this.#hasPoints = isGood && reader.at < dataEnd
+    this.#nextPointOffset = reader.at
+    this.#hasPoints = canContinue && reader.at < dataEnd
   }
 
   #readPoint(kind: PointKind, end: number): void {
     const { reader } = this
     const point = this.#point
-    this.#start = reader.at
-    this.#end = end
+    this.#pointStart = reader.at
+    this.#pointEnd = end
     reader.end = end
     point.read(reader, end, kind, this.#copyAttribute)
-    this.#key.u8(0)
-    this.#keyLength = this.#key.length
-    // A refused point must not extend target_info, whose samples in the future would make the following ones out of
-    // order
-    if (point.timeMs > this.timeMaxMs) return this.refuse(tooFarAhead + this.#forMetric())
+    this.#key.u8(endOfAttributes)
+    this.#pointKeyLength = this.#key.length
+
+    // A point that is too far ahead is refused before it widens the range of target_info. A sample of target_info in
+    // the future would make its later ones out of order.
+    if (point.timeMs > this.timeMaxMs) return this.refuse(tooFarAhead + this.#forMetricText())
     if (point.timeMs < this.#earliestMs) this.#earliestMs = point.timeMs
     if (point.timeMs > this.#latestMs) this.#latestMs = point.timeMs
     if (kind === 'number') this.#addNumber()
@@ -312,20 +340,27 @@ export class OtlpDecoder extends WriteDecoder {
   /** Appends the bytes of the attribute at the reader's position to the key. */
   readonly #copyAttribute = (): void => {
     const { reader } = this
-    const stop = reader.span()
-    // one more than the length, because 0 marks the end of the attributes
-    this.#key.uvarint(stop - reader.at + 1)
-    this.#key.part(reader.bytes, reader.at, stop)
-    reader.at = stop
+    const fieldEnd = reader.span()
+    // The length is increased by 1, so that it never equals `endOfAttributes`
+    this.#key.uvarint(fieldEnd - reader.at + 1)
+    this.#key.part(reader.bytes, reader.at, fieldEnd)
+    reader.at = fieldEnd
   }
 
-  readonly #forMetric = (): string => ` for metric ${quote(this.naming.nameOf(this.#metric))}`
+  /** The end of an error message, which names the current metric. */
+  readonly #forMetricText = (): string => ` for metric ${quote(this.naming.readName(this.#metric))}`
 
-  /** Adds up deltas: the total of this data point and the earlier ones. Null if the data point is dropped. */
-  #total<T>(delta: T, sum: (total: T, delta: T) => T): T | null {
+  /**
+   * If deltas are added up, returns the total of this data point and the earlier ones, or null if the data point is
+   * dropped. Otherwise returns the data point's value unchanged.
+   */
+  #accumulate<T>(delta: T, sum: (total: T, delta: T) => T): T | null {
     if (!this.#metric.isDelta || this.#metric.isKeptDelta) return delta
-    this.#sender ||= this.streams.senderOf(this.tenant + this.naming.senderIdentity(), this.#nowMs)
-    const key = this.naming.streamIdentity(this.#sender, this.#metric, { start: this.#start, end: this.#end })
+    this.#senderNumber ||= this.streams.senderNumber(this.tenant + this.naming.senderIdentity(), this.#nowMs)
+    const key = this.naming.streamIdentity(this.#senderNumber, this.#metric, {
+      start: this.#pointStart,
+      end: this.#pointEnd,
+    })
     const result = this.streams.advance(key, this.#point, delta, sum, this.#nowMs)
     if (result === null) return null
     this.#point.startMs = result.startMs
@@ -333,11 +368,12 @@ export class OtlpDecoder extends WriteDecoder {
   }
 
   #addNumber(): void {
-    const value = this.#total(this.#point.value, addNumbers)
+    const value = this.#accumulate(this.#point.value, addNumbers)
     if (value === null) return
-    const handle = this.#series(seriesParts.whole, 0)
-    this.#add(handle, value)
-    if (this.#point.exemplars > 0 && this.#metric.field !== 0x2a) this.#addExemplars(handle, this.#exemplars())
+    const handle = this.#seriesHandle(seriesParts.whole, noBound)
+    this.#addSample(handle, value)
+    const isGauge = this.#metric.dataTag === metricTag.gauge
+    if (this.#point.exemplarCount > 0 && !isGauge) this.#addExemplars(handle, this.#readExemplars())
   }
 
   #addExplicit(): void {
@@ -346,80 +382,87 @@ export class OtlpDecoder extends WriteDecoder {
     if (bounds.at(-1) === Infinity) {
       this.infiniteBounds++
       bounds.pop()
-      const beyond = counts.length > bounds.length + 1 ? counts.pop()! : 0
-      if (counts.length > 0) counts[counts.length - 1]! += beyond
+      const countAboveInfinity = counts.length > bounds.length + 1 ? counts.pop()! : 0
+      if (counts.length > 0) counts[counts.length - 1]! += countAboveInfinity
     }
-    const point = this.#total<ExplicitPoint>({ count, sum, bounds, counts }, addExplicit)
+
+    const point = this.#accumulate<ExplicitPoint>({ count, sum, bounds, counts }, addExplicit)
     if (point === null) return
-    const exemplars = this.#exemplars()
+    const exemplars = this.#readExemplars()
     if (this.#options.convertHistogramsToNhcb) {
       this.#addNative(customHistogram(point, this.#metric.isKeptDelta), exemplars)
       return
     }
-    if (hasSum) this.#add(this.#series(seriesParts.sum, 0), point.sum)
-    this.#add(this.#series(seriesParts.count, 0), point.count)
-    let below = 0
+
+    if (hasSum) this.#addSample(this.#seriesHandle(seriesParts.sum, noBound), point.sum)
+    this.#addSample(this.#seriesHandle(seriesParts.count, noBound), point.count)
+    let cumulativeCount = 0
     // The first exemplar that no bucket has taken yet
-    let next = 0
+    let nextExemplar = 0
     for (let i = 0; i <= point.bounds.length; i++) {
-      if (i >= point.counts.length && i < point.bounds.length) continue
+      // The bucket +Inf needs no count of its own, but any other bucket without one is left out
+      const lacksCount = i >= point.counts.length && i < point.bounds.length
+      if (lacksCount) continue
       const bound = point.bounds[i] ?? Infinity
-      below = bound === Infinity ? point.count : below + point.counts[i]!
-      const handle = this.#series(seriesParts.bucket, bound)
-      this.#add(handle, below)
-      const first = next
-      while (next < exemplars.length && !(exemplars[next]!.value > bound)) next++
-      if (next > first) this.#addExemplars(handle, exemplars.slice(first, next))
+      cumulativeCount = bound === Infinity ? point.count : cumulativeCount + point.counts[i]!
+      const handle = this.#seriesHandle(seriesParts.bucket, bound)
+      this.#addSample(handle, cumulativeCount)
+
+      // The bucket takes the exemplars up to the first one above its bound. A NaN is never above
+      const firstExemplar = nextExemplar
+      while (nextExemplar < exemplars.length && !(exemplars[nextExemplar]!.value > bound)) nextExemplar++
+      if (nextExemplar > firstExemplar) this.#addExemplars(handle, exemplars.slice(firstExemplar, nextExemplar))
     }
   }
 
   #addExponential(): void {
     const { scale } = this.#point
     if (scale < exponentialSchemaMin) {
-      throw new NamingProblem(
-        `cannot convert exponential to native histogram. Scale must be >= ${exponentialSchemaMin}, was ${scale}${this.#forMetric()}`,
-      )
+      const reason = `Scale must be >= ${exponentialSchemaMin}, was ${scale}`
+      throw new NamingProblem(`cannot convert exponential to native histogram. ${reason}${this.#forMetricText()}`)
     }
-    const histogram = this.#total(exponentialHistogram(this.#point, this.#metric.isKeptDelta), addExponential)
-    if (histogram !== null) this.#addNative(histogram, this.#exemplars())
+    const histogram = this.#accumulate(exponentialHistogram(this.#point, this.#metric.isKeptDelta), addExponential)
+    if (histogram !== null) this.#addNative(histogram, this.#readExemplars())
   }
 
   #addSummary(): void {
     const { count, sum, quantiles } = this.#point
-    this.#add(this.#series(seriesParts.sum, 0), sum)
-    this.#add(this.#series(seriesParts.count, 0), count)
-    for (const { quantile, value } of quantiles) this.#add(this.#series(seriesParts.quantile, quantile), value)
+    this.#addSample(this.#seriesHandle(seriesParts.sum, noBound), sum)
+    this.#addSample(this.#seriesHandle(seriesParts.count, noBound), count)
+    for (const { quantile, value } of quantiles)
+      this.#addSample(this.#seriesHandle(seriesParts.quantile, quantile), value)
   }
 
   #addNative(histogram: Histogram, exemplars: readonly PointExemplar[]): void {
-    const { isEnd, startMs, timeMs } = this.#point
-    if (!isEnd && histogram.count === 0 && histogram.sum !== 0) this.emptyWithSum++
-    const handle = this.#series(seriesParts.whole, 0)
+    const { isStale, startMs, timeMs } = this.#point
+    if (!isStale && histogram.count === 0 && histogram.sum !== 0) this.emptyWithSum++
+    const handle = this.#seriesHandle(seriesParts.whole, noBound)
     const isTaken = this.addHistogram(
       handle,
-      isEnd ? staleHistogram(histogram) : histogram,
+      isStale ? staleHistogram(histogram) : histogram,
       timeMs,
       startMs,
-      this.#forMetric,
+      this.#forMetricText,
     )
     if (isTaken && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
     this.#addExemplars(handle, exemplars)
   }
 
-  #add(handle: number, value: number): void {
-    const { startMs, timeMs, isEnd } = this.#point
+  #addSample(handle: number, value: number): void {
+    const { startMs, timeMs, isStale } = this.#point
     if (this.#options.startZeros) this.zeros.before(this.columns, handle, startMs, timeMs)
-    this.columns.add(handle, timeMs, isEnd ? staleNaN : value)
-    if (this.#options.startTimes === true && !isEnd) this.columns.startedAt(startMs)
+    this.columns.add(handle, timeMs, isStale ? staleNaN : value)
+    if (this.#options.startTimes === true && !isStale) this.columns.startedAt(startMs)
   }
 
-  #exemplars(): readonly PointExemplar[] {
-    if (this.#point.exemplars === 0 || this.#point.isEnd) return none
-    return readExemplars(this.reader, this.#start, this.#end, pointTags[dataFields.get(this.#metric.field)!].exemplar)
+  #readExemplars(): readonly PointExemplar[] {
+    if (this.#point.exemplarCount === 0 || this.#point.isStale) return noExemplars
+    const kind = pointKindByTag.get(this.#metric.dataTag)!
+    return readExemplars(this.reader, this.#pointStart, this.#pointEnd, pointTags[kind].exemplar)
   }
 
   #addExemplars(handle: number, exemplars: readonly PointExemplar[]): void {
-    // a series only accepts exemplars in the order of time
+    // A series accepts exemplars only in the order of time
     for (const exemplar of exemplars.toSorted((a, b) => a.timeMs - b.timeMs || a.value - b.value))
       this.#addExemplar(handle, exemplar)
   }
@@ -429,14 +472,15 @@ export class OtlpDecoder extends WriteDecoder {
   }
 
   /** Returns the handle of one of the data point's series. `bound` matters only for a bucket or a quantile. */
-  #series(part: SeriesPart, bound: number): number {
+  #seriesHandle(part: SeriesPart, bound: number): number {
     const key = this.#key
-    key.length = this.#keyLength
+    key.length = this.#pointKeyLength
     key.u8(part.number)
     if (part.label !== '') key.f64(bound)
-    const known = this.known(key)
-    if (known >= 0) return known
-    const labels = this.naming.labelsOf(this.#metric, { start: this.#start, end: this.#end }, part, bound)
+    // Both methods of the base class return −1 if they have no handle
+    const cachedHandle = this.known(key)
+    if (cachedHandle >= 0) return cachedHandle
+    const labels = this.naming.seriesLabels(this.#metric, { start: this.#pointStart, end: this.#pointEnd }, part, bound)
     const handle = this.openBytes(labels, key.bytes, key.view, 0, key.length)
     if (handle < 0) throw new OutsideOfScope(this.lastFault)
     return handle
@@ -451,8 +495,8 @@ export class OtlpDecoder extends WriteDecoder {
     this.naming.beginInfoKey(key)
     let handle = this.known(key)
     if (handle < 0) {
-      this.#guarded(() => {
-        const labels = this.naming.labelsOfInfo()
+      this.#catchNamingProblem(() => {
+        const labels = this.naming.targetInfoLabels()
         // An idle SDK repeats its cumulative metrics, but sends no deltas. With only deltas, target_info is therefore
         // sporadic: a pause in its samples does not mean that it has ended.
         const isSporadic = this.#hasDeltas && !this.#hasCumulative
@@ -460,14 +504,15 @@ export class OtlpDecoder extends WriteDecoder {
       })
       if (handle < 0) return
     }
+
     const stepMs = this.#options.lookbackMs / 2
     const latestMs = this.#latestMs
-    const steps = Math.min(infosMax, Math.ceil((latestMs - this.#earliestMs) / stepMs))
-    // if there are too many samples, the first ones are omitted
+    const steps = Math.min(targetInfoSamplesMax, Math.ceil((latestMs - this.#earliestMs) / stepMs))
+    // If there are too many samples, the first ones are omitted
     const firstMs = Math.max(this.#earliestMs, latestMs - steps * stepMs)
-    for (let i = 0; i < steps; i++) this.infos.add(handle, Math.floor(firstMs + i * stepMs), 1)
-    this.infos.add(handle, latestMs, 1)
+    for (let i = 0; i < steps; i++) this.infos.add(handle, Math.floor(firstMs + i * stepMs), infoValue)
+    this.infos.add(handle, latestMs, infoValue)
   }
 }
 
-const none: readonly PointExemplar[] = []
+const noExemplars: readonly PointExemplar[] = []

@@ -16,18 +16,18 @@ const idleMs = 5 * 60_000
 export class DeltaStreams {
   /** Sorted by last use, the most recent stream at the end. */
   readonly #streams = new Map<string, Stream>()
-  /** Numbers for resources with their scopes, which keep the keys of streams short. Sorted like the streams. */
+  /** A sender is a resource with one of its scopes. Its number keeps the keys of streams short. Sorted by last use. */
   readonly #senders = new Map<string, Readonly<{ number: number; seenMs: number }>>()
-  #senderLast = 0
+  #lastSenderNumber = 0
   readonly #streamsMax: number
   /** The number of deltas dropped since the start. */
   dropped = { outOfOrder: 0, tooMany: 0 }
 
-  constructor(max = streamsMax) {
-    this.#streamsMax = max
+  constructor(streamLimit = streamsMax) {
+    this.#streamsMax = streamLimit
   }
 
-  /** Removes idle streams. */
+  /** Call this before each request. It removes idle streams and senders. */
   begin(nowMs: number): void {
     for (const map of [this.#streams, this.#senders])
       for (const [key, { seenMs }] of map) {
@@ -37,11 +37,15 @@ export class DeltaStreams {
   }
 
   /** The number for the identity of a sender. It stays the same for as long as the sender has streams. */
-  senderOf(identity: string, nowMs: number): number {
-    const number = this.#senders.get(identity)?.number ?? ++this.#senderLast
+  senderNumber(identity: string, nowMs: number): number {
+    const sender = this.#senders.get(identity)
+    if (sender === undefined) this.#lastSenderNumber++
+    const number = sender?.number ?? this.#lastSenderNumber
+
     // Deleting and setting moves a known sender to the end. Without room for a stream, a new one is not remembered.
-    if (this.#senders.delete(identity) || this.#streams.size < this.#streamsMax)
-      this.#senders.set(identity, { number, seenMs: nowMs })
+    this.#senders.delete(identity)
+    const hasRoom = this.#streams.size < this.#streamsMax
+    if (sender !== undefined || hasRoom) this.#senders.set(identity, { number, seenMs: nowMs })
     return number
   }
 
@@ -72,6 +76,7 @@ export class DeltaStreams {
     stream.total = sum(stream.total as T, delta)
     stream.timeMs = point.timeMs
     if (stream.seenMs !== nowMs) {
+      // Move the stream to the end of the map
       stream.seenMs = nowMs
       this.#streams.delete(key)
       this.#streams.set(key, stream)
@@ -84,9 +89,9 @@ export const addNumbers = (total: number, delta: number): number => total + delt
 
 /** Adds two histograms. If their bounds differ, returns only the new one. */
 export function addExplicit(total: ExplicitPoint, delta: ExplicitPoint): ExplicitPoint {
-  const isAlike =
+  const hasSameBounds =
     total.bounds.length === delta.bounds.length && total.bounds.every((bound, i) => bound === delta.bounds[i])
-  if (!isAlike) return delta
+  if (!hasSameBounds) return delta
   return {
     bounds: total.bounds,
     count: total.count + delta.count,
@@ -98,14 +103,12 @@ export function addExplicit(total: ExplicitPoint, delta: ExplicitPoint): Explici
 /** The limit for the positive buckets, and for the negative ones. A total with more buckets gets a lower resolution. */
 const bucketsMax = 160
 
+const hasTooManyBuckets = ({ positiveBuckets, negativeBuckets }: Histogram): boolean =>
+  positiveBuckets.length > bucketsMax || negativeBuckets.length > bucketsMax
+
 export function addExponential(total: Histogram, delta: Histogram): Histogram {
   // `add` fails only for histograms with custom buckets, which these never have
   let sum = add(total, delta)!.result
-  while (
-    Math.max(sum.positiveBuckets.length, sum.negativeBuckets.length) > bucketsMax &&
-    sum.schema > exponentialSchemaMin
-  ) {
-    sum = copyToSchema(sum, sum.schema - 1)
-  }
+  while (hasTooManyBuckets(sum) && sum.schema > exponentialSchemaMin) sum = copyToSchema(sum, sum.schema - 1)
   return { ...sum, isFloat: false, counterReset: counterReset.unknown }
 }

@@ -1,7 +1,7 @@
 // Converts histograms of OpenTelemetry to native histograms.
 //
-//   exponential   scale, zero bucket, offset and counts of each side ─▶ the same schema, at most 8: finer buckets are merged
-//   explicit      bounds and counts ─▶ custom buckets
+// An exponential histogram keeps its scale as the schema. If its scale is above the highest schema, 8, its buckets are
+// merged. A histogram with explicit bounds becomes one with custom buckets.
 import { counterReset, customBucketsSchema, type CounterReset, type Histogram } from '../../src/core/model/histogram.ts'
 import { exponentialSchemaMax } from '../../src/core/model/histogram-bounds.ts'
 import { noBuckets, noSpans, spansOf } from '../../src/core/model/histogram-buckets.ts'
@@ -29,11 +29,14 @@ export type ExplicitPoint = Readonly<{
 
 /** For senders that give no zero threshold. */
 const zeroThresholdDefault = 1e-128
+/** Indexes have 32 bits, so after this many halvings of the resolution only two buckets can remain. */
+const scaleReductionMax = 31
+const keepScale = 0
 
 export function exponentialHistogram(point: ExponentialPoint, isDelta: boolean): Histogram {
   const schema = Math.min(exponentialSchemaMax, point.scale)
-  const positive = side(point.positive, point.scale - schema)
-  const negative = side(point.negative, point.scale - schema)
+  const positive = convertSide(point.positive, point.scale - schema)
+  const negative = convertSide(point.negative, point.scale - schema)
   return {
     isFloat: false,
     schema,
@@ -46,13 +49,13 @@ export function exponentialHistogram(point: ExponentialPoint, isDelta: boolean):
     positiveBuckets: positive.buckets,
     negativeBuckets: negative.buckets,
     customBounds: null,
-    counterReset: resetOf(isDelta),
+    counterReset: counterResetHint(isDelta),
   }
 }
 
 export function customHistogram({ count, sum, bounds, counts }: ExplicitPoint, isDelta: boolean): Histogram {
-  // `side` adds 1 to each index, so the offset −1 makes the first bucket number 0
-  const { spans, buckets } = side({ offset: -1, counts }, 0)
+  // `convertSide` adds 1 to each index, so the offset −1 makes the first bucket number 0
+  const { spans, buckets } = convertSide({ offset: -1, counts }, keepScale)
   return {
     isFloat: false,
     schema: customBucketsSchema,
@@ -65,13 +68,13 @@ export function customHistogram({ count, sum, bounds, counts }: ExplicitPoint, i
     positiveBuckets: buckets,
     negativeBuckets: noBuckets,
     customBounds: Float64Array.from(bounds),
-    counterReset: resetOf(isDelta),
+    counterReset: counterResetHint(isDelta),
   }
 }
 
 /** The stale marker for a series of histograms. */
 export function staleHistogram({ schema, customBounds, zeroThreshold }: Histogram): Histogram {
-  const none = {
+  const emptyFields = {
     zeroCount: 0,
     count: 0,
     positiveSpans: noSpans,
@@ -79,30 +82,38 @@ export function staleHistogram({ schema, customBounds, zeroThreshold }: Histogra
     positiveBuckets: noBuckets,
     negativeBuckets: noBuckets,
   }
-  return { isFloat: false, schema, zeroThreshold, sum: staleNaN, customBounds, counterReset: 0, ...none }
+  return {
+    isFloat: false,
+    schema,
+    zeroThreshold,
+    sum: staleNaN,
+    customBounds,
+    counterReset: counterReset.unknown,
+    ...emptyFields,
+  }
 }
 
 /** Marks deltas as gauge histograms. Otherwise each of their samples would look like a counter reset. */
-function resetOf(isDelta: boolean): CounterReset {
+function counterResetHint(isDelta: boolean): CounterReset {
   return isDelta ? counterReset.gauge : counterReset.unknown
 }
 
 /**
  * Converts the positive or the negative buckets. Bucket i of OpenTelemetry is bucket i + 1 of Prometheus.
- * @param down by how much the scale is reduced. Each step merges pairs of neighbouring buckets.
+ * @param scaleReduction each step of it merges pairs of neighbouring buckets.
  */
-function side(
+function convertSide(
   { offset, counts }: SideCounts,
-  down: number,
+  scaleReduction: number,
 ): Readonly<{ spans: Histogram['positiveSpans']; buckets: Float64Array }> {
   const indexes = new Int32Array(counts.length)
   const buckets = new Float64Array(counts.length)
   let length = 0
   for (let i = 0; i < counts.length; i++) {
     if (counts[i] === 0) continue
-    // after 31 merges, only two buckets can remain
-    const index = ((offset + i) >> Math.min(31, down)) + 1
-    if (length > 0 && indexes[length - 1] === index) buckets[length - 1]! += counts[i]!
+    const index = ((offset + i) >> Math.min(scaleReductionMax, scaleReduction)) + 1
+    const joinsPrevious = length > 0 && indexes[length - 1] === index
+    if (joinsPrevious) buckets[length - 1]! += counts[i]!
     else {
       indexes[length] = index
       buckets[length++] = counts[i]!

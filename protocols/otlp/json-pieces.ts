@@ -18,26 +18,34 @@ const openBrace = 0x7b
 const closeBrace = 0x7d
 const utf8 = new TextDecoder('utf-8')
 
-const invalid = (why: string): PromhiveError => new PromhiveError('DECODE', `cannot read the request as JSON: ${why}`)
-/** Includes the bytes of a byte order mark. */
+const invalid = (reason: string): PromhiveError =>
+  new PromhiveError('DECODE', `cannot read the request as JSON: ${reason}`)
+/** Whether a byte may surround a value: white space, a control character, or a byte of UTF-8's byte order mark. */
 const isSpace = (byte: number): boolean => byte <= 0x20 || byte === 0xef || byte === 0xbb || byte === 0xbf
+
+/** Matches the end of a member's name and its value, if the value is an integer of 16 or more digits. */
+const longIntegerMember = /(?<!\\)"\s*:\s*(-?\d{16,})(?=\s*[,}\]])/g
 
 function parse(text: string): unknown {
   try {
     // Times in nanoseconds have more digits than JavaScript's numbers can hold. Quoting them keeps all digits.
-    return JSON.parse(text.replace(/(?<!\\)"\s*:\s*(-?\d{16,})(?=\s*[,}\]])/g, '":"$1"'))
+    return JSON.parse(text.replace(longIntegerMember, '":"$1"'))
   } catch (thrown) {
     throw invalid((thrown as Error).message)
   }
 }
 
-/** Read objects and arrays of the result with `membersOf` and `itemsOf`. All three throw DECODE. */
+/**
+ * Returns a JSON value whose large objects and arrays may still be `Unparsed`, so callers must read it with `membersOf`
+ * and `itemsOf`. All three functions throw PromhiveError DECODE.
+ */
 export function parseInPieces(bytes: Uint8Array, level = 0): unknown {
   const text = bytes.subarray(
     bytes.findIndex((byte) => !isSpace(byte)),
     bytes.findLastIndex((byte) => !isSpace(byte)) + 1,
   )
-  if (text.length <= pieceBytes || (text[0] !== openBrace && text[0] !== openBracket)) return parse(utf8.decode(text))
+  const isObjectOrArray = text[0] === openBrace || text[0] === openBracket
+  if (text.length <= pieceBytes || !isObjectOrArray) return parse(utf8.decode(text))
   if (level > levelsMax) throw invalid(`a value of ${text.length} bytes is nested more than ${levelsMax} levels deep`)
   return new Unparsed(text, level)
 }
@@ -45,7 +53,8 @@ export function parseInPieces(bytes: Uint8Array, level = 0): unknown {
 /** Null unless the value is an object. */
 export function membersOf(value: unknown): Iterable<[string, unknown]> | null {
   if (value instanceof Unparsed) return value.isArray ? null : value.pieces().flatMap((piece) => Object.entries(piece))
-  return typeof value !== 'object' || value === null || Array.isArray(value) ? null : Object.entries(value)
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isObject ? Object.entries(value) : null
 }
 
 /** Null unless the value is an array. */
@@ -73,17 +82,23 @@ class Unparsed {
    */
   *pieces(): Generator<object, undefined> {
     const content = this.#content
-    // `start` and `end` enclose one member. The members from `pieceStart` on have not been yielded yet.
+    // The members from `pieceStart` on have not been yielded yet
     let pieceStart = 0
-    for (let start = 0, end; start <= content.length; start = end + 1) {
-      end = nextSeparator(content, start, comma)
-      if (end - start > pieceBytes) {
-        yield this.#parseMembers(content.subarray(pieceStart, Math.max(0, start - 1)))
-        yield this.#wrapLargeMember(content.subarray(start, end))
-      } else if (end - pieceStart > pieceBytes || end === content.length)
-        yield this.#parseMembers(content.subarray(pieceStart, end))
-      else continue
-      pieceStart = end + 1
+    let memberStart = 0
+    while (memberStart <= content.length) {
+      const memberEnd = nextSeparator(content, memberStart, comma)
+      const isLargeMember = memberEnd - memberStart > pieceBytes
+      const isPieceFull = memberEnd - pieceStart > pieceBytes
+      if (isLargeMember) {
+        // First the small members before it, without their last comma
+        yield this.#parseMembers(content.subarray(pieceStart, Math.max(0, memberStart - 1)))
+        yield this.#wrapLargeMember(content.subarray(memberStart, memberEnd))
+        pieceStart = memberEnd + 1
+      } else if (isPieceFull || memberEnd === content.length) {
+        yield this.#parseMembers(content.subarray(pieceStart, memberEnd))
+        pieceStart = memberEnd + 1
+      }
+      memberStart = memberEnd + 1
     }
   }
 
@@ -94,10 +109,10 @@ class Unparsed {
   /** Returns an object or array with only this member, whose value is again parsed lazily. */
   #wrapLargeMember(member: Uint8Array): object {
     if (this.isArray) return [parseInPieces(member, this.#level + 1)]
-    const at = nextSeparator(member, 0, colon)
+    const colonOffset = nextSeparator(member, 0, colon)
     // The name is parsed with a dummy value, which resolves its escapes
-    const [name] = Object.keys(parse(`{${utf8.decode(member.subarray(0, at))}:0}`) as object)
-    return { [name!]: parseInPieces(member.subarray(at + 1), this.#level + 1) }
+    const [name] = Object.keys(parse(`{${utf8.decode(member.subarray(0, colonOffset))}:0}`) as object)
+    return { [name!]: parseInPieces(member.subarray(colonOffset + 1), this.#level + 1) }
   }
 }
 
@@ -106,8 +121,11 @@ function nextSeparator(text: Uint8Array, start: number, separator: number): numb
   let depth = 0
   for (let i = start; i < text.length; i++) {
     const byte = text[i]
-    if (byte === quote) for (i++; i < text.length && text[i] !== quote;) i += text[i] === backslash ? 2 : 1
-    else if (byte === openBrace || byte === openBracket) depth++
+    if (byte === quote) {
+      // Skip to the end of the string. A backslash escapes the byte after it
+      i++
+      while (i < text.length && text[i] !== quote) i += text[i] === backslash ? 2 : 1
+    } else if (byte === openBrace || byte === openBracket) depth++
     else if (byte === closeBrace || byte === closeBracket) depth--
     else if (byte === separator && depth === 0) return i
   }

@@ -4,6 +4,7 @@
 import { PromhiveError } from '../../src/core/base/errors.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
+import { delimited, fixed64, varint } from './tags.ts'
 
 /**
  * How a value is converted. `fixed` is an integer of 64 fixed bits, `hex` and `base64` are bytes, and `temporality` is
@@ -16,16 +17,16 @@ type Scalar = 'text' | 'bool' | 'int' | 'uint' | 'sint' | 'fixed' | 'double' | '
  */
 type Fields = Readonly<Record<string, readonly [field: number, type: Scalar | (() => Fields)]>>
 
-const value: Fields = {
+const anyValue: Fields = {
   stringValue: [1, 'text'],
   boolValue: [2, 'bool'],
   intValue: [3, 'int'],
   doubleValue: [4, 'double'],
-  arrayValue: [5, () => ({ values: [1, () => value] })],
+  arrayValue: [5, () => ({ values: [1, () => anyValue] })],
   kvlistValue: [6, () => ({ values: [1, () => attribute] })],
   bytesValue: [7, 'base64'],
 }
-const attribute: Fields = { key: [1, 'text'], value: [2, () => value] }
+const attribute: Fields = { key: [1, 'text'], value: [2, () => anyValue] }
 const exemplar: Fields = {
   timeUnixNano: [2, 'fixed'],
   asDouble: [3, 'double'],
@@ -70,7 +71,7 @@ const summaryPoint: Fields = {
   attributes: [7, () => attribute],
   flags: [8, 'uint'],
 }
-const data = (point: Fields): Fields => ({
+const metricData = (point: Fields): Fields => ({
   dataPoints: [1, () => point],
   aggregationTemporality: [2, 'temporality'],
   isMonotonic: [3, 'bool'],
@@ -79,30 +80,28 @@ const metric: Fields = {
   name: [1, 'text'],
   description: [2, 'text'],
   unit: [3, 'text'],
-  gauge: [5, () => data(numberPoint)],
-  sum: [7, () => data(numberPoint)],
-  histogram: [9, () => data(histogramPoint)],
-  exponentialHistogram: [10, () => data(exponentialPoint)],
-  summary: [11, () => data(summaryPoint)],
+  gauge: [5, () => metricData(numberPoint)],
+  sum: [7, () => metricData(numberPoint)],
+  histogram: [9, () => metricData(histogramPoint)],
+  exponentialHistogram: [10, () => metricData(exponentialPoint)],
+  summary: [11, () => metricData(summaryPoint)],
 }
 const scope: Fields = { name: [1, 'text'], version: [2, 'text'], attributes: [3, () => attribute] }
-const request: Fields = {
-  resourceMetrics: [
-    1,
-    () => ({
-      resource: [1, () => ({ attributes: [1, () => attribute] })],
-      scopeMetrics: [2, () => ({ scope: [1, () => scope], metrics: [2, () => metric], schemaUrl: [3, 'text'] })],
-    }),
-  ],
-}
+const scopeMetrics: Fields = { scope: [1, () => scope], metrics: [2, () => metric], schemaUrl: [3, 'text'] }
+const resource: Fields = { attributes: [1, () => attribute] }
+const resourceMetrics: Fields = { resource: [1, () => resource], scopeMetrics: [2, () => scopeMetrics] }
+const request: Fields = { resourceMetrics: [1, () => resourceMetrics] }
 
 const depthMax = 100
+/** The error for a request that is nested too deeply names only this many levels of its path. */
+const quotedLevelsMax = 8
 
 /** Throws PromhiveError DECODE, which names the invalid field. */
 export function protobufOfJson(body: Uint8Array): Uint8Array {
   const writer = new ProtoWriter(body.length)
+  const rootPath: string[] = []
   // Large objects and arrays stay unparsed until `membersOf` or `itemsOf` reaches them, which saves memory
-  writeMessage(writer, parseInPieces(body), request, [])
+  writeMessage(writer, parseInPieces(body), request, rootPath)
   return writer.written()
 }
 
@@ -111,99 +110,104 @@ const invalidField = (path: readonly string[], wanted: string): PromhiveError =>
     path: path.join('.'),
   })
 
-function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: readonly string[]): void {
-  const members = membersOf(given)
+function writeMessage(writer: ProtoWriter, json: unknown, fields: Fields, path: readonly string[]): void {
+  const members = membersOf(json)
   if (members === null) throw invalidField(path, 'an object')
-  if (path.length > depthMax) throw invalidField(path.slice(0, 8), `of at most ${depthMax} levels`)
-  for (const [name, inner] of members) {
-    const camel = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
-    if (!Object.hasOwn(fields, camel) || inner === null) continue
-    const [field, type] = fields[camel]!
+  if (path.length > depthMax) throw invalidField(path.slice(0, quotedLevelsMax), `of at most ${depthMax} levels`)
+  for (const [name, member] of members) {
+    const camelCaseName = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
+    if (!Object.hasOwn(fields, camelCaseName) || member === null) continue
+    const [field, type] = fields[camelCaseName]!
     // An array becomes a repeated field
-    for (const one of itemsOf(inner) ?? [inner]) {
-      if (typeof type === 'string') writeScalar(w, field, type, one, [...path, name])
-      else w.message(field, () => writeMessage(w, one, type(), [...path, name]))
+    for (const item of itemsOf(member) ?? [member]) {
+      if (typeof type === 'string') writeScalar(writer, field, type, item, [...path, name])
+      else writer.message(field, () => writeMessage(writer, item, type(), [...path, name]))
     }
   }
 }
 
-/** Writes one field. Its tag is `field * 8` plus the wire type: 0 for varints, 1 for 64 bits, 2 for strings. */
-function writeScalar(w: ProtoWriter, field: number, type: Scalar, given: unknown, path: readonly string[]): void {
+/** Writes one field, with its tag. `path` names it in errors. */
+function writeScalar(writer: ProtoWriter, field: number, type: Scalar, json: unknown, path: readonly string[]): void {
   switch (type) {
     case 'text':
-      if (typeof given !== 'string') throw invalidField(path, 'a text')
-      w.uvarint(field * 8 + 2)
-      w.text(given)
+      if (typeof json !== 'string') throw invalidField(path, 'a text')
+      writer.uvarint(delimited(field))
+      writer.text(json)
       return
     case 'bool':
-      if (typeof given !== 'boolean') throw invalidField(path, 'true or false')
-      w.uvarint(field * 8)
-      w.u8(given ? 1 : 0)
+      if (typeof json !== 'boolean') throw invalidField(path, 'true or false')
+      writer.uvarint(varint(field))
+      writer.u8(json ? 1 : 0)
       return
     case 'double':
-      w.doubleAlways(field, doubleOf(given, path))
+      writer.doubleAlways(field, toDouble(json, path))
       return
     case 'fixed': {
-      const number = integerOf(given, path)
-      w.uvarint(field * 8 + 1)
-      w.u32(Number(number & 0xffffffffn))
-      w.u32(Number(number >> 32n))
+      const number = toUint64(json, path)
+      writer.uvarint(fixed64(field))
+      writer.u32(Number(number & 0xffffffffn))
+      writer.u32(Number(number >> 32n))
       return
     }
     case 'temporality': {
-      const at = temporalities.indexOf(String(given))
-      w.int64(field, at >= 0 ? at : Number(integerOf(given, path)))
+      const enumNumber = temporalities.indexOf(String(json))
+      writer.int64(field, enumNumber >= 0 ? enumNumber : Number(toUint64(json, path)))
       return
     }
     case 'int':
     case 'uint':
     case 'sint': {
-      let number = integerOf(given, path)
-      // zig-zag encoding: the lowest bit is the sign
-      if (type === 'sint') number = BigInt.asUintN(64, BigInt.asIntN(64, number) < 0n ? ~(number << 1n) : number << 1n)
-      w.uvarint(field * 8)
-      for (; number >= 0x80n; number >>= 7n) w.u8(Number(number & 0x7fn) | 0x80)
-      w.u8(Number(number))
+      let number = toUint64(json, path)
+      if (type === 'sint') {
+        // Zig-zag encoding: the lowest bit is the sign
+        const isNegative = BigInt.asIntN(64, number) < 0n
+        number = BigInt.asUintN(64, isNegative ? ~(number << 1n) : number << 1n)
+      }
+      writer.uvarint(varint(field))
+      // A varint has seven bits in each byte, and the highest bit says that another byte follows
+      for (; number >= 0x80n; number >>= 7n) writer.u8(Number(number & 0x7fn) | 0x80)
+      writer.u8(Number(number))
       return
     }
     case 'hex':
-      if (typeof given !== 'string' || !/^([\da-f]{2})*$/i.test(given)) throw invalidField(path, 'hexadecimal')
-      w.data(
+      if (typeof json !== 'string' || !/^([\da-f]{2})*$/i.test(json)) throw invalidField(path, 'hexadecimal')
+      writer.data(
         field,
-        Uint8Array.from(given.match(/../g) ?? [], (pair) => parseInt(pair, 16)),
+        Uint8Array.from(json.match(/../g) ?? [], (pair) => parseInt(pair, 16)),
       )
       return
     case 'base64':
-      w.data(field, bytesOf(given, path))
+      writer.data(field, decodeBase64(json, path))
   }
 }
 
+/** The index of each name is its number in protobuf. */
 const temporalities = [
   'AGGREGATION_TEMPORALITY_UNSPECIFIED',
   'AGGREGATION_TEMPORALITY_DELTA',
   'AGGREGATION_TEMPORALITY_CUMULATIVE',
 ]
 
-function doubleOf(given: unknown, path: readonly string[]): number {
-  if (typeof given === 'number') return given
-  if (given === 'NaN') return NaN
-  const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : NaN
+function toDouble(json: unknown, path: readonly string[]): number {
+  if (typeof json === 'number') return json
+  if (json === 'NaN') return NaN
+  const number = typeof json === 'string' && json.trim() !== '' ? Number(json) : NaN
   if (Number.isNaN(number)) throw invalidField(path, 'a number')
   return number
 }
 
 /** Converts a value to a 64-bit integer; negative numbers become their two's complement. */
-function integerOf(given: unknown, path: readonly string[]): bigint {
-  if (typeof given === 'number' && Number.isInteger(given)) return BigInt.asUintN(64, BigInt(given))
-  if (typeof given === 'string' && /^-?\d{1,20}$/.test(given)) return BigInt.asUintN(64, BigInt(given))
+function toUint64(json: unknown, path: readonly string[]): bigint {
+  if (typeof json === 'number' && Number.isInteger(json)) return BigInt.asUintN(64, BigInt(json))
+  if (typeof json === 'string' && /^-?\d{1,20}$/.test(json)) return BigInt.asUintN(64, BigInt(json))
   throw invalidField(path, 'a whole number')
 }
 
-function bytesOf(given: unknown, path: readonly string[]): Uint8Array {
+function decodeBase64(json: unknown, path: readonly string[]): Uint8Array {
   try {
-    if (typeof given === 'string') return Uint8Array.from(atob(given), (char) => char.charCodeAt(0))
+    if (typeof json === 'string') return Uint8Array.from(atob(json), (char) => char.charCodeAt(0))
   } catch {
-    // reported below
+    // Invalid base64 gets the same error as a value of the wrong type
   }
   throw invalidField(path, 'base64')
 }

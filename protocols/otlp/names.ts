@@ -1,10 +1,11 @@
 // Converts OpenTelemetry's names of metrics and labels to the same names as Prometheus does.
 // Source: prometheus/otlptranslator and OpenTelemetry's specification "Prometheus and OpenMetrics Compatibility".
 //
+// The four translation strategies:
+//
 //                                   escaped to [a-zA-Z0-9_:]              not escaped
 //   with unit and _total            UnderscoreEscapingWithSuffixes        NoUTF8EscapingWithSuffixes
 //   without                         UnderscoreEscapingWithoutSuffixes     NoTranslation
-import { appendAll } from '../../src/core/base/append-all.ts'
 import { failure, success, type Result } from '../../src/core/base/result.ts'
 import { quote } from '../../src/core/model/labels.ts'
 
@@ -22,6 +23,7 @@ export type NamingOptions = Readonly<{
 /** `counter`: a monotonic sum. */
 export type NamedKind = 'gauge' | 'counter' | 'other'
 
+/** The words for OpenTelemetry's units. The unit `1` means that the value has none. */
 const units = new Map([
   ['d', 'days'],
   ['h', 'hours'],
@@ -50,6 +52,7 @@ const units = new Map([
   ['1', ''],
   ['%', 'percent'],
 ])
+/** The words for a unit after a slash. */
 const perUnits = new Map([
   ['s', 'second'],
   ['m', 'minute'],
@@ -60,17 +63,22 @@ const perUnits = new Map([
   ['y', 'year'],
 ])
 
-/** Translates a unit: `m/s` is `meters` and `per_second`. Units in braces are annotations, which are ignored. */
+/**
+ * Translates a unit: `m/s` is `meters` and `per_second`. A part that is missing is ''. So is a part in braces, because
+ * that is only an annotation.
+ */
 function unitWords(unit: string): readonly [main: string, per: string] {
   const slash = unit.indexOf('/')
   const word = (text: string, words: ReadonlyMap<string, string>): string => {
-    const bare = text.trim()
-    return /[{}]/.test(bare) ? '' : (words.get(bare) ?? bare)
+    const trimmed = text.trim()
+    return /[{}]/.test(trimmed) ? '' : (words.get(trimmed) ?? trimmed)
   }
-  const per = slash < 0 ? '' : word(unit.slice(slash + 1), perUnits)
-  return [word(slash < 0 ? unit : unit.slice(0, slash), units), per === '' ? '' : `per_${per}`]
+  if (slash < 0) return [word(unit, units), '']
+  const per = word(unit.slice(slash + 1), perUnits)
+  return [word(unit.slice(0, slash), units), per === '' ? '' : `per_${per}`]
 }
 
+/** Replaces each run of illegal characters by one underscore, except at the start. */
 const escapeUnit = (word: string): string =>
   word
     .replace(/[^a-zA-Z0-9:]/gu, '_')
@@ -86,7 +94,7 @@ export function unitName(unit: string, form: 'escaped' | 'unescaped'): string {
     .replace(/^_|_$/g, '')
 }
 
-export function escapes({ translationStrategy: strategy }: Pick<NamingOptions, 'translationStrategy'>): boolean {
+export function escapesNames({ translationStrategy: strategy }: Pick<NamingOptions, 'translationStrategy'>): boolean {
   return strategy === 'UnderscoreEscapingWithSuffixes' || strategy === 'UnderscoreEscapingWithoutSuffixes'
 }
 
@@ -96,13 +104,13 @@ function addsSuffixes(strategy: NamingOptions['translationStrategy']): boolean {
 
 export function metricNameOf(name: string, unit: string, kind: NamedKind, options: NamingOptions): Result<string> {
   const { translationStrategy: strategy } = options
-  let made: string
-  if (escapes(options)) made = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
-  else made = addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name
-  if (made === '') return failure(`normalization for metric ${quote(name)} resulted in empty name`)
-  if (made !== name && /^_+$/.test(made))
-    return failure(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
-  return success(made)
+  let result: string
+  if (escapesNames(options)) result = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
+  else result = addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name
+  if (result === '') return failure(`normalization for metric ${quote(name)} resulted in empty name`)
+  if (result !== name && /^_+$/.test(result))
+    return failure(`normalization for metric ${quote(name)} resulted in invalid name ${quote(result)}`)
+  return success(result)
 }
 
 /**
@@ -111,58 +119,62 @@ export function metricNameOf(name: string, unit: string, kind: NamedKind, option
 function fromWords(name: string, unit: string, kind: NamedKind): string {
   let words = name.split(/[^a-zA-Z0-9:]+/u).filter((word) => word !== '')
   const [main, per] = unitWords(unit).map(escapeUnit) as [string, string]
+  // Escaping may have left an underscore at the end, or nothing but `per_`
   const perWord = per === 'per_' ? '' : per.replace(/_$/, '')
   const mainWord = perWord === '' ? main : main.replace(/_$/, '')
-  // '' stands for a word that is not added, because the name already has it
-  const added = [words.includes(main) ? '' : mainWord, words.includes(perWord) ? '' : perWord]
-  appendAll(
-    words,
-    added.filter((word) => word !== ''),
-  )
+  const addsMain = mainWord !== '' && !words.includes(main)
+  const addsPer = perWord !== '' && !words.includes(perWord)
+  if (addsMain) words.push(mainWord)
+  if (addsPer) words.push(perWord)
+
   if (kind === 'counter') words = [...words.filter((word) => word !== 'total'), 'total']
   if (kind === 'gauge' && unit === '1') words = [...words.filter((word) => word !== 'ratio'), 'ratio']
-  const made = words.join('_')
-  return /^\d/.test(made) ? `_${made}` : made
+  const result = words.join('_')
+  return /^\d/.test(result) ? `_${result}` : result
 }
 
 function escapedName(name: string): string {
-  const made = name
+  const result = name
     .split(/[^a-zA-Z0-9:_]+/u)
     .filter((part) => part !== '')
     .join('_')
-  return /^\d/.test(made) ? `_${made}` : made
+  return /^\d/.test(result) ? `_${result}` : result
 }
 
-/** Adds suffixes without escaping. A suffix that the name already contains moves to its position. */
+/** Adds suffixes without escaping. Those that the name already ends with are not repeated. */
 function withSuffixes(name: string, unit: string, kind: NamedKind): string {
   const [main, per] = unitWords(unit)
-  const last = [per, kind === 'counter' ? 'total' : '', kind === 'gauge' && unit === '1' ? 'ratio' : ''].filter(
-    (word) => word !== '',
-  )
-  let made = name
-  for (const word of last.toReversed()) {
-    if (made.endsWith(word) && made.length > word.length + 1) made = made.slice(0, -word.length - 1)
+  const suffixes = per === '' ? [] : [per]
+  if (kind === 'counter') suffixes.push('total')
+  if (kind === 'gauge' && unit === '1') suffixes.push('ratio')
+
+  // The main unit must come before these suffixes, so they are first removed, each with the separator before it
+  let result = name
+  for (const word of suffixes.toReversed()) {
+    if (result.endsWith(word) && result.length > word.length + 1) result = result.slice(0, -word.length - 1)
   }
-  if (main !== '' && !made.endsWith(main)) made += `_${main}`
-  return [made, ...last].join('_')
+  if (main !== '' && !result.endsWith(main)) result += `_${main}`
+  return [result, ...suffixes].join('_')
 }
 
 export function labelNameOf(label: string, options: NamingOptions): Result<string> {
   if (label === '') return failure('label name is empty')
-  if (!escapes(options))
+  if (!escapesNames(options))
     return /^_+$/.test(label) ? failure(`label name ${quote(label)} contains only underscores`) : success(label)
-  let made = escapedLabel(label, options.labelNamePreserveMultipleUnderscores)
-  if (/^\d/.test(made)) made = `key_${made}`
-  else if (options.labelNameUnderscoreSanitization && /^_(?!_)/.test(made)) made = `key${made}`
-  return /^_*$/.test(made)
-    ? failure(`normalization for label name ${quote(label)} resulted in invalid name ${quote(made)}`)
-    : success(made)
+
+  let result = escapedLabel(label, options.labelNamePreserveMultipleUnderscores)
+  const beginsWithOneUnderscore = /^_(?!_)/.test(result)
+  if (/^\d/.test(result)) result = `key_${result}`
+  else if (options.labelNameUnderscoreSanitization && beginsWithOneUnderscore) result = `key${result}`
+  return /^_*$/.test(result)
+    ? failure(`normalization for label name ${quote(label)} resulted in invalid name ${quote(result)}`)
+    : success(result)
 }
 
 function escapedLabel(label: string, keepsUnderscores: boolean): string {
   if (keepsUnderscores) return label.replace(/[^a-zA-Z0-9]/gu, '_')
   // Runs of other characters become one underscore, except the two at each end of a name such as `__name__`
   const isReserved = label.length >= 4 && label.startsWith('__') && label.endsWith('__')
-  const made = (isReserved ? label.slice(2, -2) : label).replace(/[^a-zA-Z0-9]+/gu, '_')
-  return isReserved ? `__${made}__` : made
+  const result = (isReserved ? label.slice(2, -2) : label).replace(/[^a-zA-Z0-9]+/gu, '_')
+  return isReserved ? `__${result}__` : result
 }

@@ -1,5 +1,9 @@
-// Finds the series of a data point: creates its key, and its labels if the key is new. Keeps the current resource and
-// scope. The key consists of the bytes that describe the series in an OTLP message, and finds it in the series cache.
+// Names the series of OpenTelemetry's data points, for decoder.ts. A series has a key and labels. The key consists of
+// the bytes that describe the series in an OTLP message, and finds it in the series cache. The labels are costly to
+// make, so they are made only for a key that is new.
+//
+// A message has resources (the senders), each with scopes (their instrumentation libraries), each with metrics.
+// `Naming` keeps the current resource and scope.
 import { ByteWriter } from '../../src/core/base/bytes.ts'
 import { limits } from '../../src/core/base/limits.ts'
 import { labelBytes } from '../../src/core/model/label-bytes.ts'
@@ -9,18 +13,24 @@ import { formatFloatF } from '../../src/core/model/number-text.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { SeriesCache, type SeriesCacheOptions } from '../remote/series-cache.ts'
 import { readAttributes, type Attribute } from './attributes.ts'
-import { escapes, metricNameOf, unitName } from './names.ts'
+import { escapesNames, metricNameOf, unitName, type NamedKind } from './names.ts'
 import { readScopeText, type Range, type ResourceOutline, type ScopeOutline } from './outline.ts'
 import { pointTags } from './points.ts'
 import { NamingProblem, SeriesLabels, type OtlpTranslation, type ResourceLabels } from './series-labels.ts'
+import { metricTag, noTag, resourceTag } from './tags.ts'
 
 export { NamingProblem }
 
-/**
- * One of the series that a data point is converted to: its number in keys, its name's suffix,
- * and the label that distinguishes it from similar series.
- */
-export type SeriesPart = Readonly<{ number: number; suffix: string; label: '' | 'le' | 'quantile' }>
+/** One of the series that a data point is converted to. */
+export type SeriesPart = Readonly<{
+  /** Stands for this part in keys. */
+  number: number
+  /** Follows the name of the metric. */
+  suffix: string
+  /** The label that holds the bound of a bucket or quantile; '' for the other parts. */
+  label: '' | 'le' | 'quantile'
+}>
+/** `whole` is the only series of a number or a native histogram. */
 export const seriesParts = {
   whole: { number: 0, suffix: '', label: '' },
   sum: { number: 1, suffix: '_sum', label: '' },
@@ -30,18 +40,15 @@ export const seriesParts = {
 } as const satisfies Readonly<Record<string, SeriesPart>>
 
 /** Positions of a metric's description in the message, and its properties. One object is reused for all metrics. */
-export class MetricText {
+export class MetricHeader {
   nameStart = 0
   nameEnd = 0
   helpStart = 0
   helpEnd = 0
   unitStart = 0
   unitEnd = 0
-  /**
-   * The protobuf tag of the field with the data points, which determines the kind of metric: 0x2a gauge, 0x3a sum,
-   * 0x4a histogram, 0x52 exponential histogram, 0x5a summary; 0 for none.
-   */
-  field = 0
+  /** The tag of the field with the data points, which gives the kind of metric, such as `metricTag.gauge`. */
+  dataTag = noTag
   /** The offset at which that field ends. */
   dataEnd = 0
   isDelta = false
@@ -50,26 +57,33 @@ export class MetricText {
   isMonotonic = false
 
   clear(): void {
-    this.nameStart =
-      this.nameEnd =
-      this.helpStart =
-      this.helpEnd =
-      this.unitStart =
-      this.unitEnd =
-      this.field =
-      this.dataEnd =
-        0
-    this.isDelta = this.isKeptDelta = this.isMonotonic = false
+    this.nameStart = 0
+    this.nameEnd = 0
+    this.helpStart = 0
+    this.helpEnd = 0
+    this.unitStart = 0
+    this.unitEnd = 0
+    this.dataTag = noTag
+    this.dataEnd = 0
+    this.isDelta = false
+    this.isKeptDelta = false
+    this.isMonotonic = false
   }
 }
+
+/** In the key of a resource, this takes the place of the resource id that a scope's key has. Ids begin at 1. */
+const noResource = 0
+// The flags in the key of a metric
+const monotonicFlag = 1
+const deltaFlag = 2
 
 export class Naming {
   readonly #options: OtlpTranslation & Readonly<{ typeAndUnitLabels: boolean }>
   readonly #labels: SeriesLabels
-  /** Numbers for the encoded resources and scopes, which keep the keys of series short. */
+  /** A context is a resource or a scope. This cache gives each an id, which keeps the keys of series short. */
   readonly #contexts: SeriesCache
   readonly #contextKey = new ByteWriter(1024)
-  #contextNext = 1
+  #nextContextId = 1
   #reader!: ProtoReader
   #resource!: ResourceOutline
   #scope!: ScopeOutline
@@ -90,6 +104,7 @@ export class Naming {
       bytesMax: Math.min(16 << 20, cache.bytesMax / 2),
       entriesMax: 100_000,
       hasWideHandles: true,
+      // The handles in this cache are plain ids, which need no release
       release: () => {},
     })
   }
@@ -110,37 +125,38 @@ export class Naming {
   enterResource(resource: ResourceOutline): void {
     this.#resource = resource
     this.#resourceLabels = null
-    this.#resourceId = this.#contextOf(0, resource.message, nowhere)
+    this.#resourceId = this.#contextId(noResource, resource.message, emptyRange)
   }
 
   enterScope(scope: ScopeOutline): void {
     this.#scope = scope
     this.#scopeLabels = null
-    this.#scopeId = this.#contextOf(this.#resourceId, scope.message, scope.schemaUrl)
+    this.#scopeId = this.#contextId(this.#resourceId, scope.message, scope.schemaUrl)
   }
 
-  /** Returns the id of a resource or scope, found by its bytes. `outer` is the id of a scope's resource, else 0. */
-  #contextOf(outer: number, first: Range, second: Range): number {
+  /** Returns the id of a resource or scope, found by the bytes of its message. A new one gets the next id. */
+  #contextId(resourceId: number, message: Range, schemaUrl: Range): number {
     const key = this.#contextKey
     key.length = 0
-    key.uvarint(outer)
-    key.uvarint(first.end - first.start)
-    key.raw(this.#reader.bytes.subarray(first.start, first.end))
-    key.raw(this.#reader.bytes.subarray(second.start, second.end))
+    key.uvarint(resourceId)
+    key.uvarint(message.end - message.start)
+    key.raw(this.#reader.bytes.subarray(message.start, message.end))
+    key.raw(this.#reader.bytes.subarray(schemaUrl.start, schemaUrl.end))
     const entry = this.#contexts.find(key.view, 0, key.length)
     if (entry >= 0) return this.#contexts.handle(entry)
-    const id = this.#contextNext++
+    const id = this.#nextContextId++
     this.#contexts.add(key.bytes, key.view, 0, key.length, id)
     return id
   }
 
   /** Writes the beginning of the key, which all series of a metric share. */
-  beginKey({ field, nameStart, nameEnd, unitStart, unitEnd, isDelta, isMonotonic }: MetricText, key: ByteWriter): void {
+  beginKey(metric: MetricHeader, key: ByteWriter): void {
+    const { dataTag, nameStart, nameEnd, unitStart, unitEnd, isDelta, isMonotonic } = metric
     const { bytes } = this.#reader
     key.length = 0
     key.uvarint(this.#scopeId)
-    key.u8(field)
-    key.u8((isDelta ? 2 : 0) + (isMonotonic ? 1 : 0))
+    key.u8(dataTag)
+    key.u8((isDelta ? deltaFlag : 0) | (isMonotonic ? monotonicFlag : 0))
     key.uvarint(nameEnd - nameStart)
     key.part(bytes, nameStart, nameEnd)
     key.uvarint(unitEnd - unitStart)
@@ -151,32 +167,32 @@ export class Naming {
   beginInfoKey(key: ByteWriter): void {
     key.length = 0
     key.uvarint(this.#resourceId)
-    // In place of `field`, which is never 0 in the key of a metric
-    key.u8(0)
+    // The key of a metric always has a real tag here, so the two cannot be equal
+    key.u8(noTag)
   }
 
-  nameOf({ nameStart, nameEnd }: MetricText): string {
+  readName({ nameStart, nameEnd }: MetricHeader): string {
     return utf8.decode(this.#reader.bytes.subarray(nameStart, nameEnd))
   }
 
-  #unitOf({ unitStart, unitEnd }: MetricText): string {
+  #readUnit({ unitStart, unitEnd }: MetricHeader): string {
     return utf8.decode(this.#reader.bytes.subarray(unitStart, unitEnd))
   }
 
   /** The name under which a metric is stored, without the suffixes of its parts. Throws NamingProblem. */
-  familyOf(metric: MetricText): string {
-    const kind = metric.field === 0x2a ? 'gauge' : metric.field === 0x3a && metric.isMonotonic ? 'counter' : 'other'
-    const { value: name, problem } = metricNameOf(this.nameOf(metric), this.#unitOf(metric), kind, this.#options)
+  familyName(metric: MetricHeader): string {
+    const kind = namedKind(metric)
+    const { value: name, problem } = metricNameOf(this.readName(metric), this.#readUnit(metric), kind, this.#options)
     if (problem !== null) throw new NamingProblem(problem)
     return name
   }
 
-  metadataOf(metric: MetricText): Metadata {
+  readMetadata(metric: MetricHeader): Metadata {
     const help = utf8.decode(this.#reader.bytes.subarray(metric.helpStart, metric.helpEnd))
     return {
-      type: metric.isKeptDelta ? 'unknown' : typeOf(metric),
+      type: metric.isKeptDelta ? 'unknown' : metricType(metric),
       help,
-      unit: unitName(this.#unitOf(metric), 'escaped'),
+      unit: unitName(this.#readUnit(metric), 'escaped'),
     }
   }
 
@@ -186,70 +202,86 @@ export class Naming {
    */
   senderIdentity(): string {
     const { name, version, attributes } = readScopeText(this.#reader, this.#scope)
-    return JSON.stringify([sorted(this.#resourceAttributes()), name, version, sorted(attributes)])
+    return JSON.stringify([sortByKey(this.#resourceAttributes()), name, version, sortByKey(attributes)])
   }
 
   /** Like `senderIdentity`, but identifies the stream of deltas to which a data point belongs. */
-  streamIdentity(sender: number, metric: MetricText, point: Range): string {
-    const attributes = readAttributes(this.#reader, point.start, point.end, attributeFieldOf(metric.field))
+  streamIdentity(sender: number, metric: MetricHeader, point: Range): string {
+    const attributes = readAttributes(this.#reader, point.start, point.end, attributeTag(metric))
     return JSON.stringify([
       sender,
-      metric.field,
+      metric.dataTag,
       metric.isMonotonic,
-      this.nameOf(metric),
-      this.#unitOf(metric),
-      sorted(attributes),
+      this.readName(metric),
+      this.#readUnit(metric),
+      sortByKey(attributes),
     ])
   }
 
-  /** The encoded labels of a new series. Throws NamingProblem. */
-  labelsOf(metric: MetricText, point: Range, { suffix, label }: SeriesPart, bound: number): Uint8Array {
+  /** The encoded labels of a new series. `bound` matters only for a bucket or a quantile. Throws NamingProblem. */
+  seriesLabels(metric: MetricHeader, point: Range, { suffix, label }: SeriesPart, bound: number): Uint8Array {
     const reader = this.#reader
     this.#resourceLabels ??= this.#labels.ofResource(this.#resourceAttributes())
     this.#scopeLabels ??= this.#labels.ofScope(readScopeText(reader, this.#scope))
-    const family = this.familyOf(metric)
-    const unit = this.#unitOf(metric)
-    const more: Attribute[] = []
+    const family = this.familyName(metric)
+    const unit = this.#readUnit(metric)
+
+    // The labels that replace attributes of the same names
+    const overrides: Attribute[] = []
     if (this.#options.typeAndUnitLabels) {
-      if (!metric.isKeptDelta) more.push(['__type__', typeOf(metric)])
-      more.push(['__unit__', unitName(unitName(unit, 'escaped'), escapes(this.#options) ? 'escaped' : 'unescaped')])
+      if (!metric.isKeptDelta) overrides.push(['__type__', metricType(metric)])
+      // The unit of the metadata is translated once more for the label
+      const metadataUnit = unitName(unit, 'escaped')
+      overrides.push(['__unit__', unitName(metadataUnit, escapesNames(this.#options) ? 'escaped' : 'unescaped')])
     }
-    if (label !== '') more.push([label, formatFloatF(bound)])
-    more.push([metricNameLabel, family + suffix])
-    const attributes = readAttributes(reader, point.start, point.end, attributeFieldOf(metric.field))
-    return checked(this.#labels.ofPoint(attributes, this.#resourceLabels, this.#scopeLabels, more))
+    if (label !== '') overrides.push([label, formatFloatF(bound)])
+    overrides.push([metricNameLabel, family + suffix])
+    const attributes = readAttributes(reader, point.start, point.end, attributeTag(metric))
+    return encodeWithinLimits(this.#labels.ofPoint(attributes, this.#resourceLabels, this.#scopeLabels, overrides))
   }
 
   /** The encoded labels of target_info, or null if the resource has no attributes for it. Throws NamingProblem. */
-  labelsOfInfo(): Uint8Array | null {
+  targetInfoLabels(): Uint8Array | null {
     const labels = this.#labels.ofTargetInfo(this.#resourceAttributes())
-    return labels === null ? null : checked(labels)
+    return labels === null ? null : encodeWithinLimits(labels)
   }
 
   #resourceAttributes(): Attribute[] {
-    // The attributes are field 1 of a Resource
-    return readAttributes(this.#reader, this.#resource.message.start, this.#resource.message.end, 1)
+    const { start, end } = this.#resource.message
+    return readAttributes(this.#reader, start, end, resourceTag.attribute)
   }
 }
 
-const nowhere: Range = { start: 0, end: 0 }
+const emptyRange: Range = { start: 0, end: 0 }
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-const sorted = (attributes: readonly Attribute[]): Attribute[] =>
-  attributes.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)))
-
-function typeOf({ field, isMonotonic }: MetricText): MetricType {
-  if (field === 0x2a || (field === 0x3a && !isMonotonic)) return 'gauge'
-  return field === 0x3a ? 'counter' : field === 0x5a ? 'summary' : 'histogram'
+function compareKeys([a]: Attribute, [b]: Attribute): number {
+  if (a === b) return 0
+  return a < b ? -1 : 1
 }
 
-/** The field number of the attributes in the data points of this kind of metric. Summaries share that of numbers. */
-function attributeFieldOf(field: number): number {
-  const kind = field === 0x4a ? 'histogram' : field === 0x52 ? 'exponential' : 'number'
-  return pointTags[kind].attribute >>> 3
+const sortByKey = (attributes: readonly Attribute[]): Attribute[] => attributes.toSorted(compareKeys)
+
+/** The kind that decides the suffix of a metric's name. */
+function namedKind({ dataTag, isMonotonic }: MetricHeader): NamedKind {
+  if (dataTag === metricTag.gauge) return 'gauge'
+  return dataTag === metricTag.sum && isMonotonic ? 'counter' : 'other'
 }
 
-function checked(labels: Labels): Uint8Array {
+function metricType({ dataTag, isMonotonic }: MetricHeader): MetricType {
+  if (dataTag === metricTag.gauge) return 'gauge'
+  if (dataTag === metricTag.sum) return isMonotonic ? 'counter' : 'gauge'
+  return dataTag === metricTag.summary ? 'summary' : 'histogram'
+}
+
+/** The tag of the attributes in the metric's data points. Summaries have the same one as numbers. */
+function attributeTag({ dataTag }: MetricHeader): number {
+  if (dataTag === metricTag.histogram) return pointTags.histogram.attribute
+  if (dataTag === metricTag.exponentialHistogram) return pointTags.exponential.attribute
+  return pointTags.number.attribute
+}
+
+function encodeWithinLimits(labels: Labels): Uint8Array {
   if (labels.length > limits.labelsPerSeriesMax * 2)
     throw new NamingProblem(`more than ${limits.labelsPerSeriesMax} labels`)
   const bytes = labelBytes(labels)

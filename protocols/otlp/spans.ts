@@ -18,6 +18,7 @@ export type EndedSpan = Readonly<{
   error: string | null
 }>
 
+// The numbers of OpenTelemetry's enums SpanKind and StatusCode
 const kinds: Readonly<Record<SpanKind, number>> = { internal: 1, server: 2, client: 3 }
 const statusError = 2
 /** Marks spans of sampled traces. */

@@ -45,46 +45,50 @@ const profileType = file('Profile')
 const outlineType = file<{ sampleTypes: Uint8Array[]; strings: Uint8Array[] }>('Outline')
 
 export function encodeProfile(profile: PprofProfile): Uint8Array {
+  // A profile lists each text, function and location once, and refers to them by number. The first text must be ''
   const strings = new Map<string, number>([['', 0]])
-  const text = (value: string): number => {
-    let at = strings.get(value)
-    if (at === undefined) strings.set(value, (at = strings.size))
-    return at
+  const internText = (text: string): number => {
+    if (!strings.has(text)) strings.set(text, strings.size)
+    return strings.get(text)!
   }
-  const valueType = ({ type, unit }: ValueType): object => ({ type: text(type), unit: text(unit) })
+  const valueType = ({ type, unit }: ValueType): object => ({ type: internText(type), unit: internText(unit) })
+
+  // The ids of functions and locations count from 1
   const functions = new Map<string, Readonly<{ id: number; frame: Frame }>>()
   const locations = new Map<string, Readonly<{ id: number; functionId: number; line: number }>>()
-  const locationOf = (frame: Frame): number => {
+  const internLocation = (frame: Frame): number => {
     const functionKey = `${frame.name}\xff${frame.file}`
-    const key = `${functionKey}\xff${frame.line}`
-    const known = locations.get(key)
-    if (known !== undefined) return known.id
-    let called = functions.get(functionKey)
-    if (called === undefined) functions.set(functionKey, (called = { id: functions.size + 1, frame }))
-    locations.set(key, { id: locations.size + 1, functionId: called.id, line: frame.line })
-    return locations.size
+    const locationKey = `${functionKey}\xff${frame.line}`
+    const existing = locations.get(locationKey)
+    if (existing !== undefined) return existing.id
+
+    if (!functions.has(functionKey)) functions.set(functionKey, { id: functions.size + 1, frame })
+    const id = locations.size + 1
+    locations.set(locationKey, { id, functionId: functions.get(functionKey)!.id, line: frame.line })
+    return id
   }
+
   // The order matters: earlier properties fill `locations`, `functions` and `strings`, which later ones list
   return profileType.encode({
     sampleTypes: profile.sampleTypes.map(valueType),
     samples: profile.samples.map(({ values, stack, labels }) => ({
-      locationIds: stack.map(locationOf),
+      locationIds: stack.map(internLocation),
       values: values.map(Math.round),
-      labels: Object.entries(labels).map(([key, value]) => ({ key: text(key), text: text(value) })),
+      labels: Object.entries(labels).map(([key, value]) => ({ key: internText(key), text: internText(value) })),
     })),
-    locations: Array.from(locations.values(), ({ id, ...line }) => ({ id, line })),
+    locations: Array.from(locations.values(), ({ id, functionId, line }) => ({ id, line: { functionId, line } })),
     functions: Array.from(functions.values(), ({ id, frame }) => ({
       id,
-      name: text(frame.name),
-      systemName: text(frame.name),
-      file: text(frame.file),
+      name: internText(frame.name),
+      systemName: internText(frame.name),
+      file: internText(frame.file),
     })),
     timeNanos: profile.timeMs * 1e6,
     durationNanos: Math.round(profile.durationMs * 1e6),
     periodType: valueType(profile.periodType),
     period: Math.round(profile.period),
-    comments: profile.comments.map(text),
-    defaultType: text(profile.defaultType),
+    comments: profile.comments.map(internText),
+    defaultType: internText(profile.defaultType),
     strings: [...strings.keys()],
   })
 }
@@ -100,32 +104,29 @@ export function printProfile(kind: string, { samples, sampleTypes }: PprofProfil
     `# values: ${sampleTypes.map(({ type, unit }) => `${type}/${unit}`).join(' ')}`,
     '',
   ]
-  const stackText = (stack: readonly Frame[]): string =>
-    stack.map(({ name, file, line }) => `#\t${name}${file === '' ? '' : `\t${file}:${line}`}`).join('\n')
-  const add = (values: readonly number[], stack: readonly Frame[], labels: string): void => {
-    lines.push(`${values.join(' ')} @${labels}`, stackText(stack), '')
+  const listsEachSample = debug >= 2
+  for (const { values, stack, labels } of listsEachSample ? samples : mergeByStack(samples)) {
+    const labelTexts = Object.entries(labels).map(([name, value]) => ` ${name}=${value}`)
+    lines.push(`${values.join(' ')} @${labelTexts.join('')}`, stackText(stack), '')
   }
-  if (debug >= 2) {
-    for (const { values, stack, labels } of samples) {
-      add(
-        values,
-        stack,
-        Object.entries(labels)
-          .map(([name, value]) => ` ${name}=${value}`)
-          .join(''),
-      )
-    }
-    return lines.join('\n')
-  }
-  const alike = new Map<string, { values: number[]; stack: readonly Frame[] }>()
-  for (const { values, stack } of samples) {
-    const known = alike.get(stackText(stack))
-    if (known === undefined) alike.set(stackText(stack), { values: [...values], stack })
-    else values.forEach((value, i) => (known.values[i]! += value))
-  }
-  for (const { values, stack } of [...alike.values()].sort((a, b) => b.values[0]! - a.values[0]!))
-    add(values, stack, '')
   return lines.join('\n')
+}
+
+function stackText(stack: readonly Frame[]): string {
+  const lines = stack.map(({ name, file, line }) => (file === '' ? `#\t${name}` : `#\t${name}\t${file}:${line}`))
+  return lines.join('\n')
+}
+
+/** Adds up the samples with equal stacks, and drops their labels. Sorts by descending first value. */
+function mergeByStack(samples: readonly ProfileSample[]): ProfileSample[] {
+  const byStack = new Map<string, Omit<ProfileSample, 'values'> & { values: number[] }>()
+  for (const { values, stack } of samples) {
+    const key = stackText(stack)
+    const merged = byStack.get(key)
+    if (merged === undefined) byStack.set(key, { values: [...values], stack, labels: {} })
+    else for (const [i, value] of values.entries()) merged.values[i]! += value
+  }
+  return [...byStack.values()].sort((a, b) => b.values[0]! - a.values[0]!)
 }
 
 /**

@@ -382,6 +382,7 @@ export type DashboardList = Readonly<{
  */
 export const tenantUid = (uid: string, tenant: string): string => (tenant === '' ? uid : `${uid}@${tenant}`)
 
+/** Reverses `tenantUid`. A uid has at most 40 letters, digits, underscores and hyphens, as in Grafana. */
 export function splitTenantUid(text: string): Readonly<{ uid: string; tenant: string }> {
   const [, uid = text, tenant = ''] = /^([\w-]{1,40})@(.+)$/s.exec(text) ?? []
   return { uid, tenant }

@@ -54,7 +54,10 @@ export type DashboardSettings = Optional<{
   time: Readonly<{ from: string; to: string }>
 }>
 
-/** A copy of a panel for each value of a variable; '' for a single panel. The direction is `h` or `v`. */
+/**
+ * Repeats a panel for each value of `variable`; the variable '' ends the repetition. `direction` is `h` (side by side)
+ * or `v` (below each other).
+ */
 export type RepeatChange = Optional<{ variable: string; direction: string; maxPerRow: number }>
 
 /** `row` counts the rows of DashboardData from 1; 0 is the area above the first row. */
@@ -103,7 +106,10 @@ export type DashboardEdit = Readonly<
   | { kind: 'removeVariable'; name: string }
 >
 
-/** `text` '' begins a new dashboard. `path` names the panel to describe, unless an edit concerns another one. */
+/**
+ * Applies `edits` to the `text` of a dashboard's file; an empty text begins a new dashboard. The response describes the
+ * panel at `path`, unless an edit concerns another one.
+ */
 export type DraftRequest = Readonly<{ text: string; edits: readonly DashboardEdit[]; path: string }>
 
 export type EditedPanel = Readonly<{

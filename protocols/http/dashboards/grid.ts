@@ -3,7 +3,13 @@
 export const gridColumns = 24
 export const gridHeightMax = 200
 
-/** Position and size: column, line, width, height. */
+/** Moves a panel just above or below those that begin on the same line, so that `compacted` sorts it accordingly. */
+const halfLine = 0.5
+const newPanelHeight = 8
+
+const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
+
+/** A panel's position and size. `x` and `width` count columns, and `y` and `height` count the lines of the grid. */
 export type Place = readonly [x: number, y: number, width: number, height: number]
 
 /**
@@ -11,18 +17,17 @@ export type Place = readonly [x: number, y: number, width: number, height: numbe
  * from 0.
  */
 export function compacted<T extends Readonly<{ place: Place }>>(panels: readonly T[]): readonly T[] {
-  /** The first free line of each column. */
-  const free = new Array<number>(gridColumns).fill(0)
-  return panels
-    .toSorted((a, b) => a.place[1] - b.place[1] || a.place[0] - b.place[0])
-    .map((one) => {
-      const width = Math.max(1, Math.min(gridColumns, Math.round(one.place[2])))
-      const x = Math.max(0, Math.min(gridColumns - width, Math.round(one.place[0])))
-      const height = Math.max(1, Math.min(gridHeightMax, Math.round(one.place[3])))
-      const y = free.slice(x, x + width).reduce((a, b) => Math.max(a, b))
-      free.fill(y + height, x, x + width)
-      return { ...one, place: [x, y, width, height] as const }
-    })
+  const firstFreeLines = new Array<number>(gridColumns).fill(0)
+  const inReadingOrder = panels.toSorted(({ place: [xA, yA] }, { place: [xB, yB] }) => yA - yB || xA - xB)
+  return inReadingOrder.map((panel) => {
+    const [wantedX, , wantedWidth, wantedHeight] = panel.place
+    const width = clamp(Math.round(wantedWidth), 1, gridColumns)
+    const x = clamp(Math.round(wantedX), 0, gridColumns - width)
+    const height = clamp(Math.round(wantedHeight), 1, gridHeightMax)
+    const y = firstFreeLines.slice(x, x + width).reduce((a, b) => Math.max(a, b))
+    firstFreeLines.fill(y + height, x, x + width)
+    return { ...panel, place: [x, y, width, height] as const }
+  })
 }
 
 /**
@@ -36,19 +41,19 @@ export function rearranged<T extends Readonly<{ place: Place }>>(
   wanted: Place,
 ): readonly T[] {
   const [x, y, width, height] = wanted
-  // Half a line decides the order among panels with the same top
-  return compacted(
-    compacted(panels).map((one) =>
-      isMoved(one) ? { ...one, place: [x, y + (y > one.place[1] ? 0.5 : -0.5), width, height] } : one,
-    ),
-  )
+  const withMovedPanel = compacted(panels).map((panel): T => {
+    if (!isMoved(panel)) return panel
+    const [, oldY] = panel.place
+    const sortingY = y > oldY ? y + halfLine : y - halfLine
+    return { ...panel, place: [x, sortingY, width, height] }
+  })
+  return compacted(withMovedPanel)
 }
 
 /** Adds a panel above the panels that have the same `y`, which refers to the layout that `compacted` returns. */
 export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly T[], added: T): readonly T[] {
   const [x, y, width, height] = added.place
-  // Half a line sorts it before them
-  return compacted([...compacted(panels), { ...added, place: [x, y - 0.5, width, height] }])
+  return compacted([...compacted(panels), { ...added, place: [x, y - halfLine, width, height] }])
 }
 
 /** The first line below all these places. */
@@ -58,9 +63,8 @@ export const bottomOf = (places: readonly Place[]): number =>
 /** The place for a new panel: beside the last one if there is room, else below all. */
 export function freePlace(places: readonly Place[]): Place {
   const width = gridColumns / 2
-  const height = 8
-  // The line at which the lowest panel begins. `isTaken` says that the right half is not free from there on.
-  const top = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
-  const isTaken = places.length === 0 || places.some(([x, y, w, h]) => x + w > width && y + h > top)
-  return isTaken ? [0, bottomOf(places), width, height] : [width, top, width, height]
+  const lastTop = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
+  const isRightHalfTaken = places.some(([x, y, otherWidth, height]) => x + otherWidth > width && y + height > lastTop)
+  if (places.length === 0 || isRightHalfTaken) return [0, bottomOf(places), width, newPanelHeight]
+  return [width, lastTop, width, newPanelHeight]
 }

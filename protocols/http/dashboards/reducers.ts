@@ -11,19 +11,25 @@ const titles = {
 } // prettier-ignore
 export type ReducerId = keyof typeof titles
 
+/** The names that older dashboards use. */
 const aliases: ReadonlyMap<string, ReducerId> = new Map([['current', 'lastNotNull'], ['avg', 'mean'], ['total', 'sum']]) // prettier-ignore
 
-/** The reducer's id, or the number of a percentile; null if it is unknown. */
+/** The reducer's id, or the number of a percentile from `p1` to `p99`; null if the name is unknown. */
 export function reducerNamed(name: string): ReducerId | number | null {
   if (/^p[1-9]\d?$/.test(name)) return Number(name.slice(1))
   return Object.hasOwn(titles, name) ? (name as ReducerId) : (aliases.get(name) ?? null)
 }
 
 /** 1st, 2nd, 3rd, 4th and so on. All from 4 to 20 end in "th". */
-const ordinal = (count: number): string =>
-  `${count}${(count % 100 > 3 && count % 100 < 21 ? null : ['th', 'st', 'nd', 'rd'][count % 10]) ?? 'th'}`
+function ordinal(count: number): string {
+  const lastTwoDigits = count % 100
+  if (lastTwoDigits >= 4 && lastTwoDigits <= 20) return `${count}th`
+  const suffix = ['th', 'st', 'nd', 'rd'][count % 10] ?? 'th'
+  return `${count}${suffix}`
+}
 
 export function reducerTitle(name: string): string {
   const id = reducerNamed(name)
-  return id === null ? name : typeof id === 'number' ? `${ordinal(id)} %` : titles[id]
+  if (id === null) return name
+  return typeof id === 'number' ? `${ordinal(id)} %` : titles[id]
 }

@@ -1,4 +1,5 @@
-// The totals of queries by who has sent them, for the web application and `promhive tool query costs`.
+// What queries have cost, for the web application and `promhive tool query costs`. The totals are grouped by one of
+// `costGroupings`. In `CostRow`, a comment such as "Of a dashboard" says under which grouping a field is set.
 
 export const queryCostsApi = 'api/promhive/query_costs'
 

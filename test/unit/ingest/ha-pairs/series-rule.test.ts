@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { expect, it } from 'vitest'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
-import { unpacked } from '../../../../protocols/bus/batch-parts.ts'
+import { unpackList } from '../../../../protocols/bus/batch-parts.ts'
 import { seededRng } from '../../../../src/core/base/rng.ts'
 import { origin } from '../../../../src/core/model/senders/sample-origin.ts'
 import { judgeOlderSample } from '../../../../src/ingest/ha-pairs/older-elected-rule.ts'
@@ -76,6 +76,6 @@ it('a record names its rule, and has only origins that release 0.8 knows', () =>
   expect([...decodeWriteBatch(record).origins]).toEqual(roles)
 
   const exemplarBytes = new DataView(record.buffer).getUint32(32, true)
-  const [{ origins }] = unpacked(record.subarray(-exemplarBytes))
+  const [{ origins }] = unpackList(record.subarray(-exemplarBytes))
   expect(origins.map((run) => run.slice(2))).toEqual([[2, 2], [3, 2], [2], [3], [1]])
 })

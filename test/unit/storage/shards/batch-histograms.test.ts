@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { HistogramListWriter, unpackedHistograms } from '../../../../protocols/bus/batch-histograms.ts'
-import { packed, unpacked } from '../../../../protocols/bus/batch-parts.ts'
+import { HistogramListWriter, unpackHistograms } from '../../../../protocols/bus/batch-histograms.ts'
+import { packList, unpackList } from '../../../../protocols/bus/batch-parts.ts'
 import { ReusedBuckets, reusedBucketsMax, unpooled } from '../../../../src/core/model/bucket-pool.ts'
 import { counterOf, histogramRunArbitrary } from '../../../support/tsdb/histograms.ts'
 
@@ -17,10 +17,10 @@ function bytesOf(samples) {
 /** Earlier releases read and write the list with the general codec. */
 function check(run) {
   const samples = samplesOf(run)
-  expect(unpackedHistograms(bytesOf(samples))).toEqual(samples)
-  expect(unpackedHistograms(bytesOf(samples), reused)).toEqual(samples)
-  expect(unpacked(bytesOf(samples))).toEqual(samples)
-  expect(unpackedHistograms(packed(samples))).toEqual(samples)
+  expect(unpackHistograms(bytesOf(samples))).toEqual(samples)
+  expect(unpackHistograms(bytesOf(samples), reused)).toEqual(samples)
+  expect(unpackList(bytesOf(samples))).toEqual(samples)
+  expect(unpackHistograms(packList(samples))).toEqual(samples)
 }
 
 it.each([false, true])('any histograms pass between this release and earlier ones (floats: %s)', (isFloat) => {
@@ -48,7 +48,7 @@ it('a copy outlasts the next list, even one with more buckets than are reused', 
     ...counterOf(new Float64Array(length).fill(count)),
     customBounds: Float64Array.of(count),
   })
-  const read = (run) => unpackedHistograms(bytesOf(samplesOf(run)), reused).map(({ histogram }) => histogram)
+  const read = (run) => unpackHistograms(bytesOf(samplesOf(run)), reused).map(({ histogram }) => histogram)
   const copy = unpooled(read([custom(1, 2)])[0])
   const next = read([custom(2, 2), custom(3, reusedBucketsMax - 2), custom(4, 2)])
   expect([copy, next[0], next[2]]).toEqual([custom(1, 2), custom(2, 2), custom(4, 2)])
@@ -57,5 +57,5 @@ it('a copy outlasts the next list, even one with more buckets than are reused', 
 it('a list that ends early is corrupt', () => {
   const bytes = bytesOf(samplesOf([counterOf(Float64Array.of(1, 2))]))
   for (let length = 1; length < bytes.length; length += 7)
-    expect(() => unpackedHistograms(bytes.subarray(0, length))).toThrow(/cannot be unpacked/)
+    expect(() => unpackHistograms(bytes.subarray(0, length))).toThrow(/cannot be unpacked/)
 })
