@@ -149,6 +149,7 @@ export const stepsOf = (commit: string): readonly Step[] => [
   onKubelet('kubelet-hive', 'hive'),
   onKubelet('kubelet-server', 'server', 'defaults'),
   onKubelet('kubelet-probes', 'readiness', 'busy'),
+  onKubelet('kubelet-blind-spots', 'blind-spots'),
   onDebian('debian', 'tutorial'),
   onDebian('debian-variables', 'variables'),
   onDebian('debian-hive', 'hive'),
