@@ -18,7 +18,7 @@ export function nextWaitMs(lastMs: number, maxMs = Infinity): number {
   return Math.min(maxMs, lastMs * 2)
 }
 
-/** Between half and all of the doubled wait, so that actors that failed together do not restart together. */
+/** Adds jitter: between half and all of `doubledWaitMs`, so that actors that failed together do not retry together. */
 export function backOffMs(policy: BackOff, failures: number, random: Pick<Rng, 'next'>): number {
   return doubledWaitMs(policy, failures) * (0.5 + random.next() / 2)
 }

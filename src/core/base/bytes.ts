@@ -1,27 +1,30 @@
+// Conversions of UTF-8, and the writer and reader of numbers and texts on which the binary formats are built.
 import { copyRange } from './byte-ranges.ts'
 import { PromhiveError } from './errors.ts'
 
-const utf8 = new TextEncoder()
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+const encoder = new TextEncoder()
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export function utf8Bytes(text: string): Uint8Array {
-  return utf8.encode(text)
+  return encoder.encode(text)
 }
 
 /** Throws a TypeError if the bytes are not UTF-8. */
 export function utf8Text(bytes: Uint8Array): string {
-  return strict.decode(bytes)
+  return strictDecoder.decode(bytes)
 }
 
 /** Length in UTF-8, in bytes. */
 export function utf8Length(text: string): number {
+  // Starts with one byte for each UTF-16 code unit, and adds the further bytes of those that are not ASCII
   let bytes = text.length
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
     if (unit < 0x80) continue
     if (unit < 0x800) bytes += 1
     else if (unit >= 0xd800 && unit <= 0xdbff && i + 1 < text.length && (text.charCodeAt(i + 1) & 0xfc00) === 0xdc00) {
-      bytes += 2 // a surrogate pair takes four bytes
+      // A high and a low surrogate are one character, which takes four bytes
+      bytes += 2
       i++
     } else bytes += 2
   }
@@ -42,11 +45,11 @@ export class ByteWriter {
     this.bytes = new Uint8Array(capacity)
     this.view = new DataView(this.bytes.buffer)
   }
-  /** Makes room for `more` bytes. This may replace `bytes` and `view`. */
-  reserve(more: number): void {
-    const need = this.length + more
-    if (need <= this.bytes.length) return
-    const grown = new Uint8Array(Math.max(need, this.bytes.length * 2))
+  /** Makes room for `extraBytes` further bytes. This may replace `bytes` and `view`. */
+  reserve(extraBytes: number): void {
+    const neededBytes = this.length + extraBytes
+    if (neededBytes <= this.bytes.length) return
+    const grown = new Uint8Array(Math.max(neededBytes, this.bytes.length * 2))
     grown.set(this.bytes.subarray(0, this.length))
     this.bytes = grown
     this.view = new DataView(grown.buffer)
@@ -73,12 +76,13 @@ export class ByteWriter {
   /** Unsigned LEB128 of a safe integer ≥ 0. */
   uvarint(value: number): void {
     this.reserve(10)
-    let v = value
-    // `|` takes the low bits of any safe integer; `%` would be a slow call for those beyond 32 bits
-    for (; v >= 0x80; v = Math.floor(v / 128)) this.bytes[this.length++] = v | 0x80
-    this.bytes[this.length++] = v
+    let remaining = value
+    // Each byte holds the lowest seven bits, and 0x80 if more bytes follow. `|` gets the low bits of any safe integer;
+    // `%` would be a slow call for numbers beyond 32 bits
+    for (; remaining >= 0x80; remaining = Math.floor(remaining / 128)) this.bytes[this.length++] = remaining | 0x80
+    this.bytes[this.length++] = remaining
   }
-  /** Zig-zag LEB128 of a safe integer. */
+  /** Zig-zag LEB128 of a safe integer: 0, -1, 1, -2 are written as 0, 1, 2, 3. */
   varint(value: number): void {
     this.uvarint(Math.abs(value) * 2 - (value < 0 ? 1 : 0))
   }
@@ -103,24 +107,24 @@ export class ByteWriter {
   }
   /** Appends a text in UTF-8, with its length before it. */
   text(value: string): void {
-    const n = value.length
+    const length = value.length
     // A short ASCII text needs no encoder, and its length takes one byte
-    if (n < 128) {
-      this.reserve(n + 1)
-      const at = this.length + 1
+    if (length < 128) {
+      this.reserve(length + 1)
+      const textStart = this.length + 1
       let i = 0
-      for (; i < n; i++) {
-        const c = value.charCodeAt(i)
-        if (c >= 128) break
-        this.bytes[at + i] = c
+      for (; i < length; i++) {
+        const code = value.charCodeAt(i)
+        if (code >= 128) break
+        this.bytes[textStart + i] = code
       }
-      if (i === n) {
-        this.bytes[at - 1] = n
-        this.length = at + n
+      if (i === length) {
+        this.bytes[textStart - 1] = length
+        this.length = textStart + length
         return
       }
     }
-    const encoded = utf8.encode(value)
+    const encoded = encoder.encode(value)
     this.uvarint(encoded.length)
     this.raw(encoded)
   }
@@ -139,6 +143,7 @@ export class ByteWriter {
  * column.
  */
 export function unZigZag(value: number): number {
+  // The second factor is the sign: 1 for even values, and -1 for odd ones
   return Math.ceil(value / 2) * (1 - (value % 2) * 2)
 }
 

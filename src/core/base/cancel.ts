@@ -20,8 +20,8 @@ export class Cancel implements Cancellation {
     this.#listeners.push(listener)
   }
   removeEventListener(_type: 'abort', listener: () => void): void {
-    const at = this.#listeners.indexOf(listener)
-    if (at >= 0) this.#listeners.splice(at, 1)
+    const index = this.#listeners.indexOf(listener)
+    if (index >= 0) this.#listeners.splice(index, 1)
   }
   /** Calls all present listeners once. */
   cancel(): void {

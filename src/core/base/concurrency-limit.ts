@@ -31,7 +31,7 @@ export async function inParallel<T>(
   const loop = async (): Promise<void> => {
     for (const item of remaining) await limited(() => work(item))
   }
-  const ended = await Promise.allSettled(Array.from({ length: Math.min(max, items.length) }, loop))
-  const failed = ended.find((task) => task.status === 'rejected')
+  const outcomes = await Promise.allSettled(Array.from({ length: Math.min(max, items.length) }, loop))
+  const failed = outcomes.find((task) => task.status === 'rejected')
   if (failed !== undefined) throw failed.reason
 }

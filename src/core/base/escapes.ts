@@ -9,6 +9,7 @@ export const escapeJson = (json: string): string => json.replace(/[<>&\u2028\u20
 /** Like Go's `url.QueryEscape`. */
 export function escapeQuery(text: string): string {
   if (/^[\w.-]*$/.test(text)) return text
+  // Unlike `encodeURIComponent`, Go also escapes five punctuation marks, and writes a space as `+`
   return encodeURIComponent(text.toWellFormed())
     .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll('%20', '+')

@@ -9,36 +9,40 @@ import { PromhiveError } from './errors.ts'
 
 /** The name of the system's error, such as `EMFILE`, from an error of Node or of a disk; '' for other errors. */
 export function errnoOf(thrown: unknown): string {
-  // Not by `instanceof`, because the error of another thread has lost its class
+  // `instanceof` cannot be used, because an error that comes from another thread has lost its class
   const { code, detail } = (thrown ?? {}) as Readonly<{ code?: unknown; detail?: Readonly<{ errno?: unknown }> }>
   const errno = detail?.errno ?? code
   return typeof errno === 'string' && /^E[A-Z0-9]+$/.test(errno) ? errno : ''
 }
 
 export function isAbsent(thrown: unknown): boolean {
-  return (
-    (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') || ['ENOENT', 'ENOTDIR'].includes(errnoOf(thrown))
-  )
+  if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return true
+  return ['ENOENT', 'ENOTDIR'].includes(errnoOf(thrown))
 }
 
 export const isDenied = (thrown: unknown): boolean => ['EACCES', 'EPERM', 'EROFS'].includes(errnoOf(thrown))
 
 /** Whether the file may be there and intact. Nothing may be set aside, replaced or deleted because of such an error. */
-export const isInaccessible = (thrown: unknown): boolean =>
-  !isAbsent(thrown) && !['', 'EIO', 'EISDIR', 'ELOOP', 'ENAMETOOLONG'].includes(errnoOf(thrown))
+export const isInaccessible = (thrown: unknown): boolean => !isAbsent(thrown) && !isDamaged(thrown)
+
+function isDamaged(thrown: unknown): boolean {
+  const errno = errnoOf(thrown)
+  const isSystemError = errno !== ''
+  return !isSystemError || ['EIO', 'EISDIR', 'ELOOP', 'ENAMETOOLONG'].includes(errno)
+}
 
 /** Whether the error may be temporary. Such a failure must not be cached. */
 export const isShortage = (thrown: unknown): boolean => isInaccessible(thrown) && !isDenied(thrown)
 
 /** The result of `read`, or null if its file is absent. */
-export const unlessAbsent = <T>(read: () => T): T | null => unless(isAbsent, read)
+export const unlessAbsent = <T>(read: () => T): T | null => nullOnError(isAbsent, read)
 
 /**
  * For files that the program can do without: the result of `read`, or null if its file is absent, damaged or denied.
  */
-export const ifUsable = <T>(read: () => T): T | null => unless((thrown) => !isShortage(thrown), read)
+export const ifUsable = <T>(read: () => T): T | null => nullOnError((thrown) => !isShortage(thrown), read)
 
-function unless<T>(isExpected: (thrown: unknown) => boolean, read: () => T): T | null {
+function nullOnError<T>(isExpected: (thrown: unknown) => boolean, read: () => T): T | null {
   try {
     return read()
   } catch (thrown) {

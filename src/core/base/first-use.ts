@@ -5,9 +5,11 @@
  */
 export function onFirstUse<T>(load: () => Promise<T>): () => Promise<T> {
   let loading: Promise<T> | null = null
-  return () =>
-    (loading ??= load().catch((thrown: unknown) => {
+  return () => {
+    loading ??= load().catch((thrown: unknown) => {
       loading = null
       throw thrown
-    }))
+    })
+    return loading
+  }
 }

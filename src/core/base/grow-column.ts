@@ -31,11 +31,11 @@ export function lengthen<T extends Column>(column: T, length: number): T {
  */
 export function joinedColumns(columns: readonly Float64Array[]): Float64Array {
   if (columns.length === 1) return columns[0]!
-  const all = new Float64Array(columns.reduce((length, column) => length + column.length, 0))
-  let at = 0
+  const joined = new Float64Array(columns.reduce((length, column) => length + column.length, 0))
+  let offset = 0
   for (const column of columns) {
-    all.set(column, at)
-    at += column.length
+    joined.set(column, offset)
+    offset += column.length
   }
-  return all
+  return joined
 }

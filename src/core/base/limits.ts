@@ -17,11 +17,14 @@ export const limits = {
   /** Size of a remote write request, compressed and decompressed. */
   remoteWriteCompressedBytesMax: 32 << 20,
   remoteWriteDecompressedBytesMax: 128 << 20,
-  /** The age up to which the backlog of a tenant or of an HA pair is accepted without `out_of_order_time_window`. */
+  /**
+   * The age up to which delayed samples of a tenant or of an HA pair (see below) are accepted without
+   * `out_of_order_time_window`.
+   */
   backlogMsMax: 86_400_000,
   /**
    * An HA pair is two servers that send the same targets by remote write; an election chooses whose samples are kept.
-   * This is the number of targets that have an election of their own.
+   * Each target has a separate election, up to this number of targets.
    */
   pairTargetsMax: 100_000,
   /** Number of different HA pairs whose targets have equal labels. */
@@ -124,7 +127,7 @@ export const backtestLimits = {
   failuresMax: 1_000,
   /** Number of samples that are read for the alerts of other rules. */
   otherSamplesMax: 2_000_000,
-  /** Number of times that the alerts of other rules are sent in the replay. */
+  /** Number of times that the alerts of other rules are sent to the Alertmanager in a backtest. */
   otherPostingsMax: 200_000,
   /** Number of backtests that a server runs at the same time. */
   concurrencyMax: 2,

@@ -2,10 +2,14 @@
 //
 // digests.ts has Node's MD5. For texts as short as labels, a call of it costs more than this whole computation.
 
+/** The left rotations: four for each of the four rounds. */
 const shifts = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21]
-const sines = Int32Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 4294967296) | 0)
+/** The constant that each of the 64 steps adds: table T of the RFC. */
+const sines = Int32Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 2 ** 32) | 0)
+/** Up to this modulus, which has 26 bits, the product of two remainders is exact as a float. */
+const floatModulusMax = 0x3ffffff
 
-/** The digest as four little-endian 32-bit words in `out`. */
+/** Writes the digest to `out`, as four little-endian 32-bit words. `a`, `b`, `c` and `d` are the RFC's registers. */
 function digestWords(bytes: Uint8Array, out: Int32Array): void {
   // The input is padded to blocks of 64 bytes: the byte 0x80, zeros, and its length in bits as a 64-bit number
   const blocks = ((bytes.length + 8) >>> 6) + 1
@@ -13,7 +17,8 @@ function digestWords(bytes: Uint8Array, out: Int32Array): void {
   for (let i = 0; i < bytes.length; i++) words[i >> 2]! |= bytes[i]! << ((i & 3) << 3)
   words[bytes.length >> 2]! |= 0x80 << ((bytes.length & 3) << 3)
   words[blocks * 16 - 2] = bytes.length << 3
-  words[blocks * 16 - 1] = Math.floor(bytes.length / 0x20000000)
+  words[blocks * 16 - 1] = Math.floor(bytes.length / 2 ** 29)
+
   let a0 = 0x67452301
   let b0 = 0xefcdab89 | 0
   let c0 = 0x98badcfe | 0
@@ -52,6 +57,7 @@ function digestWords(bytes: Uint8Array, out: Int32Array): void {
     c0 = (c0 + c) | 0
     d0 = (d0 + d) | 0
   }
+
   out[0] = a0
   out[1] = b0
   out[2] = c0
@@ -68,15 +74,17 @@ const encoder = new TextEncoder()
  */
 export function md5Modulo(text: string, modulus: number | bigint): number | bigint {
   digestWords(encoder.encode(text), scratch)
-  const high = swap(scratch[2]!)
-  const low = swap(scratch[3]!)
+  const high = reverseBytes(scratch[2]!)
+  const low = reverseBytes(scratch[3]!)
   if (typeof modulus === 'bigint') return ((BigInt(high) << 32n) | BigInt(low)) % modulus
-  // 2^32 mod m and high mod m are below m, so their product is exact as long as m has at most 26 bits
-  if (modulus <= 0x3ffffff) return ((((high % modulus) * (4294967296 % modulus)) % modulus) + (low % modulus)) % modulus
+  if (modulus <= floatModulusMax) {
+    const highRemainder = ((high % modulus) * (2 ** 32 % modulus)) % modulus
+    return (highRemainder + (low % modulus)) % modulus
+  }
   return Number(((BigInt(high) << 32n) | BigInt(low)) % BigInt(modulus))
 }
 
 /** Reverses the bytes of a word. The result is unsigned. */
-function swap(word: number): number {
+function reverseBytes(word: number): number {
   return (((word & 0xff) << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24)) >>> 0
 }

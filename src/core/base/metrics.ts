@@ -31,28 +31,32 @@ export function familyOf(metric: Family): MetricFamily {
   return { name: metric.name, help: metric.help, kind: metric.kind, samples: metric.samples() }
 }
 
-const keyOf = (values: readonly string[]): string => (values.length <= 1 ? (values[0] ?? '') : JSON.stringify(values))
+/** Turns label values into the key of a Map. */
+function keyOf(values: readonly string[]): string {
+  if (values.length <= 1) return values[0] ?? ''
+  return JSON.stringify(values)
+}
 
-/** The metrics of a family by their label values. They are created when they are first used. */
-class Children<T> {
+/** The metrics of a family, its children, by their label values. Each is created when it is first used. */
+class LabelledMetrics<T> {
   readonly names: readonly string[]
   readonly #children = new Map<string, { labels: readonly string[]; child: T }>()
-  readonly #make: () => T
-  constructor(names: readonly string[], make: () => T) {
+  readonly #create: () => T
+  constructor(names: readonly string[], create: () => T) {
     this.names = names
-    this.#make = make
+    this.#create = create
     // A metric without labels is exposed from the start, before its first use
-    if (names.length === 0) this.of([])
+    if (names.length === 0) this.getOrCreate([])
   }
-  of(values: readonly string[]): T {
+  getOrCreate(values: readonly string[]): T {
     const key = keyOf(values)
-    const known = this.#children.get(key)
-    if (known !== undefined) return known.child
+    const existing = this.#children.get(key)
+    if (existing !== undefined) return existing.child
     if (values.length !== this.names.length)
       throw new Error(`BUG: ${values.length} label values for ${this.names.join()}`)
-    const made = { labels: this.names.flatMap((name, i) => [name, values[i]!]), child: this.#make() }
-    this.#children.set(key, made)
-    return made.child
+    const created = { labels: this.names.flatMap((name, i) => [name, values[i]!]), child: this.#create() }
+    this.#children.set(key, created)
+    return created.child
   }
   remove(values: readonly string[]): void {
     this.#children.delete(keyOf(values))
@@ -65,7 +69,7 @@ class Children<T> {
   }
 }
 
-class Cell {
+class NumberValue {
   value = 0
   inc(by = 1): void {
     this.value += by
@@ -80,24 +84,24 @@ export class Numbers implements Family {
   readonly name: string
   readonly help: string
   readonly kind: MetricKind
-  readonly #children: Children<Cell>
+  readonly #children: LabelledMetrics<NumberValue>
   constructor(kind: 'counter' | 'gauge', name: string, help: string, labels: readonly string[]) {
     this.kind = kind
     this.name = name
     this.help = help
-    this.#children = new Children(labels, () => new Cell())
+    this.#children = new LabelledMetrics(labels, () => new NumberValue())
   }
-  labels(...values: string[]): Cell {
-    return this.#children.of(values)
+  labels(...values: string[]): NumberValue {
+    return this.#children.getOrCreate(values)
   }
   inc(by = 1): void {
-    this.#children.of([]).inc(by)
+    this.#children.getOrCreate([]).inc(by)
   }
   set(value: number): void {
-    this.#children.of([]).set(value)
+    this.#children.getOrCreate([]).set(value)
   }
   get value(): number {
-    return this.#children.of([]).value
+    return this.#children.getOrCreate([]).value
   }
   remove(...values: string[]): void {
     this.#children.remove(values)
@@ -111,21 +115,21 @@ export class Numbers implements Family {
 }
 
 /** A family of metrics that take observations. */
-abstract class Observed<T extends Readonly<{ observe: (value: number) => void }>> implements Family {
+abstract class ObservationFamily<T extends Readonly<{ observe: (value: number) => void }>> implements Family {
   abstract readonly kind: MetricKind
   readonly name: string
   readonly help: string
-  protected readonly children: Children<T>
-  constructor(name: string, help: string, labels: readonly string[], make: () => T) {
+  protected readonly children: LabelledMetrics<T>
+  constructor(name: string, help: string, labels: readonly string[], create: () => T) {
     this.name = name
     this.help = help
-    this.children = new Children(labels, make)
+    this.children = new LabelledMetrics(labels, create)
   }
   labels(...values: string[]): T {
-    return this.children.of(values)
+    return this.children.getOrCreate(values)
   }
   observe(value: number): void {
-    this.children.of([]).observe(value)
+    this.children.getOrCreate([]).observe(value)
   }
   remove(...values: string[]): void {
     this.children.remove(values)
@@ -152,7 +156,7 @@ class Buckets {
   }
 }
 
-export class HistogramMetric extends Observed<Buckets> {
+export class HistogramMetric extends ObservationFamily<Buckets> {
   readonly kind = 'histogram'
   readonly #bounds: readonly number[]
   constructor(name: string, help: string, bounds: readonly number[], labels: readonly string[]) {
@@ -163,8 +167,9 @@ export class HistogramMetric extends Observed<Buckets> {
     const out: MetricSample[] = []
     for (const { labels, child } of this.children.all()) {
       child.labels ??= [...this.#bounds.map(printBound), '+Inf'].map((bound) => [...labels, 'le', bound])
-      child.labels.forEach((ofBucket, i) =>
-        out.push({ suffix: '_bucket', labels: ofBucket, value: child.counts[i] ?? child.count }),
+      // The last bucket, `+Inf`, has no entry in `counts`
+      child.labels.forEach((bucketLabels, i) =>
+        out.push({ suffix: '_bucket', labels: bucketLabels, value: child.counts[i] ?? child.count }),
       )
       out.push({ suffix: '_sum', labels, value: child.sum }, { suffix: '_count', labels, value: child.count })
     }
@@ -173,7 +178,7 @@ export class HistogramMetric extends Observed<Buckets> {
 }
 
 /** Quantiles over the last observations. A ring limits the memory, and needs no clock. */
-class Window {
+class RecentObservations {
   readonly ring = new Float64Array(512)
   sum = 0
   count = 0
@@ -184,15 +189,18 @@ class Window {
   }
   quantiles(wanted: readonly number[]): number[] {
     const sorted = this.ring.slice(0, Math.min(this.count, this.ring.length)).sort()
-    return wanted.map((q) => sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(q * sorted.length) - 1))] ?? NaN)
+    return wanted.map((quantile) => {
+      const nearestRank = Math.max(0, Math.ceil(quantile * sorted.length) - 1)
+      return sorted[Math.min(sorted.length - 1, nearestRank)] ?? NaN
+    })
   }
 }
 
-export class SummaryMetric extends Observed<Window> {
+export class SummaryMetric extends ObservationFamily<RecentObservations> {
   readonly kind = 'summary'
   readonly #quantiles: readonly number[]
   constructor(name: string, help: string, quantiles: readonly number[], labels: readonly string[]) {
-    super(name, help, labels, () => new Window())
+    super(name, help, labels, () => new RecentObservations())
     this.#quantiles = quantiles
   }
   samples(): MetricSample[] {
@@ -210,7 +218,7 @@ export class SummaryMetric extends Observed<Window> {
 
 /** Pads an exponent to two digits, as Go does: `1e-7` becomes `1e-07`. */
 function printBound(bound: number): string {
-  return String(bound).replace(/e([+-])(\d)$/, 'e$10$2')
+  return String(bound).replace(/e(?<sign>[+-])(?<digit>\d)$/, 'e$<sign>0$<digit>')
 }
 
 /** A registry of metrics. Each process has one; tests create their own. */
@@ -248,10 +256,10 @@ export class MetricsRegistry {
     const collected = await Promise.all(this.#collectors.map(async (collector) => collector()))
     const byName = new Map(this.families().map((family) => [family.name, family]))
     for (const family of collected.flat()) {
-      const known = byName.get(family.name)
+      const existing = byName.get(family.name)
       byName.set(
         family.name,
-        known === undefined ? family : { ...known, samples: [...known.samples, ...family.samples] },
+        existing === undefined ? family : { ...existing, samples: [...existing.samples, ...family.samples] },
       )
     }
     return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))

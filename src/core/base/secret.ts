@@ -37,8 +37,8 @@ export function sameValue(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) !== Array.isArray(b)) return false
   const keys = Object.keys(a)
   if (keys.length !== Object.keys(b).length) return false
-  return keys.every(
-    (key) =>
-      Object.hasOwn(b, key) && sameValue((a as Record<string, unknown>)[key], (b as Record<string, unknown>)[key]),
-  )
+
+  const aMembers = a as Record<string, unknown>
+  const bMembers = b as Record<string, unknown>
+  return keys.every((key) => Object.hasOwn(b, key) && sameValue(aMembers[key], bMembers[key]))
 }

@@ -17,24 +17,28 @@ export function fail(path: string, why: string): never {
 
 export const integer: Shape<number> = (value, path) =>
   Number.isSafeInteger(value) ? (value as number) : fail(path, 'not an integer')
+
 export const count: Shape<number> = (value, path) =>
   Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : fail(path, 'not an integer ≥ 0')
+
 export const flag: Shape<boolean> = (value, path) =>
   typeof value === 'boolean' ? value : fail(path, 'not true or false')
+
 export const text: Shape<string> = (value, path) => (typeof value === 'string' ? value : fail(path, 'not a string'))
 
-export function textOf(is: (value: string) => boolean, what: string): Shape<string> {
-  return (value, path) => (typeof value === 'string' && is(value) ? value : fail(path, `not ${what}`))
+/** A string that passes a test. `description` says in the error what was expected, such as `an operator`. */
+export function textOf(isValid: (value: string) => boolean, description: string): Shape<string> {
+  return (value, path) => (typeof value === 'string' && isValid(value) ? value : fail(path, `not ${description}`))
 }
 
 /** Replaces a missing member by a default. */
-export function withDefault<T>(shape: Shape<T>, otherwise: T): Shape<T> {
-  return (value, path) => (value === undefined ? otherwise : shape(value, path))
+export function withDefault<T>(shape: Shape<T>, defaultValue: T): Shape<T> {
+  return (value, path) => (value === undefined ? defaultValue : shape(value, path))
 }
 
 export function list<T>(item: Shape<T>): Shape<T[]> {
   return (value, path) =>
-    Array.isArray(value) ? value.map((one: unknown, i) => item(one, `${path}[${i}]`)) : fail(path, 'not a list')
+    Array.isArray(value) ? value.map((element: unknown, i) => item(element, `${path}[${i}]`)) : fail(path, 'not a list')
 }
 
 /** Ignores members that are not listed. */
@@ -44,10 +48,12 @@ export function object<T extends Record<string, Shape<unknown>>>(
   return (value, path) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) fail(path, 'not an object')
     const given = value as Record<string, unknown>
-    const out: Record<string, unknown> = {}
+    const checked: Record<string, unknown> = {}
     for (const [name, shape] of Object.entries(members)) {
-      out[name] = shape(Object.hasOwn(given, name) ? given[name] : undefined, path === '' ? name : `${path}.${name}`)
+      const member = Object.hasOwn(given, name) ? given[name] : undefined
+      const memberPath = path === '' ? name : `${path}.${name}`
+      checked[name] = shape(member, memberPath)
     }
-    return out as { [K in keyof T]: ReturnType<T[K]> }
+    return checked as { [K in keyof T]: ReturnType<T[K]> }
   }
 }

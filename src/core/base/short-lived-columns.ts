@@ -1,5 +1,5 @@
-// Frees temporary typed arrays at once. V8 would wait until there are 32 MB of them. By then, live allocations lie
-// between them, so their memory cannot be returned to the system.
+// Frees temporary typed arrays (columns) at once. V8 would wait until there are 32 MB of them. By then, live
+// allocations lie between them, so their memory cannot be returned to the system.
 
 type Column = Uint8Array | Uint16Array | Uint32Array | Float64Array
 
@@ -8,6 +8,7 @@ export function freeColumn({ buffer }: Column): void {
   if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0)
 }
 
+/** Collects the temporary columns of one task, to free them together. */
 export class ShortLivedColumns {
   readonly #columns: Column[] = []
 

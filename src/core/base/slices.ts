@@ -25,17 +25,17 @@ export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ val
   }
 }
 
-/** Runs slices until the work is done. If `holds` returns false between two slices, cancels it and returns null. */
+/** Runs slices until the work is done. If `shouldContinue` is false between two slices, cancels it and returns null. */
 export async function takeSlices<T>(
   steps: Steps<T>,
   clock: SliceClock,
-  holds: () => boolean = () => true,
+  shouldContinue: () => boolean = () => true,
 ): Promise<Readonly<{ value: T }> | null> {
   for (;;) {
     const result = takeSlice(steps, clock)
     if (result !== null) return result
     await clock.sleep(0)
-    if (holds()) continue
+    if (shouldContinue()) continue
     steps.return(undefined as T)
     return null
   }
@@ -57,11 +57,13 @@ export class SliceQueue {
   /** Rejects with what the steps throw, or with UNAVAILABLE after `stop`. */
   async run<T>(steps: Steps<T>): Promise<T> {
     const isRunning = (): boolean => !this.#isStopped
-    const rest = async (): ReturnType<typeof takeSlices<T>> => {
+    const runRemainingSlices = async (): ReturnType<typeof takeSlices<T>> => {
       await this.#clock.sleep(0)
       return isRunning() ? takeSlices(steps, this.#clock, isRunning) : null
     }
-    const result = isRunning() ? (takeSlice(steps, this.#clock) ?? (await this.#serial.run(rest))) : null
+
+    let result: Readonly<{ value: T }> | null = null
+    if (isRunning()) result = takeSlice(steps, this.#clock) ?? (await this.#serial.run(runRemainingSlices))
     if (result === null) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
     return result.value
   }

@@ -5,8 +5,8 @@ export type Pause = (() => Promise<void>) | undefined
 
 /**
  * Work that is divided into steps, so that other work of the thread can run in between.
- * If a step asks for a pause, the caller may await it and pass `true` to the next step.
- * Otherwise the next step does the work itself. `return()` cancels the work; its `finally` cleans up.
+ * If a step yields a `Pause`, the caller may run and await it, and then pass `true` to the next step. If the caller
+ * does not, the next step does the pause's work synchronously. `return()` cancels the work; its `finally` cleans up.
  */
 export type Steps<T = void> = Generator<Pause, T, boolean | undefined>
 
@@ -20,48 +20,52 @@ export function finishSteps<T>(steps: Steps<T>): T {
   }
 }
 
-/** Runs the steps as long as `holds` returns true after each pause. Returns null if they were cancelled. */
-export function* stepsWhile<T>(steps: Steps<T>, holds: () => boolean): Steps<Readonly<{ value: T }> | null> {
-  let ended = false
+/** Runs the steps as long as `shouldContinue` returns true after each pause. Returns null if they were cancelled. */
+export function* stepsWhile<T>(steps: Steps<T>, shouldContinue: () => boolean): Steps<Readonly<{ value: T }> | null> {
+  let hasEnded = false
   try {
     let result = steps.next()
     while (result.done !== true) {
-      let waited: boolean | undefined
+      let wasPauseAwaited: boolean | undefined
       try {
-        waited = yield result.value
+        wasPauseAwaited = yield result.value
       } catch (thrown) {
         result = steps.throw(thrown)
         continue
       }
-      if (!holds()) return null
-      result = steps.next(waited)
+      if (!shouldContinue()) return null
+      result = steps.next(wasPauseAwaited)
     }
-    ended = true
+    hasEnded = true
     return { value: result.value }
   } finally {
     // After an exception the generator has already ended, and this has no effect
-    if (!ended) steps.return(undefined as T)
+    if (!hasEnded) steps.return(undefined as T)
   }
 }
 
 /** Sorts in place like `list.sort(compare)`, with a few thousand comparisons in each step. */
 export function* sortSteps<T>(list: T[], compare: (a: T, b: T) => number): Steps {
+  // A merge sort, which starts with short runs that the built-in function sorts
   for (let from = 0; from < list.length; from += runLength) {
     const run = list.slice(from, from + runLength).sort(compare)
     for (let i = 0; i < run.length; i++) list[from + i] = run[i]!
     yield
   }
+
+  // Each pass merges pairs of neighbouring runs from `source` into `target`
   let source = list
   let target = new Array<T>(list.length)
   for (let width = runLength; width < list.length; width *= 2) {
     for (let from = 0; from < list.length; from += width * 2) {
       const middle = Math.min(from + width, list.length)
       const end = Math.min(from + width * 2, list.length)
-      let a = from
-      let b = middle
+      let left = from
+      let right = middle
       for (let i = from; i < end; i++) {
-        if (a < middle && (b >= end || compare(source[a]!, source[b]!) <= 0)) target[i] = source[a++]!
-        else target[i] = source[b++]!
+        const takesLeft = left < middle && (right >= end || compare(source[left]!, source[right]!) <= 0)
+        if (takesLeft) target[i] = source[left++]!
+        else target[i] = source[right++]!
         if ((i & (stepLength - 1)) === 0) yield
       }
     }

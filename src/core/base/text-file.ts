@@ -5,25 +5,27 @@ import { invalidUtf8 } from './byte-ranges.ts'
 import { PromhiveError } from './errors.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
+const lineFeed = 0x0a
+const carriageReturn = 0x0d
 
 /**
  * Decodes UTF-8, or UTF-16 with a byte-order mark. The result has no mark.
  * @throws PromhiveError CONFIG_INVALID with `line` and `column` of the first invalid bytes.
  */
 export function decodeText(bytes: Uint8Array): string {
-  const wide = decodeUtf16(bytes)
-  if (wide !== null) return wide
+  const utf16Text = decodeUtf16(bytes)
+  if (utf16Text !== null) return utf16Text
   try {
     return utf8.decode(bytes)
   } catch {
-    const at = invalidUtf8(bytes, 0, bytes.length)
-    const before = bytes.subarray(0, at)
-    const lineStart = Math.max(before.lastIndexOf(0x0a), before.lastIndexOf(0x0d)) + 1
+    const invalidOffset = invalidUtf8(bytes, 0, bytes.length)
+    const before = bytes.subarray(0, invalidOffset)
+    const lineStart = Math.max(before.lastIndexOf(lineFeed), before.lastIndexOf(carriageReturn)) + 1
     const line = utf8.decode(before).split(/\r\n?|\n/).length
     const column = utf8.decode(before.subarray(lineStart)).length + 1
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `invalid UTF-8 (byte 0x${bytes[at]!.toString(16)}): save the file as UTF-8`,
+      `invalid UTF-8 (byte 0x${bytes[invalidOffset]!.toString(16)}): save the file as UTF-8`,
       { line, column },
     )
   }
@@ -31,8 +33,8 @@ export function decodeText(bytes: Uint8Array): string {
 
 /** Decodes JSON. Like Go, replaces each invalid byte by U+FFFD. */
 export function decodeJsonText(bytes: Uint8Array): string {
-  const wide = decodeUtf16(bytes)
-  if (wide !== null) return wide
+  const utf16Text = decodeUtf16(bytes)
+  if (utf16Text !== null) return utf16Text
   try {
     return utf8.decode(bytes)
   } catch {
@@ -40,10 +42,10 @@ export function decodeJsonText(bytes: Uint8Array): string {
   }
   const parts: string[] = []
   for (let from = 0; from < bytes.length;) {
-    const bad = invalidUtf8(bytes, from, bytes.length)
-    parts.push(utf8.decode(bytes.subarray(from, bad)))
-    if (bad < bytes.length) parts.push('\ufffd')
-    from = bad + 1
+    const invalidOffset = invalidUtf8(bytes, from, bytes.length)
+    parts.push(utf8.decode(bytes.subarray(from, invalidOffset)))
+    if (invalidOffset < bytes.length) parts.push('\ufffd')
+    from = invalidOffset + 1
   }
   return parts.join('')
 }
@@ -51,27 +53,36 @@ export function decodeJsonText(bytes: Uint8Array): string {
 /** Parses JSON like Go: a half of a surrogate pair becomes U+FFFD. Throws the errors of JSON.parse. */
 export function parseJsonText(text: string): unknown {
   const value: unknown = JSON.parse(text)
-  return /\\u[dD][89a-fA-F]/.test(text) ? wellFormed(value) : value
+  const hasEscapedSurrogate = /\\u[dD][89a-fA-F]/.test(text)
+  return hasEscapedSurrogate ? replaceLoneSurrogates(value) : value
 }
 
-function wellFormed(value: unknown): unknown {
+function replaceLoneSurrogates(value: unknown): unknown {
   if (typeof value === 'string') return value.toWellFormed()
-  if (Array.isArray(value)) return value.map(wellFormed)
+  if (Array.isArray(value)) return value.map(replaceLoneSurrogates)
   if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key.toWellFormed(), wellFormed(inner)]))
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [key.toWellFormed(), replaceLoneSurrogates(inner)]),
+  )
+}
+
+/** The variant of UTF-16 that a byte-order mark names; null without such a mark. */
+function markedEncoding(bytes: Uint8Array): string | null {
+  if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le'
+  if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be'
+  return null
 }
 
 /** Null without the byte-order mark of UTF-16. */
 export function decodeUtf16(bytes: Uint8Array): string | null {
-  const name =
-    bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : null
-  if (name === null) return null
+  const encoding = markedEncoding(bytes)
+  if (encoding === null) return null
   try {
-    return new TextDecoder(name, { fatal: true }).decode(bytes)
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch (thrown) {
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `invalid ${name.toUpperCase()}, which its byte-order mark names: save the file as UTF-8`,
+      `invalid ${encoding.toUpperCase()}, which its byte-order mark names: save the file as UTF-8`,
       {},
       thrown,
     )

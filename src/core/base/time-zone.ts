@@ -37,38 +37,39 @@ export type ZoneFiles = Readonly<{
 type OpenedZone = Readonly<{ zone: TimeZone; isFromFile: boolean; warning: string | null }> & { isOutdated?: boolean }
 
 let files: ZoneFiles | null = null
-/** The result of `files.source()` at the time when the first zone in `opened` was read. */
+/** The result of `files.source()` at the time when the first zone in `openedZones` was read. */
 let filesSource: ReturnType<ZoneFiles['source']> = null
 /** The zones that have been used since the last reload, by name. */
-const opened = new Map<string, OpenedZone>()
-const openedMax = 1_000
+const openedZones = new Map<string, OpenedZone>()
+const cachedZonesMax = 1_000
 /** The rules that each zone's file had when it was last usable. They outlast a reload. */
-const lastRead = new Map<string, TimeZone>()
+const lastUsableZones = new Map<string, TimeZone>()
 
 /** Sets the files for this thread; null: only the runtime's database is used. */
 export function setZoneFiles(next: ZoneFiles | null): void {
   files = next
-  lastRead.clear()
+  lastUsableZones.clear()
   reloadZones()
 }
 
 /** Makes the next use of each zone read its file again. */
 export function reloadZones(): void {
-  opened.clear()
+  openedZones.clear()
 }
 
 /** A zone by its name in the database, such as `Europe/Berlin`; '' and `UTC` are UTC. Null if there is no such zone. */
 export function timeZone(name: string): TimeZone | null {
-  return name === '' || name === 'UTC' ? utc : (open(name)?.zone ?? null)
+  if (name === '' || name === 'UTC') return utc
+  return openZone(name)?.zone ?? null
 }
 
-export const hasZoneFile = (name: string): boolean => open(name)?.isFromFile ?? false
+export const hasZoneFile = (name: string): boolean => openZone(name)?.isFromFile ?? false
 
 export const zoneFileNames = (): readonly string[] => files?.names() ?? []
 
 /** The runtime's main name for a zone, such as `Asia/Dhaka` for `BST`. Null if it has no such zone. */
 export function runtimeZoneName(name: string): string | null {
-  // The runtime also accepts offsets and names in lower case
+  // The runtime would also accept offsets and names in lower case, which are not names of zones
   if (!/^[A-Z][\w+\-/]*$/.test(name)) return null
   try {
     return new Intl.DateTimeFormat('en-US', { timeZone: name }).resolvedOptions().timeZone
@@ -80,7 +81,7 @@ export function runtimeZoneName(name: string): string | null {
 /** Says where zones come from, for a status: `2026f in /usr/share/zoneinfo`. */
 export function describeZoneData(): string {
   const runtimeVersion = files?.runtimeVersion ?? 'an unknown version'
-  const source = opened.size > 0 ? filesSource : (files?.source() ?? null)
+  const source = openedZones.size > 0 ? filesSource : (files?.source() ?? null)
   if (source === null) return `${runtimeVersion} in Node, because the machine has no tzdata`
   const { path, version } = source
   if (version === null) return path
@@ -93,58 +94,62 @@ export function describeZoneData(): string {
  * still applies, as it does for Alertmanager. Null for all other zones.
  */
 export function zoneDataWarning(name: string): string | null {
-  const found = name === 'UTC' ? null : open(name)
-  if (found === null) return null
-  if (found.warning !== null) return found.warning
+  const opened = name === 'UTC' ? null : openZone(name)
+  if (opened === null) return null
+  if (opened.warning !== null) return opened.warning
 
   const fileVersion = filesSource?.version ?? null
   const runtimeVersion = files?.runtimeVersion ?? ''
   if (fileVersion === null || fileVersion >= runtimeVersion) return null
 
   // A version, such as `2026f`, begins with its year
-  found.isOutdated ??= runtimeZoneName(name) !== null && differ(found.zone, runtimeZone(name), parseInt(runtimeVersion))
-  if (!found.isOutdated) return null
+  const runtimeYear = parseInt(runtimeVersion)
+  opened.isOutdated ??=
+    runtimeZoneName(name) !== null && haveDifferentOffsets(opened.zone, runtimeZone(name), runtimeYear)
+  if (!opened.isOutdated) return null
   return `the clocks of ${name} have changed since this machine's time zone data ${fileVersion}: update tzdata, and reload`
 }
 
 /** Compares the offsets in each week of a year and of the next one. */
-function differ(a: TimeZone, b: TimeZone, year: number): boolean {
+function haveDifferentOffsets(a: TimeZone, b: TimeZone, year: number): boolean {
   const weeksMs = Array.from({ length: 2 * 52 }, (_, week) => Date.UTC(year, 0, 1 + 7 * week))
   return weeksMs.some((ms) => a(ms).seconds !== b(ms).seconds)
 }
 
-function open(name: string): OpenedZone | null {
-  const known = opened.get(name)
-  if (known !== undefined) return known
+function openZone(name: string): OpenedZone | null {
+  const cached = openedZones.get(name)
+  if (cached !== undefined) return cached
   // Without dots and a leading slash, a name cannot lead out of the directory
   if (!/^[A-Za-z][\w+\-/]{0,99}$/.test(name)) return null
 
   try {
-    if (opened.size === 0) filesSource = files?.source() ?? null
-    const found = readZone(name)
-    if (found !== null && opened.size < openedMax) opened.set(name, found)
-    return found
+    if (openedZones.size === 0) filesSource = files?.source() ?? null
+    const opened = readZone(name)
+    if (opened !== null && openedZones.size < cachedZonesMax) openedZones.set(name, opened)
+    return opened
   } catch {
     // A shortage of file descriptors must not stop a notification. The next use tries the file again
-    const zone = lastRead.get(name) ?? (runtimeZoneName(name) === null ? null : runtimeZone(name))
-    return zone && { zone, isFromFile: lastRead.has(name), warning: null }
+    const earlierZone = lastUsableZones.get(name)
+    if (earlierZone !== undefined) return { zone: earlierZone, isFromFile: true, warning: null }
+    if (runtimeZoneName(name) === null) return null
+    return { zone: runtimeZone(name), isFromFile: false, warning: null }
   }
 }
 
 function readZone(name: string): OpenedZone | null {
-  const { zone: own = null, problem = null } = files?.read(name) ?? {}
+  const { zone: fileZone = null, problem = null } = files?.read(name) ?? {}
   const warning = problem && `${problem}. Other data is in use`
-  if (own !== null) {
-    const zone = Object.assign(own, { id: name })
-    if (lastRead.has(name) || lastRead.size < openedMax) lastRead.set(name, zone)
+  if (fileZone !== null) {
+    const zone = Object.assign(fileZone, { id: name })
+    if (lastUsableZones.has(name) || lastUsableZones.size < cachedZonesMax) lastUsableZones.set(name, zone)
     return { zone, isFromFile: true, warning }
   }
 
   // The file was usable before, so the zone may be in use. Keep its rules: the runtime may have older ones, or none
-  const earlier = lastRead.get(name)
-  if (earlier !== undefined) {
+  const earlierZone = lastUsableZones.get(name)
+  if (earlierZone !== undefined) {
     const cause = problem ?? `the file of the time zone ${name} is missing`
-    return { zone: earlier, isFromFile: true, warning: `${cause}. Its earlier content is in use until a restart` }
+    return { zone: earlierZone, isFromFile: true, warning: `${cause}. Its earlier content is in use until a restart` }
   }
 
   const mainName = runtimeZoneName(name)
@@ -171,25 +176,31 @@ export function localOffsetMinutes(ms: number): number {
  */
 export function localZone(): TimeZone {
   let zone: TimeZone | null = null
-  const offsetAt: TimeZone = (ms) =>
-    (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
+  const offsetAt: TimeZone = (ms) => {
+    zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc
+    return zone(ms)
+  }
   return Object.assign(offsetAt, { id: 'Local' })
 }
 
 /** A zone from the runtime's database, which `Intl` reveals only in formatted times: `GMT+05:30`. */
 function runtimeZone(name: string): TimeZone {
-  const format = (timeZoneName: 'longOffset' | 'long'): Intl.DateTimeFormat =>
+  const newFormatter = (timeZoneName: 'longOffset' | 'long'): Intl.DateTimeFormat =>
     new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName, hour: 'numeric' })
-  const part = (formatter: Intl.DateTimeFormat, ms: number): string =>
+  const zoneText = (formatter: Intl.DateTimeFormat, ms: number): string =>
     formatter.formatToParts(ms).find(({ type }) => type === 'timeZoneName')?.value ?? ''
-  const offsets = format('longOffset')
-  const names = format('long')
+  const offsetFormatter = newFormatter('longOffset')
+  const nameFormatter = newFormatter('long')
   return (ms) => {
-    const match = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(part(offsets, ms))
-    const size = Number(match?.[2] ?? 0) * 3600 + Number(match?.[3] ?? 0) * 60 + Number(match?.[4] ?? 0)
+    const match = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(zoneText(offsetFormatter, ms))
+    const [, sign = '+', hours = '00', minutes = '00', seconds = '00'] = match ?? []
+    const totalSeconds = Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)
     // If a zone has no short name, the database uses the offset as its name
-    const offset = `${match?.[1] ?? '+'}${match?.[2] ?? '00'}${match?.[3] === undefined || match[3] === '00' ? '' : match[3]}`
-    return { seconds: match?.[1] === '-' ? -size : size, name: shortNames[part(names, ms)] ?? offset }
+    const numericName = `${sign}${hours}${minutes === '00' ? '' : minutes}`
+    return {
+      seconds: sign === '-' ? -totalSeconds : totalSeconds,
+      name: shortNames[zoneText(nameFormatter, ms)] ?? numericName,
+    }
   }
 }
 

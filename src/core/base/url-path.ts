@@ -1,5 +1,6 @@
 /** Path of a URL without a trailing slash: '' for the root. */
 export function pathOf(url: string): string {
-  const path = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)/i.exec(url)?.[1] ?? ''
+  // Skips `scheme://host`, and captures what precedes the query or fragment
+  const [, path = ''] = /^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)/i.exec(url) ?? []
   return path.replace(/\/+$/, '')
 }

@@ -13,33 +13,38 @@ const prime4Low = 0xc2b2ae63
 const prime5High = 0x27d4eb2f
 const prime5Low = 0x165667c5
 
-/** The current number, which all functions below change. */
+/** The halves of one 64-bit register. All functions below take it as their first operand, and put the result in it. */
 let high = 0
 let low = 0
 
 function multiply(byHigh: number, byLow: number): void {
-  const a = low & 0xffff
-  const b = low >>> 16
-  const c = byLow & 0xffff
-  const d = byLow >>> 16
-  const middle = b * c + ((a * c) >>> 16)
-  const other = a * d + (middle & 0xffff)
-  // The upper half of the product of the low halves, plus the products of a low and a high half
-  high = (b * d + Math.floor(middle / 0x10000) + (other >>> 16) + Math.imul(high, byLow) + Math.imul(low, byHigh)) | 0
+  // The full product of the low halves has 64 bits, so it is computed from pieces of 16 bits
+  const low0 = low & 0xffff
+  const low1 = low >>> 16
+  const byLow0 = byLow & 0xffff
+  const byLow1 = byLow >>> 16
+  const cross1 = low1 * byLow0 + ((low0 * byLow0) >>> 16)
+  const cross2 = low0 * byLow1 + (cross1 & 0xffff)
+  const lowProductHigh = low1 * byLow1 + Math.floor(cross1 / 0x10000) + (cross2 >>> 16)
+
+  high = (lowProductHigh + Math.imul(high, byLow) + Math.imul(low, byHigh)) | 0
   low = Math.imul(low, byLow)
 }
-function add(moreHigh: number, moreLow: number): void {
-  const sum = (low >>> 0) + (moreLow >>> 0)
-  high = (high + moreHigh + (sum > 0xffffffff ? 1 : 0)) | 0
+
+function add(addendHigh: number, addendLow: number): void {
+  const sum = (low >>> 0) + (addendLow >>> 0)
+  high = (high + addendHigh + (sum > 0xffffffff ? 1 : 0)) | 0
   low = sum | 0
 }
-/** @param by 1 to 31 */
-function rotate(by: number): void {
-  const before = high
-  high = (high << by) | (low >>> (32 - by))
-  low = (low << by) | (before >>> (32 - by))
+
+/** Rotates left. @param bits 1 to 31 */
+function rotate(bits: number): void {
+  const oldHigh = high
+  high = (high << bits) | (low >>> (32 - bits))
+  low = (low << bits) | (oldHigh >>> (32 - bits))
 }
-/** Adds a word to the number, which is an accumulator. */
+
+/** The specification's round, which mixes a word of the input into the register. */
 function round(wordHigh: number, wordLow: number): void {
   const sumHigh = high
   const sumLow = low
@@ -50,6 +55,7 @@ function round(wordHigh: number, wordLow: number): void {
   rotate(31)
   multiply(prime1High, prime1Low)
 }
+
 function exclusiveOr(otherHigh: number, otherLow: number): void {
   high ^= otherHigh
   low ^= otherLow
@@ -65,20 +71,23 @@ const rotations = [1, 7, 12, 18]
 export function xxhash64(bytes: Uint8Array): bigint {
   const { length } = bytes
   /** The 32 bits at an offset, little-endian. */
-  const half = (at: number): number =>
-    bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
-  let at = 0
+  const int32At = (offset: number): number =>
+    bytes[offset]! | (bytes[offset + 1]! << 8) | (bytes[offset + 2]! << 16) | (bytes[offset + 3]! << 24)
+  let offset = 0
   if (length >= 32) {
+    // Each stripe of 32 bytes gives one word to each accumulator
     accumulators.set(seeds)
-    for (; at + 32 <= length;) {
-      for (let i = 0; i < 8; i += 2, at += 8) {
+    while (offset + 32 <= length) {
+      for (let i = 0; i < 8; i += 2, offset += 8) {
         high = accumulators[i]!
         low = accumulators[i + 1]!
-        round(half(at + 4), half(at))
+        round(int32At(offset + 4), int32At(offset))
         accumulators[i] = high
         accumulators[i + 1] = low
       }
     }
+
+    // Merges the accumulators into one number
     let sumHigh = 0
     let sumLow = 0
     for (let i = 0; i < 4; i++) {
@@ -103,39 +112,43 @@ export function xxhash64(bytes: Uint8Array): bigint {
     low = prime5Low
   }
   add(0, length)
-  for (; at + 8 <= length; at += 8) {
+
+  // Mixes in the remaining bytes: eight at a time, then four, then one at a time
+  for (; offset + 8 <= length; offset += 8) {
     const hashHigh = high
     const hashLow = low
     high = low = 0
-    round(half(at + 4), half(at))
+    round(int32At(offset + 4), int32At(offset))
     exclusiveOr(hashHigh, hashLow)
     rotate(27)
     multiply(prime1High, prime1Low)
     add(prime4High, prime4Low)
   }
-  if (at + 4 <= length) {
+  if (offset + 4 <= length) {
     const hashHigh = high
     const hashLow = low
     high = 0
-    low = half(at)
+    low = int32At(offset)
     multiply(prime1High, prime1Low)
     exclusiveOr(hashHigh, hashLow)
     rotate(23)
     multiply(prime2High, prime2Low)
     add(prime3High, prime3Low)
-    at += 4
+    offset += 4
   }
-  for (; at < length; at++) {
+  for (; offset < length; offset++) {
     const hashHigh = high
     const hashLow = low
     high = 0
-    low = bytes[at]!
+    low = bytes[offset]!
     multiply(prime5High, prime5Low)
     exclusiveOr(hashHigh, hashLow)
     rotate(11)
     multiply(prime1High, prime1Low)
   }
-  exclusiveOr(0, high >>> 1) // with the number itself, shifted right by 33 bits
+
+  // The final mix. Each `exclusiveOr` takes the register itself, shifted right by 33, 29 and 32 bits
+  exclusiveOr(0, high >>> 1)
   multiply(prime2High, prime2Low)
   exclusiveOr(high >>> 29, (high << 3) | (low >>> 29))
   multiply(prime3High, prime3Low)

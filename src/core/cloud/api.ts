@@ -12,11 +12,16 @@ import { pause } from '../ports/pause.ts'
 import { doubledWaitMs } from '../base/back-off.ts'
 
 /** The options of a request that a caller may override. */
-type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'isDirect' | 'timeoutMs'>>
+type RequestOverrides = Partial<
+  Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'isDirect' | 'timeoutMs'>
+>
 
 /** The limits for repeating rate-limited requests: their number, and the wait that a server may ask for. */
 const retriesMax = 4
 const retryWaitMsMax = 60_000
+const backOff = { firstMs: 500 }
+/** How much of an error response is quoted in the message. */
+const quotedBytesMax = 500
 
 /**
  * The client of one API for one task, such as a refresh of service discovery. If the API limits the rate, it waits for
@@ -38,38 +43,40 @@ export class Api {
   }
 
   /** For every status except 2xx, throws a DISCOVERY error with the server's message, and `detail.status`. */
-  async request(url: string, more: More = {}): Promise<HttpResponse> {
+  async request(url: string, overrides: RequestOverrides = {}): Promise<HttpResponse> {
     for (let retries = 0; ; retries++) {
-      const response = await this.#send(url, more)
+      const response = await this.#send(url, overrides)
       const { status } = response
       if (status >= 200 && status <= 299) return response
       const waitMs = retries === retriesMax ? null : retryWaitMs(response, retries, this.#clock.nowMs())
       // In discovery, the timeout is the refresh interval, so a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
-        const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
-        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, {
-          status,
-        })
+        const serverMessage = new TextDecoder().decode(response.body.subarray(0, quotedBytesMax)).trim()
+        const reason = serverMessage === '' ? '' : `: ${serverMessage}`
+        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${reason}`, { status })
       }
       await pause(this.#clock, waitMs, this.#signal)
     }
   }
 
-  #send(url: string, more: More): Promise<HttpResponse> {
+  #send(url: string, overrides: RequestOverrides): Promise<HttpResponse> {
     return this.#client.request({
       method: 'GET',
       url,
       timeoutMs: this.#timeoutMs,
       bodyBytesMax: limits.configBytesMax,
       signal: this.#signal,
-      ...more,
-      headers: { 'user-agent': this.#userAgent, ...more.headers },
+      ...overrides,
+      headers: { 'user-agent': this.#userAgent, ...overrides.headers },
     })
   }
 
   /** Returns the response as JSON without checking that it is a T: the caller must handle missing fields. */
-  async json<T>(url: string, more: More = {}): Promise<T> {
-    const response = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
+  async json<T>(url: string, overrides: RequestOverrides = {}): Promise<T> {
+    const response = await this.request(url, {
+      ...overrides,
+      headers: { accept: 'application/json', ...overrides.headers },
+    })
     return parseJson<T>(response.body, url)
   }
 }
@@ -88,51 +95,46 @@ function retryWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: 
   return status === 429 ? doubledWaitMs(backOff, retries) : null
 }
 
-/** Parses a response as JSON without checking that it is a T. Throws DISCOVERY, with `whose` in the message. */
-export function parseJson<T>(body: Uint8Array, whose: string): T {
+/** Parses a response as JSON without checking that it is a T. Throws DISCOVERY, with `url` in the message. */
+export function parseJson<T>(body: Uint8Array, url: string): T {
   try {
     return parseJsonText(new TextDecoder().decode(body)) as T
   } catch (thrown) {
-    throw new PromhiveError(
-      'DISCOVERY',
-      `the answer of ${redactUrl(whose)} is no JSON: ${messageOf(thrown)}`,
-      {},
-      thrown,
-    )
+    throw new PromhiveError('DISCOVERY', `the answer of ${redactUrl(url)} is no JSON: ${messageOf(thrown)}`, {}, thrown)
   }
 }
 
-const triesMax = 3
-const backOff = { firstMs: 500 }
+const attemptsMax = 3
 
 /** Retries with increasing waits after a 5xx, or after a 400 whose message says that the request was throttled. */
 export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
-  for (let tries = 1; ; tries++) {
+  for (let attempts = 1; ; attempts++) {
     try {
       return await attempt()
     } catch (thrown) {
       const status = thrown instanceof PromhiveError ? Number(thrown.detail['status'] ?? 0) : 0
-      const isBusy = status >= 500 || (status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown)))
-      if (!isBusy || tries === triesMax) throw thrown
+      const isThrottled = status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown))
+      const isBusy = status >= 500 || isThrottled
+      if (!isBusy || attempts === attemptsMax) throw thrown
     }
-    await clock.sleep(doubledWaitMs(backOff, tries - 1))
+    await clock.sleep(doubledWaitMs(backOff, attempts - 1))
   }
 }
+
+/** `next` is the token of the following page. */
+type Page<T> = Readonly<{ items: readonly T[] | null | undefined; next: string | null | undefined }>
 
 /**
  * Returns the items of all pages.
  * @param page requests a page: the first with '', then each with the `next` of the page before, until that is missing.
  */
-export async function allPages<T>(
-  page: (
-    token: string,
-  ) => Promise<Readonly<{ items: readonly T[] | null | undefined; next: string | null | undefined }>>,
-): Promise<T[]> {
-  const found: T[] = []
-  for (let token = ''; ;) {
+export async function allPages<T>(page: (token: string) => Promise<Page<T>>): Promise<T[]> {
+  const allItems: T[] = []
+  let token = ''
+  for (;;) {
     const { items, next } = await page(token)
-    appendAll(found, listOf(items))
-    if (next === undefined || next === null || next === '') return found
+    appendAll(allItems, listOf(items))
+    if (next === undefined || next === null || next === '') return allItems
     if (next === token) throw new PromhiveError('DISCOVERY', 'the server gives the same page again and again')
     token = next
   }

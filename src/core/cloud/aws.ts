@@ -21,9 +21,9 @@ import type { LoginPorts } from './login-ports.ts'
 import { Renewal } from './renewal.ts'
 import { readXml, type Xml } from './xml.ts'
 
-type Optional = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
+type OptionalSetting = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
 /** The settings of a configuration section, such as `sigv4`. A text that is not set is ''. */
-type Access = Omit<SigV4Options, 'serviceName' | Optional> & Partial<Pick<SigV4Options, Optional>>
+type AwsSettings = Omit<SigV4Options, 'serviceName' | OptionalSetting> & Partial<Pick<SigV4Options, OptionalSetting>>
 /** Credentials, and the time at which they expire. */
 type Session = Readonly<{ credentials: AwsCredentials; untilMs: number }>
 type Call = Readonly<{
@@ -37,42 +37,51 @@ type Call = Readonly<{
   body?: string
 }>
 /** Credentials in the format of container and instance metadata. */
-type Given = Readonly<{ AccessKeyId?: string; SecretAccessKey?: string; Token?: string; Expiration?: string }>
+type MetadataCredentials = Readonly<{
+  AccessKeyId?: string
+  SecretAccessKey?: string
+  Token?: string
+  Expiration?: string
+}>
 
 const instanceMetadata = { ipv4: 'http://169.254.169.254', ipv6: 'http://[fd00:ec2::254]' }
 const containerMetadata = 'http://169.254.170.2'
 const metadataTimeoutMs = 5_000
 /** How long before their expiry credentials are renewed. */
-const earlyMs = 300_000
+const renewEarlyMs = 300_000
+/** In place of a profile's name: the profile that `AWS_PROFILE` names, or else `default`. */
+const defaultProfile = ''
+/** The longest chain of `source_profile` links. It ends a cycle. */
+const profileDepthMax = 5
 
 /** The ports that finding an account needs. */
 type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
   Readonly<{ disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
 
 export class AwsAccount {
-  readonly #access: Access
+  readonly #settings: AwsSettings
   readonly #ports: AwsPorts
   /** '' until `region` has found it. Methods that need it call `region` first. */
   #region = ''
-  /** A profile whose region takes precedence over that of the default profile; '' if there is none. */
-  #regionProfile = ''
+  /** The profile in which the region is looked up first. */
+  #regionProfile = defaultProfile
   /** Whether `AWS_USE_FIPS_ENDPOINT` and its key in a profile apply. */
   #followsFipsSetting = true
   readonly #session: Renewal<Session>
 
-  constructor(access: Access, ports: AwsPorts) {
-    this.#access = access
+  constructor(settings: AwsSettings, ports: AwsPorts) {
+    this.#settings = settings
     this.#ports = ports
-    this.#session = new Renewal(ports.clock, earlyMs)
+    this.#session = new Renewal(ports.clock, renewEarlyMs)
   }
 
   /**
    * The account of an SNS receiver. As in Alertmanager, the configured profile also supplies the region. In a discovery
    * section, it does not.
    */
-  static forSns(access: Access, ports: AwsPorts): AwsAccount {
-    const account = new AwsAccount(access, ports)
-    account.#regionProfile = access.profile
+  static forSns(settings: AwsSettings, ports: AwsPorts): AwsAccount {
+    const account = new AwsAccount(settings, ports)
+    account.#regionProfile = settings.profile
     return account
   }
 
@@ -80,19 +89,22 @@ export class AwsAccount {
    * The account that signs remote write and alerts. It differs from that of SNS in one respect: as in Prometheus, only
    * `use_fips_sts_endpoint` selects the FIPS host of STS, which most regions lack.
    */
-  static forSigning(access: Access, ports: AwsPorts): AwsAccount {
-    const account = AwsAccount.forSns(access, ports)
+  static forSigning(settings: AwsSettings, ports: AwsPorts): AwsAccount {
+    const account = AwsAccount.forSns(settings, ports)
     account.#followsFipsSetting = false
     return account
   }
 
   async region(api: Api): Promise<string> {
-    const { region } = this.#access
+    const { region } = this.#settings
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
-    // The profile '' is the default one
-    for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
-    // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
-    if (this.#region === '') this.#region = await (await this.#metadata(api, { isDirect: true }))('placement/region')
+    for (const profile of [this.#regionProfile, defaultProfile])
+      this.#region ||= this.#readProfile(profile).get('region') ?? ''
+    if (this.#region === '') {
+      // Prometheus requests the region without the section's proxy, although it uses that proxy for credentials
+      const readMetadata = await this.#metadataReader(api, { isDirect: true })
+      this.#region = await readMetadata('placement/region')
+    }
     return this.#region
   }
 
@@ -133,23 +145,24 @@ export class AwsAccount {
     const url = `${(endpoint || this.#serviceUrl(service)).replace(/\/+$/, '')}${path}`
     const method = body === undefined ? 'GET' : 'POST'
     const scope = { region: this.#region, service }
-    const signed = signRequest(
+    const signedHeaders = signRequest(
       { method, url, headers, body: body ?? '' },
       scope,
       credentials,
       this.#ports.clock.nowMs(),
     )
-    const more = body === undefined ? {} : { body: new TextEncoder().encode(body) }
-    return (await api.request(url, { method, headers: signed, ...more })).body
+    const bodyOption = body === undefined ? {} : { body: new TextEncoder().encode(body) }
+    return (await api.request(url, { method, headers: signedHeaders, ...bodyOption })).body
   }
 
   /** The service's URL in this account's region, unless the environment overrides it, as for AWS' own tools. */
   #serviceUrl(service: string): string {
-    const named = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
-    if (named !== '' && this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() !== 'true') return named
+    const overrideUrl = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
+    const ignoresOverride = this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() === 'true'
+    if (overrideUrl !== '' && !ignoresOverride) return overrideUrl
 
     const isFips =
-      (service === 'sts' && this.#access.useFipsStsEndpoint === true) ||
+      (service === 'sts' && this.#settings.useFipsStsEndpoint === true) ||
       (this.#followsFipsSetting && this.#isOn('use_fips_endpoint'))
     return `https://${awsHost(service, this.#region, { isFips, isDualStack: this.#isOn('use_dualstack_endpoint') })}`
   }
@@ -160,68 +173,77 @@ export class AwsAccount {
   }
 
   async #logIn(api: Api): Promise<Session> {
-    const { roleArn, externalId, sessionName, tags } = this.#access
-    const own = await this.#own(api)
-    return roleArn === '' ? own : this.#assume(api, roleArn, externalId, own.credentials, sessionName, tags)
+    const { roleArn, externalId, sessionName, tags } = this.#settings
+    const base = await this.#baseSession(api)
+    return roleArn === '' ? base : this.#assumeRole(api, roleArn, externalId, base.credentials, sessionName, tags)
   }
 
   /** The base credentials, before `role_arn` is assumed. */
-  async #own(api: Api): Promise<Session> {
-    const { accessKey, secretKey, profile } = this.#access
-    if (accessKey !== '' && !secretKey.isEmpty) return lasting(accessKey, secretKey.reveal())
-    if (profile !== '') return this.#ofProfile(api, profile)
+  async #baseSession(api: Api): Promise<Session> {
+    const { accessKey, secretKey, profile } = this.#settings
+    if (accessKey !== '' && !secretKey.isEmpty) return permanentSession(accessKey, secretKey.reveal())
+    if (profile !== '') return this.#profileSession(api, profile)
+
     const key = this.#env('AWS_ACCESS_KEY_ID')
     const secret = this.#env('AWS_SECRET_ACCESS_KEY')
-    if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
+    if (key !== '' && secret !== '') return permanentSession(key, secret, this.#env('AWS_SESSION_TOKEN'))
+
     const tokenFile = this.#env('AWS_WEB_IDENTITY_TOKEN_FILE')
     const role = this.#env('AWS_ROLE_ARN')
     if (tokenFile !== '' && role !== '')
-      return this.#webIdentity(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
-    if (this.#profile('').size > 0 && !lacksCredentials(this.#profile(''))) return this.#ofProfile(api, '')
-    return this.#ofHost(api)
+      return this.#webIdentitySession(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
+
+    if (this.#readProfile(defaultProfile).size > 0 && !lacksCredentials(this.#readProfile(defaultProfile)))
+      return this.#profileSession(api, defaultProfile)
+    return this.#hostSession(api)
   }
 
   /** The credentials of the container's role, or else of the instance's. */
-  async #ofHost(api: Api): Promise<Session> {
-    return (await this.#container(api)) ?? (await this.#ofInstance(api))
+  async #hostSession(api: Api): Promise<Session> {
+    return (await this.#containerSession(api)) ?? (await this.#instanceSession(api))
   }
 
-  /** `name` is '' for the default profile. `depth` counts the `source_profile` links so far, to end a cycle. */
-  async #ofProfile(api: Api, name: string, depth = 0): Promise<Session> {
-    const keys = this.#profile(name)
-    const key = (field: string): string => keys.get(field) ?? ''
-    const shown = name || this.#env('AWS_PROFILE') || 'default'
-    if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${shown}`)
-    const own =
-      key('aws_access_key_id') === ''
+  /** @param depth the number of `source_profile` links that have led to this profile. */
+  async #profileSession(api: Api, name: string, depth = 0): Promise<Session> {
+    const keys = this.#readProfile(name)
+    const value = (field: string): string => keys.get(field) ?? ''
+    const profileName = name || this.#env('AWS_PROFILE') || 'default'
+    if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${profileName}`)
+
+    const keySession =
+      value('aws_access_key_id') === ''
         ? null
-        : lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
-    if (key('role_arn') !== '') {
-      const sessionName = key('role_session_name')
-      if (key('web_identity_token_file') !== '')
-        return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'), sessionName)
-      const source = key('source_profile')
-      if ((source === shown || source === '') && own !== null)
-        return this.#assume(api, key('role_arn'), key('external_id'), own.credentials, sessionName)
-      if (source !== '' && source !== shown && depth < 5) {
-        const { credentials } = await this.#ofProfile(api, source, depth + 1)
-        return this.#assume(api, key('role_arn'), key('external_id'), credentials, sessionName)
+        : permanentSession(value('aws_access_key_id'), value('aws_secret_access_key'), value('aws_session_token'))
+    if (value('role_arn') !== '') {
+      const sessionName = value('role_session_name')
+      if (value('web_identity_token_file') !== '')
+        return this.#webIdentitySession(api, value('role_arn'), value('web_identity_token_file'), sessionName)
+
+      // The role is assumed with this profile's keys, or with the credentials of the profile that it names
+      const source = value('source_profile')
+      const isOwnSource = source === profileName || source === ''
+      if (isOwnSource && keySession !== null)
+        return this.#assumeRole(api, value('role_arn'), value('external_id'), keySession.credentials, sessionName)
+      if (!isOwnSource && depth < profileDepthMax) {
+        const { credentials } = await this.#profileSession(api, source, depth + 1)
+        return this.#assumeRole(api, value('role_arn'), value('external_id'), credentials, sessionName)
       }
     }
-    if (own !== null) return own
-    if (depth === 0 && lacksCredentials(keys)) return this.#ofHost(api)
+
+    if (keySession !== null) return keySession
+    if (depth === 0 && lacksCredentials(keys)) return this.#hostSession(api)
     throw new PromhiveError(
       'DISCOVERY',
-      `profile ${shown} has no keys and no role with a source_profile: other ways to log in are not supported`,
+      `profile ${profileName} has no keys and no role with a source_profile: other ways to log in are not supported`,
     )
   }
 
-  /** Exchanges the credentials `own` for those of a role, at STS. */
-  async #assume(
+  /** Exchanges `credentials` for those of a role, at AWS' Security Token Service (STS). */
+  async #assumeRole(
     api: Api,
     role: string,
     externalId: string,
-    own: AwsCredentials,
+    credentials: AwsCredentials,
     sessionName = '',
     tags: SigV4Options['tags'] = {},
   ): Promise<Session> {
@@ -231,18 +253,18 @@ export class AwsAccount {
       RoleArn: role,
       RoleSessionName: sessionName || this.#sessionName(),
     }
-    const tagged = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
+    const tagParameters = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
       [`Tags.member.${i + 1}.Key`, key],
       [`Tags.member.${i + 1}.Value`, value],
     ])
-    const external: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
-    const body = new URLSearchParams([...Object.entries(form), ...external, ...tagged]).toString()
+    const externalIdParameters: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
+    const body = new URLSearchParams([...Object.entries(form), ...externalIdParameters, ...tagParameters]).toString()
     await this.region(api)
-    const response = await this.#send(api, { service: 'sts', endpoint: '', headers: formHeaders, body }, own)
-    return sessionOf(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
+    const response = await this.#send(api, { service: 'sts', endpoint: '', headers: formHeaders, body }, credentials)
+    return sessionFromXml(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
   }
 
-  async #webIdentity(api: Api, role: string, tokenFile: string, sessionName: string): Promise<Session> {
+  async #webIdentitySession(api: Api, role: string, tokenFile: string, sessionName: string): Promise<Session> {
     const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
     const form = {
       Action: 'AssumeRoleWithWebIdentity',
@@ -257,13 +279,13 @@ export class AwsAccount {
       headers: formHeaders,
       body,
     })
-    return sessionOf(
+    return sessionFromXml(
       readXml(response.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'),
     )
   }
 
   /** Returns null outside containers with a role. */
-  async #container(api: Api): Promise<Session | null> {
+  async #containerSession(api: Api): Promise<Session | null> {
     const relative = this.#env('AWS_CONTAINER_CREDENTIALS_RELATIVE_URI')
     const url = relative === '' ? this.#env('AWS_CONTAINER_CREDENTIALS_FULL_URI') : containerMetadata + relative
     if (url === '') return null
@@ -272,25 +294,25 @@ export class AwsAccount {
       tokenFile === ''
         ? this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN')
         : decodeText(this.#ports.disk.read(tokenFile)).trim()
-    return given(
-      await api.json<Given>(url, {
-        timeoutMs: metadataTimeoutMs,
-        headers: token === '' ? {} : { authorization: token },
-      }),
-    )
+    const headers = token === '' ? {} : { authorization: token }
+    return toSession(await api.json<MetadataCredentials>(url, { timeoutMs: metadataTimeoutMs, headers }))
   }
 
-  async #ofInstance(api: Api): Promise<Session> {
-    const read = await this.#metadata(api, { isDirect: false })
-    const role = (await read('iam/security-credentials/')).split('\n')[0]!.trim()
-    return given(JSON.parse(await read(`iam/security-credentials/${role}`)) as Given)
+  async #instanceSession(api: Api): Promise<Session> {
+    const read = await this.#metadataReader(api, { isDirect: false })
+    const roleLines = await read('iam/security-credentials/')
+    const role = roleLines.split('\n')[0]!.trim()
+    return toSession(JSON.parse(await read(`iam/security-credentials/${role}`)) as MetadataCredentials)
   }
 
   /**
    * Returns a reader of instance metadata. Like AWS' SDK, it falls back to version 1 if no token arrives,
    * as in a container that is one hop too far from the instance. `isDirect` bypasses any proxy.
    */
-  async #metadata(api: Api, { isDirect }: Readonly<{ isDirect: boolean }>): Promise<(path: string) => Promise<string>> {
+  async #metadataReader(
+    api: Api,
+    { isDirect }: Readonly<{ isDirect: boolean }>,
+  ): Promise<(path: string) => Promise<string>> {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
       throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
     const url = this.#metadataUrl()
@@ -320,43 +342,31 @@ export class AwsAccount {
 
   /** A key of the profile, which the variable `AWS_<KEY>` overrides; '' if neither is set. */
   #setting(key: string): string {
-    return (
-      this.#env(`AWS_${key.toUpperCase()}`) || (ifUsable(() => this.#profile(this.#access.profile))?.get(key) ?? '')
-    )
+    const fromEnvironment = this.#env(`AWS_${key.toUpperCase()}`)
+    if (fromEnvironment !== '') return fromEnvironment
+    return ifUsable(() => this.#readProfile(this.#settings.profile))?.get(key) ?? ''
   }
 
   #isOn(key: string): boolean {
     return this.#setting(key).toLowerCase() === 'true'
   }
 
-  /**
-   * The keys of a profile, from the config file and the credentials file. `name` '' means the profile in `AWS_PROFILE`,
-   * or `default`.
-   */
-  #profile(name: string): ReadonlyMap<string, string> {
+  /** The keys of a profile, from the config file and the credentials file. */
+  #readProfile(name: string): ReadonlyMap<string, string> {
     const profile = name || this.#env('AWS_PROFILE') || 'default'
     const home = `${this.#env('HOME')}/.aws`
-    const keys = new Map<string, string>()
-    const files: [string, string[]][] = [
-      [
-        this.#env('AWS_CONFIG_FILE') || `${home}/config`,
-        [`profile ${profile}`, ...(profile === 'default' ? [profile] : [])],
-      ],
-      [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, [profile]],
+    const files = [
+      {
+        path: this.#env('AWS_CONFIG_FILE') || `${home}/config`,
+        sections: profile === 'default' ? ['profile default', 'default'] : [`profile ${profile}`],
+      },
+      { path: this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, sections: [profile] },
     ]
-    for (const [path, sections] of files) {
-      if (!hasOptionalFile(this.#ports.disk, path)) continue
-      let inside = false
-      // Indented lines after a key without a value, such as `s3 =`, belong to that key
-      let isNested = false
-      for (const line of decodeText(this.#ports.disk.read(path)).split(/\r\n?|\n/)) {
-        const header = /^\s*\[\s*(.*?)\s*\]/.exec(line)
-        if (header !== null) inside = sections.includes(header[1]!.replace(/\s+/g, ' '))
-        if (header === null && isNested && /^\s/.test(line)) continue
-        const pair = /^\s*([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
-        if (header !== null || pair !== null) isNested = pair?.[2] === ''
-        if (inside && header === null && pair !== null) keys.set(pair[1]!.toLowerCase(), profileValue(pair[2]!))
-      }
+
+    const { disk } = this.#ports
+    const keys = new Map<string, string>()
+    for (const { path, sections } of files) {
+      if (hasOptionalFile(disk, path)) readSections(decodeText(disk.read(path)), sections, keys)
     }
     return keys
   }
@@ -372,6 +382,31 @@ export class AwsAccount {
 
 export const formHeaders = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
 
+/** Matches a line `[name]` of an INI file, and captures the name. */
+const headerPattern = /^\s*\[\s*(.*?)\s*\]/
+/** Matches a line `key = value` that is no comment, and captures both. */
+const pairPattern = /^\s*([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/
+
+/** Adds the keys that an INI file has in these sections to `keys`. */
+function readSections(text: string, sections: readonly string[], keys: Map<string, string>): void {
+  let isInSection = false
+  // Indented lines after a key without a value, such as `s3 =`, belong to that key
+  let isNested = false
+  for (const line of text.split(/\r\n?|\n/)) {
+    const [, section] = headerPattern.exec(line) ?? []
+    const [, key, value] = pairPattern.exec(line) ?? []
+    if (section !== undefined) {
+      isInSection = sections.includes(section.replace(/\s+/g, ' '))
+      isNested = value === ''
+      continue
+    }
+    if (key === undefined || (isNested && /^\s/.test(line))) continue
+
+    isNested = value === ''
+    if (isInSection) keys.set(key.toLowerCase(), profileValue(value!))
+  }
+}
+
 /** A value in a profile, without a trailing comment and surrounding quotes. */
 function profileValue(text: string): string {
   return text
@@ -381,13 +416,13 @@ function profileValue(text: string): string {
 }
 
 /** A session that never expires. */
-function lasting(accessKey: string, secretKey: string, sessionToken = ''): Session {
+function permanentSession(accessKey: string, secretKey: string, sessionToken = ''): Session {
   return { credentials: { accessKey, secretKey, sessionToken }, untilMs: Infinity }
 }
 
-function sessionOf(xml: Xml): Session {
+function sessionFromXml(xml: Xml): Session {
   const text = (name: string): string => xml.get(name).text.trim()
-  return given({
+  return toSession({
     AccessKeyId: text('AccessKeyId'),
     SecretAccessKey: text('SecretAccessKey'),
     Token: text('SessionToken'),
@@ -395,14 +430,18 @@ function sessionOf(xml: Xml): Session {
   })
 }
 
-function given({ AccessKeyId = '', SecretAccessKey = '', Token = '', Expiration = '' }: Given): Session {
+function toSession({
+  AccessKeyId = '',
+  SecretAccessKey = '',
+  Token = '',
+  Expiration = '',
+}: MetadataCredentials): Session {
   if (AccessKeyId === '' || SecretAccessKey === '') throw new PromhiveError('DISCOVERY', 'AWS gave no credentials')
   const untilMs = Expiration === '' ? Infinity : Date.parse(Expiration)
   return { credentials: { accessKey: AccessKeyId, secretKey: SecretAccessKey, sessionToken: Token }, untilMs }
 }
 
 function lacksCredentials(keys: ReadonlyMap<string, string>): boolean {
-  return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) =>
-    keys.has(key),
-  )
+  const credentialKeys = ['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process']
+  return !credentialKeys.some((key) => keys.has(key))
 }

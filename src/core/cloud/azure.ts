@@ -32,7 +32,7 @@ const clouds: Readonly<Record<string, Cloud>> = {
  */
 type Token = Readonly<{ access_token?: string; expires_in?: number | string; expires_on?: number | string }>
 /** How long before its expiry a token is renewed. */
-const earlyMs = 120_000
+const renewEarlyMs = 120_000
 /** The lifetime of signed assertions. */
 const assertionSeconds = 600
 const metadataTimeoutMs = 5_000
@@ -93,28 +93,29 @@ export function azureLogin(
 
 /**
  * @param scope a resource and `/.default`.
- * @param home URL of the authority that issues tokens, unless the environment names another.
+ * @param defaultAuthority URL of the authority that issues tokens, unless the environment names another.
  */
 export function azureTokens(
   identity: AzureIdentity,
   scope: string,
-  home: string,
+  defaultAuthority: string,
   { clock, disk, environment, keys }: LoginPorts,
 ): Authorize {
   const env = (name: string): string => environment[name] ?? ''
-  const authority = (env('AZURE_AUTHORITY_HOST') || home).replace(/\/+$/, '')
+  const authority = (env('AZURE_AUTHORITY_HOST') || defaultAuthority).replace(/\/+$/, '')
 
   const tokenUrl = (tenant: string): string => `${authority}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`
   /** Requests a token with the application's credentials, which are in `form`. */
-  const ofClient = (api: Api, tenant: string, form: Readonly<Record<string, string>>): Promise<Token> => {
+  const clientToken = (api: Api, tenant: string, form: Readonly<Record<string, string>>): Promise<Token> => {
     const body = new URLSearchParams({ grant_type: 'client_credentials', scope, ...form }).toString()
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
     return api.json<Token>(tokenUrl(tenant), { method: 'POST', headers, body: new TextEncoder().encode(body) })
   }
+
   const assertionType = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer'
   /** Logs in with a certificate that is registered for the application. Its key may be in the same PEM file. */
-  const ofCertificate = (api: Api, given: Extract<AzureIdentity, { kind: 'certificate' }>): Promise<Token> => {
-    const { clientId, tenantId, file, keyFile, password, sendsChain } = given
+  const certificateToken = (api: Api, settings: Extract<AzureIdentity, { kind: 'certificate' }>): Promise<Token> => {
+    const { clientId, tenantId, file, keyFile, password, sendsChain } = settings
     const certificates = decodeText(disk.read(file))
     if (!certificates.includes('-----BEGIN CERTIFICATE-----'))
       throw new PromhiveError(
@@ -130,45 +131,50 @@ export function azureTokens(
       exp: nowSeconds + assertionSeconds,
       aud: tokenUrl(tenantId),
     }
-    return ofClient(api, tenantId, {
+    return clientToken(api, tenantId, {
       client_id: clientId,
       client_assertion_type: assertionType,
       client_assertion: keys.token(claims, { certificates, privateKey, passphrase: password, sendsChain }),
     })
   }
+
   /** Logs in with the service account of a Kubernetes pod, which Azure trusts. */
-  const ofWorkload = (
+  const workloadToken = (
     api: Api,
-    given: Readonly<{ clientId: string; tenantId: string; tokenFile: string }>,
+    settings: Readonly<{ clientId: string; tenantId: string; tokenFile: string }>,
   ): Promise<Token> => {
-    const clientId = given.clientId || env('AZURE_CLIENT_ID')
-    const tenant = given.tenantId || env('AZURE_TENANT_ID')
-    const file = given.tokenFile || env('AZURE_FEDERATED_TOKEN_FILE')
+    const clientId = settings.clientId || env('AZURE_CLIENT_ID')
+    const tenant = settings.tenantId || env('AZURE_TENANT_ID')
+    const file = settings.tokenFile || env('AZURE_FEDERATED_TOKEN_FILE')
     if (clientId === '' || tenant === '' || file === '')
       throw new PromhiveError(
         'DISCOVERY',
         'no workload identity: AZURE_CLIENT_ID, AZURE_TENANT_ID and AZURE_FEDERATED_TOKEN_FILE must be set',
       )
-    return ofClient(api, tenant, {
+    return clientToken(api, tenant, {
       client_id: clientId,
       client_assertion_type: assertionType,
       client_assertion: decodeText(disk.read(file)).trim(),
     })
   }
-  /** Logs in with the identity of the machine or the App Service, without a proxy. `clientId` '': the default one. */
-  const ofMachine = (api: Api, clientId: string): Promise<Token> => {
+
+  /**
+   * Logs in with the identity of the machine or the App Service, without a proxy. An empty `clientId` selects the
+   * default identity.
+   */
+  const machineToken = (api: Api, clientId: string): Promise<Token> => {
     const query = new URLSearchParams({
       resource: scope.replace(/\/\.default$/, ''),
       ...(clientId !== '' && { client_id: clientId }),
     }).toString()
-    const service = env('IDENTITY_ENDPOINT')
-    if (service !== '' && env('IDENTITY_HEADER') !== '')
-      return api.json<Token>(`${service}?api-version=2019-08-01&${query}`, {
+    const identityEndpoint = env('IDENTITY_ENDPOINT')
+    if (identityEndpoint !== '' && env('IDENTITY_HEADER') !== '')
+      return api.json<Token>(`${identityEndpoint}?api-version=2019-08-01&${query}`, {
         headers: { 'x-identity-header': env('IDENTITY_HEADER') },
         isDirect: true,
       })
     // Azure Arc sets these variables. Its machines lack the metadata service, and its agent has another protocol
-    if (service !== '' && env('IMDS_ENDPOINT') !== '')
+    if (identityEndpoint !== '' && env('IMDS_ENDPOINT') !== '')
       throw new PromhiveError(
         'CONFIG_INVALID',
         'the managed identity of Azure Arc is not supported: log in with a client secret or a certificate',
@@ -176,23 +182,24 @@ export function azureTokens(
     const url = `http://169.254.169.254/metadata/identity/oauth2/token?api-version=2018-02-01&${query}`
     return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs, isDirect: true })
   }
+
   const requestToken = (api: Api): Promise<Token> => {
     switch (identity.kind) {
       case 'secret':
-        return ofClient(api, identity.tenantId, { client_id: identity.clientId, client_secret: identity.secret })
+        return clientToken(api, identity.tenantId, { client_id: identity.clientId, client_secret: identity.secret })
       case 'certificate':
-        return ofCertificate(api, identity)
+        return certificateToken(api, identity)
       case 'workload':
-        return ofWorkload(api, identity)
+        return workloadToken(api, identity)
       case 'machine':
-        return ofMachine(api, identity.clientId)
+        return machineToken(api, identity.clientId)
       case 'sdk':
         if (env('AZURE_CLIENT_SECRET') !== '') {
           const form = { client_id: env('AZURE_CLIENT_ID'), client_secret: env('AZURE_CLIENT_SECRET') }
-          return ofClient(api, identity.tenantId || env('AZURE_TENANT_ID'), form)
+          return clientToken(api, identity.tenantId || env('AZURE_TENANT_ID'), form)
         }
         if (env('AZURE_CLIENT_CERTIFICATE_PATH') !== '')
-          return ofCertificate(api, {
+          return certificateToken(api, {
             kind: 'certificate',
             tenantId: identity.tenantId || env('AZURE_TENANT_ID'),
             clientId: env('AZURE_CLIENT_ID'),
@@ -201,17 +208,18 @@ export function azureTokens(
             password: env('AZURE_CLIENT_CERTIFICATE_PASSWORD'),
             sendsChain: /^(1|true)$/i.test(env('AZURE_CLIENT_SEND_CERTIFICATE_CHAIN')),
           })
-        if (env('AZURE_FEDERATED_TOKEN_FILE') === '') return ofMachine(api, env('AZURE_CLIENT_ID'))
-        return ofWorkload(api, { clientId: '', tenantId: identity.tenantId, tokenFile: '' })
+        if (env('AZURE_FEDERATED_TOKEN_FILE') === '') return machineToken(api, env('AZURE_CLIENT_ID'))
+        // Empty fields are read from the environment
+        return workloadToken(api, { clientId: '', tenantId: identity.tenantId, tokenFile: '' })
     }
   }
 
-  const token = new Renewal<{ header: string; untilMs: number }>(clock, earlyMs)
+  const token = new Renewal<{ header: string; untilMs: number }>(clock, renewEarlyMs)
   return async (api) => {
     const { header } = await token.current(async () => {
-      const given = await requestToken(api)
-      if (!given.access_token) throw new PromhiveError('DISCOVERY', 'Azure gave no access token')
-      return { header: `Bearer ${given.access_token}`, untilMs: endOf(given, clock.nowMs()) }
+      const response = await requestToken(api)
+      if (!response.access_token) throw new PromhiveError('DISCOVERY', 'Azure gave no access token')
+      return { header: `Bearer ${response.access_token}`, untilMs: expiryMs(response, clock.nowMs()) }
     })
     return { authorization: header }
   }
@@ -221,10 +229,12 @@ export function azureTokens(
  * The time of expiry; the current time if the response gives none, so that the token is not reused.
  * Source: microsoft-authentication-library-for-go, TokenResponse.
  */
-function endOf({ expires_in, expires_on = '' }: Token, nowMs: number): number {
+function expiryMs({ expires_in, expires_on = '' }: Token, nowMs: number): number {
   if (expires_in !== undefined && expires_in !== '') return nowMs + Number(expires_in) * 1000
-  if (/^\d+$/.test(String(expires_on))) return Number(expires_on) * 1000
-  // dates without a time zone are UTC
-  const date = Date.parse(/(Z|[+-]\d\d:\d\d)$/.test(String(expires_on)) ? String(expires_on) : `${expires_on} UTC`)
-  return Number.isNaN(date) ? nowMs : date
+
+  const expiry = String(expires_on)
+  if (/^\d+$/.test(expiry)) return Number(expiry) * 1000
+  const hasTimeZone = /(Z|[+-]\d\d:\d\d)$/.test(expiry)
+  const dateMs = Date.parse(hasTimeZone ? expiry : `${expiry} UTC`)
+  return Number.isNaN(dateMs) ? nowMs : dateMs
 }

@@ -1,6 +1,6 @@
 // The domains of Oracle's clouds: most regions are below oraclecloud.com, except those of governments and partners.
 // Source: github.com/oracle/oci-go-sdk common/regions.go.
-const domains: Readonly<Record<string, string>> = {
+const regionsByDomain: Readonly<Record<string, string>> = {
   'oraclegovcloud.com': 'us-langley-1 us-luke-1 us-gov-ashburn-1 us-gov-chicago-1 us-gov-phoenix-1',
   'oraclegovcloud.uk': 'uk-gov-london-1 uk-gov-cardiff-1',
   'oraclecloud8.com': 'ap-chiyoda-1 ap-ibaraki-1',
@@ -52,11 +52,16 @@ export function ociUrl(
   name: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
-  const written = name.toLowerCase()
-  const region = shortNames.find((pair) => pair.startsWith(`${written}:`))?.slice(written.length + 1) ?? written
+  const lowerName = name.toLowerCase()
+  const prefix = `${lowerName}:`
+  const region = shortNames.find((pair) => pair.startsWith(prefix))?.slice(prefix.length) ?? lowerName
   if (region.includes('.')) return `https://${service}.${region}`
+
   const { regionIdentifier, realmDomainComponent } = JSON.parse(environment['OCI_REGION_METADATA'] || '{}') as Metadata
-  const known = Object.keys(domains).find((domain) => domains[domain]!.split(' ').includes(region))
-  const domain = (regionIdentifier === region ? realmDomainComponent : undefined) ?? known ?? 'oraclecloud.com'
+  const listedDomain = Object.keys(regionsByDomain).find((domain) =>
+    regionsByDomain[domain]!.split(' ').includes(region),
+  )
+  const environmentDomain = regionIdentifier === region ? realmDomainComponent : undefined
+  const domain = environmentDomain ?? listedDomain ?? 'oraclecloud.com'
   return `https://${service}.${region}.${service === 'identity' ? 'oci.' : ''}${domain}`
 }

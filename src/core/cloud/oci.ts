@@ -24,7 +24,7 @@ export type OciIdentity = Readonly<{
   key?: Secret
 }>
 /** The identity and key that sign requests. `region` is the machine's region; '' for a user. */
-type Who = Readonly<{
+type Signer = Readonly<{
   region: string
   tenancy: string
   keyId: string
@@ -33,31 +33,31 @@ type Who = Readonly<{
   untilMs: number
 }>
 
-const metadata = 'http://169.254.169.254/opc/v2'
+const defaultMetadataUrl = 'http://169.254.169.254/opc/v2'
 const metadataTimeoutMs = 5_000
 /** How long before its expiry a token is renewed. */
-const earlyMs = 300_000
+const renewEarlyMs = 300_000
 
 export class OciLogin {
   readonly #options: OciIdentity
   readonly #ports: LoginPorts
-  readonly #machine: Renewal<Who>
+  readonly #machineSigner: Renewal<Signer>
   /** How far Oracle's clock is ahead of this machine's. It is added to the date of signed requests. */
   aheadMs = 0
 
   constructor(options: OciIdentity, ports: LoginPorts) {
     this.#options = options
     this.#ports = ports
-    this.#machine = new Renewal(ports.clock, earlyMs)
+    this.#machineSigner = new Renewal(ports.clock, renewEarlyMs)
   }
 
   async tenancy(api: Api): Promise<string> {
-    return (await this.#who(api)).tenancy
+    return (await this.#signer(api)).tenancy
   }
 
   /** The machine's region; '' if a user's key signs. */
   async region(api: Api): Promise<string> {
-    return (await this.#who(api)).region
+    return (await this.#signer(api)).region
   }
 
   /**
@@ -67,20 +67,20 @@ export class OciLogin {
   async headers(api: Api, method: string, url: string, body?: Uint8Array): Promise<Record<string, string>> {
     const content = body === undefined ? {} : contentHeaders(body)
     const names = ['date', '(request-target)', 'host', ...Object.keys(content)]
-    return this.#signed(method.toLowerCase(), url, names, await this.#who(api), content)
+    return this.#sign(method.toLowerCase(), url, names, await this.#signer(api), content)
   }
 
   /** Must be called after a rejected request, because the machine's token may have been revoked. */
   forget(): void {
-    this.#machine.forget()
+    this.#machineSigner.forget()
   }
 
   /** Sends a signed GET. `next` is the token of the next page, '' on the last one. */
   async get<T>(api: Api, url: string): Promise<Readonly<{ value: T; next: string }>> {
     try {
-      const signed = await this.headers(api, 'GET', url)
+      const signedHeaders = await this.headers(api, 'GET', url)
       const response = await withRetries(this.#ports.clock, () =>
-        api.request(url, { headers: { accept: 'application/json', ...signed } }),
+        api.request(url, { headers: { accept: 'application/json', ...signedHeaders } }),
       )
       return {
         value: parseJsonText(new TextDecoder().decode(response.body)) as T,
@@ -92,27 +92,29 @@ export class OciLogin {
     }
   }
 
-  /** Returns the headers `more` with a date and a signature. `names` lists the headers that the signature covers. */
-  #signed(
+  /** Adds a date and a signature to `unsignedHeaders`. `names` lists the headers that the signature covers. */
+  #sign(
     method: string,
     url: string,
     names: readonly string[],
-    who: Who,
-    more: Readonly<Record<string, string>> = {},
+    signer: Signer,
+    unsignedHeaders: Readonly<Record<string, string>> = {},
   ): Record<string, string> {
     const { host, pathname, search } = new URL(url)
     const headers: Record<string, string> = {
-      ...more,
+      ...unsignedHeaders,
       date: new Date(this.#ports.clock.nowMs() + this.aheadMs).toUTCString(),
     }
     const values: Record<string, string> = { ...headers, host, '(request-target)': `${method} ${pathname}${search}` }
     const text = names.map((name) => `${name}: ${values[name]}`).join('\n')
-    const signature = this.#ports.keys.sign(text, who.privateKey, who.passphrase)
-    const authorization = `Signature version="1",headers="${names.join(' ')}",keyId="${who.keyId}",algorithm="rsa-sha256",signature="${signature}"`
+    const signature = this.#ports.keys.sign(text, signer.privateKey, signer.passphrase)
+    const authorization =
+      `Signature version="1",headers="${names.join(' ')}",keyId="${signer.keyId}",` +
+      `algorithm="rsa-sha256",signature="${signature}"`
     return { ...headers, authorization }
   }
 
-  async #who(api: Api): Promise<Who> {
+  async #signer(api: Api): Promise<Signer> {
     const { auth, tenancy, user, fingerprint, key, keyFile, keyPassphrase, keyPassphraseFile } = this.#options
     if (auth === 'api_key') {
       const read = (path: string): string => decodeText(this.#ports.disk.read(path))
@@ -128,12 +130,12 @@ export class OciLogin {
         untilMs: Infinity,
       }
     }
-    return this.#machine.current(() => this.#ofMachine(api))
+    return this.#machineSigner.current(() => this.#logInMachine(api))
   }
 
-  async #ofMachine(api: Api): Promise<Who> {
+  async #logInMachine(api: Api): Promise<Signer> {
     const { clock, environment, keys } = this.#ports
-    const base = environment['OCI_METADATA_BASE_URL'] || metadata
+    const base = environment['OCI_METADATA_BASE_URL'] || defaultMetadataUrl
     const read = async (path: string): Promise<string> => {
       const response = await api.request(base + path, {
         headers: { authorization: 'Bearer Oracle' },
@@ -141,25 +143,27 @@ export class OciLogin {
       })
       return new TextDecoder().decode(response.body)
     }
+
     const region = (await read('/instance/region')).trim()
     const certificate = await read('/identity/cert.pem')
     const privateKey = await read('/identity/key.pem')
     const intermediate = await read('/identity/intermediate.pem')
     const { subject, fingerprint } = keys.certificate(certificate)
-    const tenancy = /opc-tenant:([^\s,+]+)/.exec(subject)?.[1]
+    const [, tenancy] = /opc-tenant:([^\s,+]+)/.exec(subject) ?? []
     if (tenancy === undefined) throw new PromhiveError('DISCOVERY', "the machine's certificate names no tenancy")
-    const pair = keys.newPair()
+
+    const sessionKeys = keys.newPair()
     const body = new TextEncoder().encode(
       JSON.stringify({
-        certificate: bare(certificate),
-        publicKey: bare(pair.publicKey),
-        intermediateCertificates: [bare(intermediate)],
+        certificate: pemBody(certificate),
+        publicKey: pemBody(sessionKeys.publicKey),
+        intermediateCertificates: [pemBody(intermediate)],
         fingerprintAlgorithm: 'SHA256',
       }),
     )
     const headers = contentHeaders(body)
     // The machine's own key signs only this request for a token, so its `untilMs` is not used
-    const own = {
+    const certificateSigner = {
       region,
       tenancy,
       keyId: `${tenancy}/fed-x509-sha256/${fingerprint.toLowerCase()}`,
@@ -168,10 +172,15 @@ export class OciLogin {
       untilMs: 0,
     }
     const url = `${environment['OCI_SDK_AUTH_CLIENT_REGION_URL'] || ociUrl('auth', region, environment)}/v1/x509`
-    const signed = this.#signed('post', url, ['date', '(request-target)', ...Object.keys(headers)], own, headers)
-    const { token = '' } = await api.json<Readonly<{ token?: string }>>(url, { method: 'POST', headers: signed, body })
-    const untilMs = endOf(token, clock.nowMs())
-    return { region, tenancy, keyId: `ST$${token}`, privateKey: pair.privateKey, passphrase: '', untilMs }
+    const names = ['date', '(request-target)', ...Object.keys(headers)]
+    const signedHeaders = this.#sign('post', url, names, certificateSigner, headers)
+    const { token = '' } = await api.json<Readonly<{ token?: string }>>(url, {
+      method: 'POST',
+      headers: signedHeaders,
+      body,
+    })
+    const untilMs = expiryMs(token, clock.nowMs())
+    return { region, tenancy, keyId: `ST$${token}`, privateKey: sessionKeys.privateKey, passphrase: '', untilMs }
   }
 }
 
@@ -184,14 +193,13 @@ function contentHeaders(body: Uint8Array): Record<string, string> {
 }
 
 /** A certificate or key without the PEM header, footer and line feeds. */
-const bare = (pem: string): string => pem.replace(/-----[^-]+-----/g, '').replace(/\s+/g, '')
+const pemBody = (pem: string): string => pem.replace(/-----[^-]+-----/g, '').replace(/\s+/g, '')
 
 /** The time of expiry of a JSON web token. */
-function endOf(token: string, nowMs: number): number {
+function expiryMs(token: string, nowMs: number): number {
   try {
-    const { exp } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as Readonly<{
-      exp?: number
-    }>
+    const [, payload = ''] = token.split('.')
+    const { exp } = JSON.parse(Buffer.from(payload, 'base64url').toString()) as Readonly<{ exp?: number }>
     return exp === undefined ? nowMs : exp * 1000
   } catch (thrown) {
     throw new PromhiveError('DISCOVERY', 'Oracle gave no token for this machine', {}, thrown)

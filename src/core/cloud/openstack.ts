@@ -1,4 +1,5 @@
-// Logs in to Keystone, version 3, which returns a token and a catalog with the URLs of all services.
+// Logs in to OpenStack's identity service (Keystone, version 3), which returns a token and a catalog with the URLs of
+// all services.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
@@ -35,7 +36,7 @@ export type Cloud = Readonly<{
 }>
 
 /** The body of Keystone's response to a login. The token itself is in a header. */
-type Access = Readonly<{
+type LoginResponse = Readonly<{
   token?: Readonly<{
     expires_at?: string
     catalog?: readonly Readonly<{
@@ -46,12 +47,12 @@ type Access = Readonly<{
 }>
 type Session = Readonly<{
   token: string
-  catalog: NonNullable<NonNullable<Access['token']>['catalog']>
+  catalog: NonNullable<NonNullable<LoginResponse['token']>['catalog']>
   untilMs: number
 }>
 
 /** How long before its expiry a token is renewed. */
-const earlyMs = 60_000
+const renewEarlyMs = 60_000
 
 /** @param isRefused true if the last token was rejected, so that a new one is needed. */
 export type OpenstackLogin = (api: Api, isRefused?: boolean) => Promise<Cloud>
@@ -60,8 +61,8 @@ export function openstackLogin(
   options: OpenstackIdentity,
   { clock, environment }: Pick<LoginPorts, 'clock' | 'environment'>,
 ): OpenstackLogin {
-  const { endpoint, body } = identity(options, environment)
-  const session = new Renewal<Session>(clock, earlyMs)
+  const { endpoint, body } = loginRequest(options, environment)
+  const session = new Renewal<Session>(clock, renewEarlyMs)
   return async (api, isRefused = false) => {
     if (isRefused) session.forget()
     const { token, catalog } = await session.current(async () => {
@@ -71,7 +72,7 @@ export function openstackLogin(
         headers,
         body: new TextEncoder().encode(JSON.stringify(body)),
       })
-      const { token } = JSON.parse(new TextDecoder().decode(response.body)) as Access
+      const { token } = JSON.parse(new TextDecoder().decode(response.body)) as LoginResponse
       // A token without a valid expiry counts as expired, so that it is not reused
       const untilMs = Date.parse(token?.expires_at ?? '')
       return {
@@ -85,82 +86,93 @@ export function openstackLogin(
       endpoint: (service) => endpointOf(catalog, service, options),
       async list<T>(service: string, path: string, name: string): Promise<T[]> {
         const base = endpointOf(catalog, service, options)
-        // the URLs in some catalogs include the version
+        // The URLs in some catalogs already end in the version with which the path begins
         const version = /^\/v[\d.]+/.exec(path)?.[0]
-        const whole = version !== undefined && base.endsWith(version) ? base + path.slice(version.length) : base + path
-        const found: T[] = []
-        for (let url: string | undefined = whole; url !== undefined;) {
+        const repeatsVersion = version !== undefined && base.endsWith(version)
+        const firstUrl = repeatsVersion ? base + path.slice(version.length) : base + path
+
+        const items: T[] = []
+        for (let url: string | undefined = firstUrl; url !== undefined;) {
           const page: Readonly<Record<string, unknown>> = await api
             .json<Record<string, unknown>>(url, { headers: { 'x-auth-token': token } })
             .catch((thrown) => {
               session.forget() // the token may have been revoked
               throw thrown
             })
-          appendAll(found, listIn<T>(page, name))
+          appendAll(items, listIn<T>(page, name))
           const links = listOf(page[`${name}_links`] as readonly Readonly<{ rel: string; href: string }>[] | undefined)
           url = links.find(({ rel }) => rel === 'next')?.href
         }
-        return found
+        return items
       },
     }
   }
 }
 
 function endpointOf(catalog: Session['catalog'], service: string, { region, availability }: OpenstackIdentity): string {
-  const endpoints = catalog.filter(({ type }) => type === service).flatMap((one) => one.endpoints)
-  const found = endpoints.find(
-    (one) => one.interface === availability && (region === '' || one.region_id === region || one.region === region),
+  const endpoints = catalog.filter(({ type }) => type === service).flatMap((entry) => entry.endpoints)
+  const endpoint = endpoints.find(
+    (entry) =>
+      entry.interface === availability && (region === '' || entry.region_id === region || entry.region === region),
   )
-  if (found === undefined)
+  if (endpoint === undefined)
     throw new PromhiveError('DISCOVERY', `no ${availability} endpoint of service ${service} in region ${region}`)
-  return found.url.replace(/\/+$/, '')
+  return endpoint.url.replace(/\/+$/, '')
+}
+
+/** The field of a login request that identifies a domain; null if neither its ID nor its name is set. */
+function domainField(id: string, name: string): object | null {
+  if (id !== '') return { domain: { id } }
+  if (name !== '') return { domain: { name } }
+  return null
 }
 
 /**
  * The endpoint and body of the login request. If the section has no `identity_endpoint`, all values come from the
  * environment variables that `openrc` files set. Throws CONFIG_INVALID if neither has an endpoint.
  */
-function identity(
+function loginRequest(
   options: OpenstackIdentity,
   environment: LoginPorts['environment'],
 ): { endpoint: string; body: object } {
-  const own = options.identityEndpoint !== ''
+  const usesSection = options.identityEndpoint !== ''
   /** The section's value or, without `identity_endpoint`, the first of these variables that is set. '' if not set. */
-  const pick = (value: string, ...names: readonly string[]): string =>
-    own ? value : (names.map((name) => environment[name] ?? '').find((text) => text !== '') ?? '')
-  const url = pick(options.identityEndpoint, 'OS_AUTH_URL')
+  const setting = (value: string, ...names: readonly string[]): string => {
+    if (usesSection) return value
+    return names.map((name) => environment[name] ?? '').find((text) => text !== '') ?? ''
+  }
+
+  const url = setting(options.identityEndpoint, 'OS_AUTH_URL')
   if (url === '')
     throw new PromhiveError('CONFIG_INVALID', 'missing identity_endpoint, and environment variable OS_AUTH_URL')
-  const endpoint = `${url.replace(/\/+$/, '').replace(/\/v\d[\d.]*$/, '')}/v3`
-  const domain = (id: string, name: string): object => (id !== '' ? { id } : { name })
-  const domainId = pick(options.domainId, 'OS_DOMAIN_ID', 'OS_USER_DOMAIN_ID')
-  const domainName = pick(options.domainName, 'OS_DOMAIN_NAME', 'OS_USER_DOMAIN_NAME')
-  // Here and below, `id + name === ''` tests that neither is set
-  const inDomain = domainId + domainName === '' ? {} : { domain: domain(domainId, domainName) }
-  const userId = pick(options.userid, 'OS_USERID', 'OS_USER_ID')
-  const user = userId !== '' ? { id: userId } : { name: pick(options.username, 'OS_USERNAME'), ...inDomain }
-  const credentialId = pick(options.applicationCredentialId, 'OS_APPLICATION_CREDENTIAL_ID')
-  const credentialName = pick(options.applicationCredentialName, 'OS_APPLICATION_CREDENTIAL_NAME')
-  if (credentialId + credentialName !== '') {
-    const secret = pick(options.applicationCredentialSecret.reveal(), 'OS_APPLICATION_CREDENTIAL_SECRET')
+  const urlWithoutVersion = url.replace(/\/+$/, '').replace(/\/v\d[\d.]*$/, '')
+  const endpoint = `${urlWithoutVersion}/v3`
+
+  const domainId = setting(options.domainId, 'OS_DOMAIN_ID', 'OS_USER_DOMAIN_ID')
+  const domainName = setting(options.domainName, 'OS_DOMAIN_NAME', 'OS_USER_DOMAIN_NAME')
+  const userDomain = domainField(domainId, domainName) ?? {}
+  const userId = setting(options.userid, 'OS_USERID', 'OS_USER_ID')
+  const user = userId !== '' ? { id: userId } : { name: setting(options.username, 'OS_USERNAME'), ...userDomain }
+
+  const credentialId = setting(options.applicationCredentialId, 'OS_APPLICATION_CREDENTIAL_ID')
+  const credentialName = setting(options.applicationCredentialName, 'OS_APPLICATION_CREDENTIAL_NAME')
+  if (credentialId !== '' || credentialName !== '') {
+    const secret = setting(options.applicationCredentialSecret.reveal(), 'OS_APPLICATION_CREDENTIAL_SECRET')
     const credential = credentialId !== '' ? { id: credentialId, secret } : { name: credentialName, secret, user }
     return {
       endpoint,
       body: { auth: { identity: { methods: ['application_credential'], application_credential: credential } } },
     }
   }
-  const password = pick(options.password.reveal(), 'OS_PASSWORD')
-  const projectId = pick(options.projectId, 'OS_PROJECT_ID', 'OS_TENANT_ID')
-  const projectName = pick(options.projectName, 'OS_PROJECT_NAME', 'OS_TENANT_NAME')
+
+  const password = setting(options.password.reveal(), 'OS_PASSWORD')
+  const projectId = setting(options.projectId, 'OS_PROJECT_ID', 'OS_TENANT_ID')
+  const projectName = setting(options.projectName, 'OS_PROJECT_NAME', 'OS_TENANT_NAME')
   const { projectDomainId = '', projectDomainName = '' } = options
-  const inOther =
-    projectDomainId + projectDomainName === '' ? inDomain : { domain: domain(projectDomainId, projectDomainName) }
-  const scope =
-    projectId !== ''
-      ? { project: { id: projectId } }
-      : projectName !== ''
-        ? { project: { name: projectName, ...inOther } }
-        : undefined
+  const projectDomain = domainField(projectDomainId, projectDomainName) ?? userDomain
+  let scope: object | undefined
+  if (projectId !== '') scope = { project: { id: projectId } }
+  else if (projectName !== '') scope = { project: { name: projectName, ...projectDomain } }
   return {
     endpoint,
     body: { auth: { identity: { methods: ['password'], password: { user: { ...user, password } } }, scope } },

@@ -23,10 +23,14 @@ export class Renewal<T extends Readonly<{ untilMs: number }>> {
   async current(logIn: () => Promise<T>): Promise<T> {
     if (this.#token !== null && this.#clock.nowMs() < this.#renewAtMs) return this.#token
     try {
-      this.#token = await (this.#login ??= logIn().finally(() => (this.#login = null)))
+      this.#login ??= logIn().finally(() => {
+        this.#login = null
+      })
+      this.#token = await this.#login
       this.#renewAtMs = this.#token.untilMs - this.#earlyMs
     } catch (thrown) {
       const nowMs = this.#clock.nowMs()
+      // The comparison is negated so that an expiry of NaN counts as expired
       if (this.#token === null || !(nowMs < this.#token.untilMs)) throw thrown
       this.#renewAtMs = Math.min(nowMs + retryMs, this.#token.untilMs)
     }

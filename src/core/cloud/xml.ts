@@ -36,7 +36,7 @@ export class Xml {
   }
   /** The first descendant on this path: `get('placement', 'availabilityZone')`. */
   get(...path: readonly string[]): Xml {
-    return path.reduce<Xml>((at, name) => at.all(name)[0] ?? new Xml(null, ''), this)
+    return path.reduce<Xml>((parent, name) => parent.all(name)[0] ?? new Xml(null, ''), this)
   }
 }
 

@@ -133,9 +133,11 @@ export type AppendResult = Readonly<{
 /** The longest time after which writers try a refused series again. */
 export const refusedRetryMs = 30_000
 
+const exemplarCharactersMax = 128
+
 /** Whether an exemplar respects the limits of OpenMetrics: the number of characters, and unique label names. */
 export function exemplarFits(labels: Labels): boolean {
   let characters = 0
   for (const text of labels) for (const _ of text) characters++
-  return characters <= 128 && !hasRepeatedName(labels)
+  return characters <= exemplarCharactersMax && !hasRepeatedName(labels)
 }

@@ -4,15 +4,18 @@
 import type { Histogram } from './histogram.ts'
 
 const pageBytes = 16 << 10
-const none = new Float64Array(0)
+const bucketBytes = 8
+/** A larger array gets a buffer of its own. */
+const pooledBytesMax = pageBytes / 4
+const noBuckets = new Float64Array(0)
 let page = new ArrayBuffer(0)
 let usedBytes = 0
 
 /** Filled with zeros. */
 export function pooledBuckets(length: number): Float64Array {
-  if (length === 0) return none
-  const bytes = length * 8
-  if (bytes > pageBytes / 4) return new Float64Array(length)
+  if (length === 0) return noBuckets
+  const bytes = length * bucketBytes
+  if (bytes > pooledBytesMax) return new Float64Array(length)
   if (usedBytes + bytes > page.byteLength) {
     page = new ArrayBuffer(pageBytes)
     usedBytes = 0
@@ -26,23 +29,24 @@ export function pooledBuckets(length: number): Float64Array {
  * because queries reserve no memory for a copy in each sample.
  */
 export function unpooled(histogram: Histogram): Histogram {
-  const own = (buckets: Float64Array): Float64Array => (buckets.length === 0 ? none : buckets.slice())
+  const copy = (buckets: Float64Array): Float64Array => (buckets.length === 0 ? noBuckets : buckets.slice())
   const { positiveBuckets, negativeBuckets, customBounds } = histogram
+  const areBoundsPooled = customBounds?.buffer.byteLength === pageBytes
   return {
     ...histogram,
-    positiveBuckets: own(positiveBuckets),
-    negativeBuckets: own(negativeBuckets),
-    customBounds: customBounds?.buffer.byteLength === pageBytes ? own(customBounds) : customBounds,
+    positiveBuckets: copy(positiveBuckets),
+    negativeBuckets: copy(negativeBuckets),
+    customBounds: areBoundsPooled ? copy(customBounds) : customBounds,
   }
 }
 
 /** Replaces the histograms by copies that refer to no page. Neighbours that were the same object share one copy. */
 export function unpoolAll(histograms: (Histogram | undefined)[]): void {
-  let before: Histogram | undefined
+  let previous: Histogram | undefined
   for (let i = 0; i < histograms.length; i++) {
     const histogram = histograms[i]
-    if (histogram !== undefined) histograms[i] = histogram === before ? histograms[i - 1] : unpooled(histogram)
-    before = histogram
+    if (histogram !== undefined) histograms[i] = histogram === previous ? histograms[i - 1] : unpooled(histogram)
+    previous = histogram
   }
 }
 
@@ -51,27 +55,33 @@ export const reusedBucketsMax = 1 << 15
 
 /** Reusable bucket arrays, for a reader that handles one series, scrape or record at a time, and resets in between. */
 export class ReusedBuckets {
-  #memory: Float64Array = none
+  #memory: Float64Array = noBuckets
   /** The arrays that were taken before, in order. After a reset, each is reused if its offset and length fit again. */
   readonly #arrays: Float64Array[] = []
   /** The number of arrays taken since the last reset. */
-  #taken = 0
+  #takenArrays = 0
   /** The number of buckets in these arrays. */
-  #used = 0
+  #usedBuckets = 0
 
   /** From now on, all arrays that have been taken may be overwritten. */
   reset(): void {
-    this.#taken = this.#used = 0
+    this.#takenArrays = 0
+    this.#usedBuckets = 0
   }
 
   /** Returns an array with arbitrary content. */
   take(length: number): Float64Array {
-    const from = this.#used
+    const from = this.#usedBuckets
     if (length === 0 || from + length > reusedBucketsMax) return pooledBuckets(length)
-    this.#used += length
-    if (this.#used > this.#memory.length) this.#memory = new Float64Array(Math.min(reusedBucketsMax, this.#used * 4))
-    const known = this.#arrays[this.#taken++]
-    if (known?.length === length && known.byteOffset === from * 8) return known
-    return (this.#arrays[this.#taken - 1] = this.#memory.subarray(from, from + length))
+    this.#usedBuckets += length
+    if (this.#usedBuckets > this.#memory.length)
+      this.#memory = new Float64Array(Math.min(reusedBucketsMax, this.#usedBuckets * 4))
+
+    const index = this.#takenArrays++
+    const earlier = this.#arrays[index]
+    if (earlier?.length === length && earlier.byteOffset === from * bucketBytes) return earlier
+    const array = this.#memory.subarray(from, from + length)
+    this.#arrays[index] = array
+    return array
   }
 }

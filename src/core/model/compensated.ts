@@ -1,6 +1,7 @@
 /**
- * A Kahan–Neumaier sum with the value `sum + rest`. Bit-equal to prometheus util/kahansum: an infinite sum drops the
- * rest. Loops over columns keep sum and rest in local variables instead.
+ * A Kahan–Neumaier sum, whose value is `sum + rest`; `rest` is the compensation term. It is bit-equal to Prometheus'
+ * util/kahansum, in which an infinite sum drops that term. For speed, loops over many samples do not use this class,
+ * but keep both numbers in local variables.
  */
 export class Compensated {
   sum = 0

@@ -14,6 +14,8 @@ const units: readonly (readonly [name: string, ms: number])[] = [
   ['ms', 1],
 ]
 
+const uint64Max = '18446744073709551615'
+
 /** The longest duration of Go's time.Duration, 2^63 − 1 ns (about 292 years), in whole ms. */
 export const durationMsMax = 9_223_372_036_854
 
@@ -26,22 +28,25 @@ export const durationMsMax = 9_223_372_036_854
 export function parseDuration(text: string): { ms: number; problem: string | null } {
   if (text === '0') return { ms: 0, problem: null }
   if (text === '') return failed('empty duration string')
-  const part = /([0-9]+)([^0-9]+)/y
+
+  const partPattern = /([0-9]+)([^0-9]+)/y
   let ms = 0
-  let unitBefore = -1
-  while (part.lastIndex < text.length) {
-    const found = part.exec(text)
-    if (found === null) return failed(`not a valid duration string: ${quote(text)}`)
-    const digits = found[1]!.replace(/^0+(?=.)/, '')
-    // Go refuses a number above 2^64 − 1 with this message, not as out of range
-    if (digits.length > 20 || (digits.length === 20 && digits > '18446744073709551615')) {
-      return failed(`not a valid duration string: ${quote(text)}`)
-    }
-    const unit = units.findIndex(([name]) => name === found[2])
-    if (unit < 0) return failed(`unknown unit ${quote(found[2]!)} in duration ${quote(text)}`)
-    if (unit <= unitBefore) return failed(`not a valid duration string: ${quote(text)}`)
-    unitBefore = unit
-    ms += Number(digits) * units[unit]![1]
+  let previousUnitIndex = -1
+  while (partPattern.lastIndex < text.length) {
+    const match = partPattern.exec(text)
+    if (match === null) return failed(`not a valid duration string: ${quote(text)}`)
+    const [, number = '', unitName = ''] = match
+    const digits = number.replace(/^0+(?=.)/, '') // Without leading zeros
+    // Go refuses such a number with this message, not as out of range
+    if (exceedsUint64(digits)) return failed(`not a valid duration string: ${quote(text)}`)
+
+    const unitIndex = units.findIndex(([name]) => name === unitName)
+    if (unitIndex < 0) return failed(`unknown unit ${quote(unitName)} in duration ${quote(text)}`)
+    if (unitIndex <= previousUnitIndex) return failed(`not a valid duration string: ${quote(text)}`)
+    previousUnitIndex = unitIndex
+
+    const [, unitMs] = units[unitIndex]!
+    ms += Number(digits) * unitMs
     if (ms > durationMsMax) return failed('duration out of range')
   }
   return { ms, problem: null }
@@ -54,6 +59,10 @@ export function parseSignedDuration(text: string): { ms: number; problem: string
   return { ms: ms === 0 ? 0 : -ms, problem }
 }
 
+function exceedsUint64(digits: string): boolean {
+  return digits.length === uint64Max.length ? digits > uint64Max : digits.length > uint64Max.length
+}
+
 function failed(problem: string): { ms: number; problem: string } {
   return { ms: 0, problem }
 }
@@ -64,15 +73,15 @@ function failed(problem: string): { ms: number; problem: string } {
  * @see prometheus/common model.Duration.String
  */
 export function printDuration(ms: number): string {
-  let left = Math.trunc(Math.abs(ms))
-  if (left === 0) return '0s'
-  let out = ms < 0 ? '-' : ''
-  for (const [name, size] of units) {
-    if ((name === 'y' || name === 'w') && left % size !== 0) continue
-    const count = Math.floor(left / size)
+  let remainingMs = Math.trunc(Math.abs(ms))
+  if (remainingMs === 0) return '0s'
+  let text = ms < 0 ? '-' : ''
+  for (const [name, unitMs] of units) {
+    if ((name === 'y' || name === 'w') && remainingMs % unitMs !== 0) continue
+    const count = Math.floor(remainingMs / unitMs)
     if (count === 0) continue
-    out += `${count}${name}`
-    left -= count * size
+    text += `${count}${name}`
+    remainingMs -= count * unitMs
   }
-  return out
+  return text
 }

@@ -12,17 +12,23 @@ const goUnitsMs: Readonly<Record<string, number>> = {
   h: 3_600_000,
 }
 
+/** One number with its unit, such as `1.5h`. Captures both. */
+const partPattern = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g
+/** Captures the sign, and what follows it: one or more parts, or `0`. */
+const durationPattern = new RegExp(`^([-+]?)((?:${partPattern.source})+|0)$`)
+
 /** Parses Go's durations (`1.5h`, `-10s`) for flags that use them. Returns milliseconds. @see Go time.ParseDuration */
 export function readGoDuration(text: string): number | { problem: string } {
-  const match = /^([-+]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(text)
+  const match = durationPattern.exec(text)
   if (match === null) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
+  const [, sign, parts] = match
+
   let ms = 0
-  for (const [, count, unit] of match[2]!.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g))
-    ms += Number(count) * goUnitsMs[unit!]!
+  for (const [, count, unit] of parts!.matchAll(partPattern)) ms += Number(count) * goUnitsMs[unit!]!
   // Removes the rounding error of the products: 1.1h would be 3960000.0000000005 ms
   ms = Number(ms.toPrecision(15))
   if (ms > durationMsMax) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
-  return match[1] === '-' ? -ms : ms
+  return sign === '-' ? -ms : ms
 }
 
 /** Prints a duration like Go: `1m0s`, `30ms`. @see Go time.Duration.String */
@@ -34,9 +40,7 @@ export function printGoDuration(durationMs: number): string {
   const hours = Math.floor(ms / 3_600_000)
   const minutes = Math.floor((ms % 3_600_000) / 60_000)
   const seconds = `${Math.round(ms % 60_000) / 1000}s`
-  return hours > 0
-    ? `${sign}${hours}h${minutes}m${seconds}`
-    : minutes > 0
-      ? `${sign}${minutes}m${seconds}`
-      : sign + seconds
+  if (hours > 0) return `${sign}${hours}h${minutes}m${seconds}`
+  if (minutes > 0) return `${sign}${minutes}m${seconds}`
+  return sign + seconds
 }

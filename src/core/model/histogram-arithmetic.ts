@@ -1,8 +1,8 @@
 // Arithmetic of native histograms. Every operation returns a new histogram and leaves its arguments unchanged,
 // so that samples can be shared.
 // Source: prometheus model/histogram/float_histogram.go. Sums are compensated (Kahan–Neumaier) wherever Prometheus does
-// so: a second number, the `compensation` or `rest`, collects the rounding errors of a count. It is null for a plain
-// histogram. A side is the positive or the negative buckets, and a hint is the field `counterReset`.
+// so: a second number, the `compensation` or `rest`, collects the rounding errors of a count.
+// A side is the positive or the negative buckets, and a hint is the field `counterReset`.
 import { counterReset, customBucketsSchema, type CounterReset, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, exponentialBound, isExponentialSchema } from './histogram-bounds.ts'
 import {
@@ -22,6 +22,12 @@ import {
 import { Compensated } from './compensated.ts'
 
 export type MutableHistogram = { -readonly [K in keyof Histogram]: Histogram[K] }
+
+/** In place of the compensation of a plain histogram. */
+export const noCompensation = null
+/** The values of a parameter `sign`. */
+export const plus = 1
+const minus = -1
 
 /** The result of an addition or subtraction, with what has to be reported. */
 export type Combined<T> = Readonly<{
@@ -58,28 +64,28 @@ export function withCounterReset(histogram: Histogram, hint: CounterReset): Hist
   return histogram.counterReset === hint ? histogram : { ...histogram, counterReset: hint }
 }
 
-function mapped(histogram: Histogram, each: (count: number) => number): MutableHistogram {
+function mapCounts(histogram: Histogram, transform: (count: number) => number): MutableHistogram {
   return {
     ...histogram,
     isFloat: true,
-    zeroCount: each(histogram.zeroCount),
-    count: each(histogram.count),
-    sum: each(histogram.sum),
-    positiveBuckets: histogram.positiveBuckets.map(each),
-    negativeBuckets: histogram.negativeBuckets.map(each),
+    zeroCount: transform(histogram.zeroCount),
+    count: transform(histogram.count),
+    sum: transform(histogram.sum),
+    positiveBuckets: histogram.positiveBuckets.map(transform),
+    negativeBuckets: histogram.negativeBuckets.map(transform),
   }
 }
 
 /** Multiplies all counts and the sum. With a negative factor, the result is a gauge. */
 export function multiply(histogram: Histogram, factor: number): Histogram {
-  const out = mapped(histogram, (count) => count * factor)
+  const out = mapCounts(histogram, (count) => count * factor)
   if (factor < 0) out.counterReset = counterReset.gauge
   return out
 }
 
 /** Divides all counts and the sum. After a division by 0 there are no buckets, as in Prometheus. */
 export function divide(histogram: Histogram, divisor: number): Histogram {
-  const out = mapped(histogram, (count) => count / divisor)
+  const out = mapCounts(histogram, (count) => count / divisor)
   if (divisor === 0) {
     out.positiveSpans = noSpans
     out.negativeSpans = noSpans
@@ -91,7 +97,7 @@ export function divide(histogram: Histogram, divisor: number): Histogram {
 
 /** Null if one histogram has exponential and the other custom buckets. */
 export function add(a: Histogram, b: Histogram): Combined<Histogram> | null {
-  return combine(a, b, 1)
+  return combine(a, b, plus)
 }
 
 /**
@@ -99,13 +105,13 @@ export function add(a: Histogram, b: Histogram): Combined<Histogram> | null {
  * buckets.
  */
 export function subtract(a: Histogram, b: Histogram): Combined<Histogram> | null {
-  return combine(a, b, -1)
+  return combine(a, b, minus)
 }
 
 /** a + sign × b, at the lower of the two resolutions. */
 function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> | null {
-  const custom = usesCustomBuckets(a)
-  if (custom !== usesCustomBuckets(b)) return null
+  const isCustom = usesCustomBuckets(a)
+  if (isCustom !== usesCustomBuckets(b)) return null
   const hint = combinedReset(a.counterReset, b.counterReset)
   const out: MutableHistogram = {
     ...a,
@@ -115,54 +121,41 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
     counterReset: hint === collision ? counterReset.unknown : hint,
   }
   const resetCollision = hint === collision
-  if (custom) {
-    if (boundsMatch(a.customBounds, b.customBounds)) {
-      setSide(
-        out,
-        'positive',
-        mergeSides(
-          a.positiveSpans,
-          a.positiveBuckets,
-          sideOf(a, 'positive'),
-          b.positiveSpans,
-          sideOf(b, 'positive'),
-          sign,
-        ),
-      )
-      return { result: out, resetCollision, boundsReconciled: false }
-    }
+
+  if (isCustom && boundsMatch(a.customBounds, b.customBounds)) {
+    const sideA = sideOf(a, 'positive')
+    const sideB = sideOf(b, 'positive')
+    setSide(out, 'positive', mergeSides(a.positiveSpans, a.positiveBuckets, sideA, b.positiveSpans, sideB, sign))
+    return { result: out, resetCollision, boundsReconciled: false }
+  }
+
+  if (isCustom) {
+    // Adds both histograms into the coarser buckets whose bounds they share
     const bounds = commonBounds(a.customBounds, b.customBounds)
     const values = new Float64Array(bounds.length + 1)
     const rest = new Float64Array(bounds.length + 1)
-    mapToBounds(sideOf(a, 'positive'), null, a.customBounds, bounds, values, rest, 1)
-    mapToBounds(sideOf(b, 'positive'), null, b.customBounds, bounds, values, rest, sign)
-    setSide(out, 'positive', populated(values, rest).values)
+    mapToBounds(sideOf(a, 'positive'), noCompensation, a.customBounds, bounds, values, rest, plus)
+    mapToBounds(sideOf(b, 'positive'), noCompensation, b.customBounds, bounds, values, rest, sign)
+    setSide(out, 'positive', toSparse(values, rest).values)
     out.customBounds = bounds.length === 0 ? null : bounds
     return { result: out, resetCollision, boundsReconciled: true }
   }
-  const zero = reconcileZero(a, null, b)
-  out.zeroThreshold = zero.value.zeroThreshold
-  out.zeroCount = zero.value.zeroCount + sign * zero.otherZeroCount
+
+  // Exponential buckets need the same zero threshold and the same schema
+  const zero = reconcileZero(a, noCompensation, b)
+  const widenedA = zero.value
+  out.zeroThreshold = widenedA.zeroThreshold
+  out.zeroCount = widenedA.zeroCount + sign * zero.otherZeroCount
   const schema = Math.min(a.schema, b.schema)
   out.schema = schema
+  const isSameSchema = a.schema === schema && b.schema === schema
   for (const polarity of polarities) {
-    const own = reduceSide(sideOf(zero.value, polarity), a.schema, schema)
-    const other = reduceSide(sideOf(b, polarity), b.schema, schema)
-    const spans = sideSpans(zero.value, polarity)
-    const counts = sideCounts(zero.value, polarity)
-    const unchanged = a.schema === schema && b.schema === schema
-    setSide(
-      out,
-      polarity,
-      mergeSides(
-        unchanged ? spans : null,
-        counts,
-        own,
-        unchanged ? sideSpans(b, polarity) : null,
-        dropWithinZero(other, schema, out.zeroThreshold),
-        sign,
-      ),
-    )
+    const sideA = reduceSide(sideOf(widenedA, polarity), a.schema, schema)
+    const reducedB = reduceSide(sideOf(b, polarity), b.schema, schema)
+    const sideB = dropWithinZero(reducedB, schema, out.zeroThreshold)
+    const spansA = isSameSchema ? sideSpans(widenedA, polarity) : null
+    const spansB = isSameSchema ? sideSpans(b, polarity) : null
+    setSide(out, polarity, mergeSides(spansA, sideCounts(widenedA, polarity), sideA, spansB, sideB, sign))
   }
   return { result: out, resetCollision, boundsReconciled: false }
 }
@@ -183,9 +176,9 @@ export function setSide(out: MutableHistogram, polarity: Polarity, side: Spanned
 /** Removes buckets up to the zero threshold from the start of a side, because the zero count already includes them. */
 export function dropWithinZero(side: Side, schema: number, threshold: number): Side {
   if (threshold === 0 || !isExponentialSchema(schema)) return side
-  let skip = 0
-  while (skip < side.indexes.length && exponentialBound(side.indexes[skip]!, schema) <= threshold) skip++
-  return skip === 0 ? side : { indexes: side.indexes.subarray(skip), counts: side.counts.subarray(skip) }
+  let dropped = 0
+  while (dropped < side.indexes.length && exponentialBound(side.indexes[dropped]!, schema) <= threshold) dropped++
+  return dropped === 0 ? side : { indexes: side.indexes.subarray(dropped), counts: side.counts.subarray(dropped) }
 }
 
 /**
@@ -200,57 +193,64 @@ function mergeSides(
   b: Side,
   sign: 1 | -1,
 ): SpannedSide {
-  if (spansA !== null && spansB !== null && b.counts.length === countsA.length && spansAlike(spansA, spansB)) {
-    const counts = new Float64Array(countsA.length) // the common case: both from one series, or from series with the same layout
+  // The common case: both histograms are from one series, or from series with the same buckets
+  const hasSameLayout =
+    spansA !== null && spansB !== null && b.counts.length === countsA.length && spansAlike(spansA, spansB)
+  if (hasSameLayout) {
+    const counts = new Float64Array(countsA.length)
     for (let i = 0; i < counts.length; i++) counts[i] = countsA[i]! + sign * b.counts[i]!
     return { spans: spansA, counts }
   }
+
   const indexes = new Int32Array(a.indexes.length + b.indexes.length)
   const counts = new Float64Array(indexes.length)
-  let n = 0
+  let length = 0
   let i = 0
   let j = 0
   while (i < a.indexes.length || j < b.indexes.length) {
-    const x = i < a.indexes.length ? a.indexes[i]! : Infinity
-    const y = j < b.indexes.length ? b.indexes[j]! : Infinity
-    indexes[n] = Math.min(x, y)
-    counts[n++] = x < y ? a.counts[i++]! : y < x ? sign * b.counts[j++]! : a.counts[i++]! + sign * b.counts[j++]!
+    const indexA = i < a.indexes.length ? a.indexes[i]! : Infinity
+    const indexB = j < b.indexes.length ? b.indexes[j]! : Infinity
+    indexes[length] = Math.min(indexA, indexB)
+    if (indexA < indexB) counts[length] = a.counts[i++]!
+    else if (indexB < indexA) counts[length] = sign * b.counts[j++]!
+    else counts[length] = a.counts[i++]! + sign * b.counts[j++]!
+    length++
   }
-  return { spans: spansOf(indexes, n), counts: counts.slice(0, n) }
+  return { spans: spansOf(indexes, length), counts: counts.slice(0, length) }
 }
 
 /** The result of `combinedReset` if one hint says "reset" and the other "not reset". */
 export const collision = -1
 
-export function combinedReset(own: CounterReset, other: CounterReset): CounterReset | typeof collision {
-  if (own === other || own === counterReset.gauge) return own
-  if (other === counterReset.gauge) return counterReset.gauge
-  if (own === counterReset.unknown || other === counterReset.unknown) return counterReset.unknown
+export function combinedReset(a: CounterReset, b: CounterReset): CounterReset | typeof collision {
+  if (a === b || a === counterReset.gauge) return a
+  if (b === counterReset.gauge) return counterReset.gauge
+  if (a === counterReset.unknown || b === counterReset.unknown) return counterReset.unknown
   return collision
 }
 
 export function boundsMatch(a: Float64Array | null, b: Float64Array | null): boolean {
   if (a === b) return true
-  const x = a ?? noBuckets
-  const y = b ?? noBuckets
-  if (x.length !== y.length) return false
-  for (let i = 0; i < x.length; i++) if (x[i] !== y[i]) return false
+  const boundsA = a ?? noBuckets
+  const boundsB = b ?? noBuckets
+  if (boundsA.length !== boundsB.length) return false
+  for (let i = 0; i < boundsA.length; i++) if (boundsA[i] !== boundsB[i]) return false
   return true
 }
 
 export function commonBounds(a: Float64Array | null, b: Float64Array | null): Float64Array {
-  const x = a ?? noBuckets
-  const y = b ?? noBuckets
-  const out = new Float64Array(Math.min(x.length, y.length))
-  let n = 0
-  for (let i = 0, j = 0; i < x.length && j < y.length;) {
-    if (x[i] === y[j]) {
-      out[n++] = x[i++]!
+  const boundsA = a ?? noBuckets
+  const boundsB = b ?? noBuckets
+  const out = new Float64Array(Math.min(boundsA.length, boundsB.length))
+  let length = 0
+  for (let i = 0, j = 0; i < boundsA.length && j < boundsB.length;) {
+    if (boundsA[i] === boundsB[j]) {
+      out[length++] = boundsA[i++]!
       j++
-    } else if (x[i]! < y[j]!) i++
+    } else if (boundsA[i]! < boundsB[j]!) i++
     else j++
   }
-  return out.slice(0, n)
+  return out.slice(0, length)
 }
 
 const kahan = new Compensated()
@@ -268,74 +268,80 @@ export function mapToBounds(
   rest: Float64Array,
   sign: 1 | -1,
 ): void {
-  const own = bounds ?? noBuckets
-  let at = 0
+  const sideBounds = bounds ?? noBuckets
+  let boundIndex = 0
   for (let i = 0; i < side.indexes.length; i++) {
     const index = side.indexes[i]!
     // `target.length` is the bucket that ends at +Inf
-    let to = target.length
-    if (index < own.length) {
-      while (at < target.length && target[at]! < own[index]!) at++
-      to = at
+    let targetBucket = target.length
+    if (index < sideBounds.length) {
+      while (boundIndex < target.length && target[boundIndex]! < sideBounds[index]!) boundIndex++
+      targetBucket = boundIndex
     }
-    kahan.set(values[to]!, rest[to]!)
+    kahan.set(values[targetBucket]!, rest[targetBucket]!)
     kahan.add(sign * side.counts[i]!)
     if (sideRest !== null) kahan.add(sideRest[i]!)
-    values[to] = kahan.sum
-    rest[to] = kahan.rest
+    values[targetBucket] = kahan.sum
+    rest[targetBucket] = kahan.rest
   }
 }
 
 /** Converts arrays with a count and a compensation for every bucket index to spans, without the empty buckets. */
-export function populated(values: Float64Array, rest: Float64Array): { values: SpannedSide; rest: SpannedSide } {
+export function toSparse(values: Float64Array, rest: Float64Array): { values: SpannedSide; rest: SpannedSide } {
   const indexes = new Int32Array(values.length)
   const counts = new Float64Array(values.length)
   const rests = new Float64Array(values.length)
-  let n = 0
+  let length = 0
   for (let i = 0; i < values.length; i++) {
     if (values[i] === 0 && rest[i] === 0) continue
-    indexes[n] = i
-    rests[n] = rest[i]!
-    counts[n++] = values[i]!
+    indexes[length] = i
+    rests[length] = rest[i]!
+    counts[length++] = values[i]!
   }
-  const spans = spansOf(indexes, n)
-  return { values: { spans, counts: counts.slice(0, n) }, rest: { spans, counts: rests.slice(0, n) } }
+  const spans = spansOf(indexes, length)
+  return { values: { spans, counts: counts.slice(0, length) }, rest: { spans, counts: rests.slice(0, length) } }
 }
 
+const noCustomBounds = null
+
 /**
- * Count, threshold and compensation of a zero bucket that is widened to `threshold`, or further if this is within a
- * populated bucket.
+ * Count, threshold and compensation of a zero bucket that is widened to `threshold`. If that threshold is within a
+ * populated bucket, the zero bucket is widened to the end of that bucket.
  */
 export function zeroCountFor(
   histogram: Histogram,
   compensation: Histogram | null,
   threshold: number,
 ): { count: number; threshold: number; rest: number } {
-  const restBefore = compensation === null ? 0 : compensation.zeroCount
-  if (threshold === histogram.zeroThreshold) return { count: histogram.zeroCount, threshold, rest: restBefore }
+  const initialRest = compensation === null ? 0 : compensation.zeroCount
+  if (threshold === histogram.zeroThreshold) return { count: histogram.zeroCount, threshold, rest: initialRest }
+
   const { schema } = histogram
   for (;;) {
-    kahan.set(histogram.zeroCount, restBefore)
-    let widened = false
+    kahan.set(histogram.zeroCount, initialRest)
+    let mustRecount = false
     for (const polarity of polarities) {
       const side = sideOf(histogram, polarity)
       const sideRest = compensation === null ? null : sideCounts(compensation, polarity)
       for (let i = 0; i < side.indexes.length; i++) {
-        if (bucketBound(side.indexes[i]! - 1, schema, null) >= threshold) break
+        // The inner bound is the one that is nearer to zero
+        const inner = bucketBound(side.indexes[i]! - 1, schema, noCustomBounds)
+        if (inner >= threshold) break
         kahan.add(side.counts[i]!)
         if (sideRest !== null) kahan.add(sideRest[i]!)
-        const outer = bucketBound(side.indexes[i]!, schema, null)
+        const outer = bucketBound(side.indexes[i]!, schema, noCustomBounds)
         if (outer > threshold) {
           if (side.counts[i] !== 0) {
             threshold = outer
-            widened = polarity === 'negative' // the positive side has to be counted again for the larger threshold
+            // The positive side, which comes first, has been counted with the smaller threshold
+            mustRecount = polarity === 'negative'
           }
           break
         }
       }
-      if (widened) break
+      if (mustRecount) break
     }
-    if (!widened) return { count: kahan.sum, threshold, rest: kahan.rest }
+    if (!mustRecount) return { count: kahan.sum, threshold, rest: kahan.rest }
   }
 }
 
@@ -354,7 +360,7 @@ export function reconcileZero(
   // A sender may give NaN as its threshold, with which a loop on `!==` would never end
   while (Math.abs(otherThreshold - value.zeroThreshold) > 0) {
     if (value.zeroThreshold > otherThreshold) {
-      const wider = zeroCountFor(other, null, value.zeroThreshold)
+      const wider = zeroCountFor(other, noCompensation, value.zeroThreshold)
       otherZeroCount = wider.count
       otherThreshold = wider.threshold
       otherZeroCompensation = wider.rest
@@ -385,18 +391,20 @@ function withoutZeroBuckets(
     const indexes = new Int32Array(side.indexes.length)
     const counts = new Float64Array(side.indexes.length)
     const rests = new Float64Array(side.indexes.length)
-    let n = 0
-    let within = true
+    let length = 0
+    let isWithinZero = true
     for (let i = 0; i < side.indexes.length; i++) {
-      within = within && bucketBound(side.indexes[i]! - 1, value.schema, null) < value.zeroThreshold
-      if (within || (side.counts[i] === 0 && (sideRest === null || sideRest[i] === 0))) continue
-      indexes[n] = side.indexes[i]!
-      rests[n] = sideRest === null ? 0 : sideRest[i]!
-      counts[n++] = side.counts[i]!
+      isWithinZero =
+        isWithinZero && bucketBound(side.indexes[i]! - 1, value.schema, noCustomBounds) < value.zeroThreshold
+      const isEmpty = side.counts[i] === 0 && (sideRest === null || sideRest[i] === 0)
+      if (isWithinZero || isEmpty) continue
+      indexes[length] = side.indexes[i]!
+      rests[length] = sideRest === null ? 0 : sideRest[i]!
+      counts[length++] = side.counts[i]!
     }
-    const spans = spansOf(indexes, n)
-    setSide(out, polarity, { spans, counts: counts.slice(0, n) })
-    if (rest !== null) setSide(rest, polarity, { spans, counts: rests.slice(0, n) })
+    const spans = spansOf(indexes, length)
+    setSide(out, polarity, { spans, counts: counts.slice(0, length) })
+    if (rest !== null) setSide(rest, polarity, { spans, counts: rests.slice(0, length) })
   }
   return { value: out, compensation: rest }
 }
@@ -434,40 +442,45 @@ export function compact(histogram: Histogram, emptyMax = 0): Histogram {
 
 /** Null if nothing has to be changed. */
 function compactSide(spans: readonly Span[], counts: Float64Array, emptyMax: number): SpannedSide | null {
-  let clean = true
-  for (let i = 0; clean && i < counts.length; i++) clean = counts[i] !== 0
-  for (let i = 0; clean && i < spans.length; i++)
-    clean = spans[i]!.length > 0 && (i === 0 || spans[i]!.offset > emptyMax)
-  if (clean) return null
-  const side = { indexes: new Int32Array(counts.length), counts }
-  let at = 0
+  let isCompact = true
+  for (let i = 0; isCompact && i < counts.length; i++) isCompact = counts[i] !== 0
+  for (let i = 0; isCompact && i < spans.length; i++)
+    isCompact = spans[i]!.length > 0 && (i === 0 || spans[i]!.offset > emptyMax)
+  if (isCompact) return null
+
+  const oldIndexes = new Int32Array(counts.length)
+  let oldLength = 0
   let index = 0
   for (const span of spans) {
     index += span.offset
-    for (let i = 0; i < span.length && at < counts.length; i++) side.indexes[at++] = index++
+    for (let i = 0; i < span.length && oldLength < counts.length; i++) oldIndexes[oldLength++] = index++
   }
-  // The first pass counts the buckets of the result, and the second one fills them
+
+  // The first pass counts the buckets of the result
   let length = 0
-  let before = 0
-  for (let i = 0; i < at; i++) {
+  let previousIndex = 0
+  for (let i = 0; i < oldLength; i++) {
     if (counts[i] === 0) continue
-    const gap = side.indexes[i]! - before - 1
+    const gap = oldIndexes[i]! - previousIndex - 1
     if (length > 0 && gap <= emptyMax) length += gap
-    before = side.indexes[i]!
+    previousIndex = oldIndexes[i]!
     length++
   }
+
+  // The second pass fills them
   const indexes = new Int32Array(length)
-  const kept = new Float64Array(length)
-  let n = 0
-  for (let i = 0; i < at; i++) {
+  const compactCounts = new Float64Array(length)
+  let filled = 0
+  for (let i = 0; i < oldLength; i++) {
     if (counts[i] === 0) continue
-    if (n > 0 && side.indexes[i]! - indexes[n - 1]! - 1 <= emptyMax) {
-      for (let fill = indexes[n - 1]! + 1; fill < side.indexes[i]!; fill++) indexes[n++] = fill
+    const isAfterSmallGap = filled > 0 && oldIndexes[i]! - indexes[filled - 1]! - 1 <= emptyMax
+    if (isAfterSmallGap) {
+      for (let empty = indexes[filled - 1]! + 1; empty < oldIndexes[i]!; empty++) indexes[filled++] = empty
     }
-    indexes[n] = side.indexes[i]!
-    kept[n++] = counts[i]!
+    indexes[filled] = oldIndexes[i]!
+    compactCounts[filled++] = counts[i]!
   }
-  return { spans: spansOf(indexes, n), counts: kept }
+  return { spans: spansOf(indexes, filled), counts: compactCounts }
 }
 
 /**
@@ -521,5 +534,8 @@ export function histogramSize(histogram: Histogram): number {
     histogram.positiveBuckets.length +
     histogram.negativeBuckets.length +
     (histogram.customBounds === null ? 0 : histogram.customBounds.length)
-  return Math.trunc((168 + 8 * elements + 8) / 16)
+  const structBytes = 168
+  const elementBytes = 8
+  const timestampBytes = 8
+  return Math.trunc((structBytes + elementBytes * elements + timestampBytes) / 16)
 }

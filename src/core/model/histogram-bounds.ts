@@ -26,33 +26,46 @@ const deviations =
   '3232334433433233333333434344434422332232334432443344323343443343' +
   '3354334344544454444444555566546533433444435533444354334444654455'
 
+const noDeviation = '2'.charCodeAt(0)
+
 let fractionsOfSchema8: Float64Array | null = null
 
 /** 2^(k/256 − 1) for k = 0 … 255, with Prometheus' deviations. */
 function fractions(): Float64Array {
   if (fractionsOfSchema8 !== null) return fractionsOfSchema8
+
+  // `root` and `power` are fixed-point numbers with this many bits after the point
   const bits = 160n
-  let root = 2n << bits // 2 with 160 fraction bits, then eight square roots: 2^(1/256)
+  // Eight square roots of 2 give 2^(1/256)
+  let root = 2n << bits
   for (let i = 0; i < 8; i++) root = squareRoot(root << bits)
-  const out = new Float64Array(256)
+
+  const table = new Float64Array(256)
   let power = 1n << bits
   for (let k = 0; k < 256; k++) {
-    // Without 40 of its fraction bits, `power` is 2^(k/256) × 2^120. 50 is the character code of '2': no deviation
-    out[k] = Number(power >> 40n) / 2 ** 121 - (deviations.charCodeAt(k) - 50) * 2 ** -53 // both exact but for Number()
+    // Without 40 of its fraction bits, `power` is 2^(k/256) × 2^120. Only `Number` rounds; the other steps are exact
+    const nearest = Number(power >> 40n) / 2 ** 121
+    const deviation = (deviations.charCodeAt(k) - noDeviation) * 2 ** -53
+    table[k] = nearest - deviation
     power = (power * root) >> bits
   }
-  fractionsOfSchema8 = out
-  return out
+  fractionsOfSchema8 = table
+  return table
 }
 
+/** The integer square root by Newton's method, starting from a power of two above it. */
 function squareRoot(n: bigint): bigint {
-  let x = 1n << BigInt((n.toString(2).length >> 1) + 1)
+  let estimate = 1n << BigInt((n.toString(2).length >> 1) + 1)
   for (;;) {
-    const y = (x + n / x) >> 1n
-    if (y >= x) return x
-    x = y
+    const nextEstimate = (estimate + n / estimate) >> 1n
+    if (nextEstimate >= estimate) return estimate
+    estimate = nextEstimate
   }
 }
+
+/** The range of exponents of doubles that are neither subnormal nor infinite. */
+const exponentMin = -1022
+const exponentMax = 1023
 
 /**
  * The boundary of an exponential bucket. The last bucket for finite numbers ends at the largest double, the one after
@@ -61,19 +74,21 @@ function squareRoot(n: bigint): bigint {
 export function exponentialBound(index: number, schema: number): number {
   if (schema < 0) {
     const exponent = index * 2 ** -schema
-    return exponent === 1024 ? Number.MAX_VALUE : powerOfTwo(exponent)
+    return exponent === exponentMax + 1 ? Number.MAX_VALUE : powerOfTwo(exponent)
   }
-  const perPower = 2 ** schema
-  const power = Math.floor(index / perPower)
-  const fraction = index - power * perPower
-  if (fraction === 0 && power === 1024) return Number.MAX_VALUE
-  const scaled = fractions()[fraction << (8 - schema)]! * 2
+  const bucketsPerPower = 2 ** schema
+  const power = Math.floor(index / bucketsPerPower)
+  const fraction = index - power * bucketsPerPower
+  if (fraction === 0 && power === exponentMax + 1) return Number.MAX_VALUE
+
+  const mantissa = fractions()[fraction << (exponentialSchemaMax - schema)]! * 2
+  if (power >= exponentMin) return mantissa * 2 ** power
   // A subnormal result is scaled in two steps, so that the power of two does not become 0 first
-  return power >= -1022 ? scaled * 2 ** power : scaled * 2 ** -1022 * powerOfTwo(power + 1022)
+  return mantissa * 2 ** exponentMin * powerOfTwo(power - exponentMin)
 }
 
 function powerOfTwo(exponent: number): number {
-  return exponent > 1023 ? Infinity : 2 ** exponent
+  return exponent > exponentMax ? Infinity : 2 ** exponent
 }
 
 /**
@@ -92,24 +107,33 @@ export function reducedIndex(index: number, from: number, to: number): number {
   return Math.floor((index - 1) / 2 ** (from - to)) + 1
 }
 
+// Two views of one double. `words[1]` has its sign, the 11 bits of its exponent, and 20 bits of its mantissa
 const double = new Float64Array(1)
 const words = new Uint32Array(double.buffer)
 
 /** The exponential bucket for a positive finite number: the lowest one whose boundary is not below the number. */
 export function exponentialIndex(value: number, schema: number): number {
-  // Splits the bits of the double, so that value = fraction × 2^exponent with the fraction in [0.5, 1). `words[1]` has
-  // the exponent. A subnormal number is first multiplied by 2^54
-  double[0] = value < 2 ** -1022 ? value * 2 ** 54 : value
-  const exponent = ((words[1]! >>> 20) & 0x7ff) - 1022 - (value < 2 ** -1022 ? 54 : 0)
+  // Like Go's math.Frexp: value = fraction × 2^exponent, with the fraction in [0.5, 1). Such a fraction has the stored
+  // exponent 1022. A subnormal number is first multiplied by 2^54, which makes it normal
+  const isSubnormal = value < 2 ** -1022
+  double[0] = isSubnormal ? value * 2 ** 54 : value
+  const storedExponent = (words[1]! >>> 20) & 0x7ff
+  const exponent = storedExponent - 1022 - (isSubnormal ? 54 : 0)
   words[1] = (words[1]! & 0xfffff) | (1022 << 20)
   const fraction = double[0]
-  if (schema <= 0) return Math.ceil((fraction === 0.5 ? exponent - 1 : exponent) / 2 ** -schema)
-  const known = fractions()
+
+  if (schema <= 0) {
+    const log2RoundedUp = fraction === 0.5 ? exponent - 1 : exponent
+    return Math.ceil(log2RoundedUp / 2 ** -schema)
+  }
+
+  // Searches the first boundary within this power of two that is not below the fraction
+  const boundFractions = fractions()
   let low = 0
   let high = 2 ** schema
   while (low < high) {
     const middle = (low + high) >> 1
-    if (known[middle << (8 - schema)]! < fraction) low = middle + 1
+    if (boundFractions[middle << (exponentialSchemaMax - schema)]! < fraction) low = middle + 1
     else high = middle
   }
   return low + (exponent - 1) * 2 ** schema

@@ -15,16 +15,16 @@ const indexesOfSpans = new WeakMap<readonly Span[], Int32Array>()
  * is cached, so it must not be changed.
  */
 function bucketIndexes(spans: readonly Span[], length: number): Int32Array {
-  const known = indexesOfSpans.get(spans)
-  if (known !== undefined && known.length === length) return known
+  const cached = indexesOfSpans.get(spans)
+  if (cached !== undefined && cached.length === length) return cached
   const out = new Int32Array(length)
-  let at = 0
+  let filled = 0
   let index = 0
   for (const span of spans) {
     index += span.offset
-    for (let i = 0; i < span.length && at < length; i++) out[at++] = index++
+    for (let i = 0; i < span.length && filled < length; i++) out[filled++] = index++
   }
-  const indexes = at === length ? out : out.slice(0, at)
+  const indexes = filled === length ? out : out.slice(0, filled)
   if (spans.length > 0) indexesOfSpans.set(spans, indexes)
   return indexes
 }
@@ -56,10 +56,10 @@ export function spansAlike(a: readonly Span[], b: readonly Span[]): boolean {
 /** Whether two lists of spans describe the same indexes. Empty spans, and spans that touch, make no difference. */
 export function spansMatch(a: readonly Span[], b: readonly Span[]): boolean {
   if (spansAlike(a, b)) return true
-  const x = bucketIndexes(a, bucketCount(a))
-  const y = bucketIndexes(b, bucketCount(b))
-  if (x.length !== y.length) return false
-  for (let i = 0; i < x.length; i++) if (x[i] !== y[i]) return false
+  const indexesA = bucketIndexes(a, bucketCount(a))
+  const indexesB = bucketIndexes(b, bucketCount(b))
+  if (indexesA.length !== indexesB.length) return false
+  for (let i = 0; i < indexesA.length; i++) if (indexesA[i] !== indexesB[i]) return false
   return true
 }
 
@@ -94,29 +94,32 @@ export function reduceSide(side: Side, from: number, to: number): Side {
   assert(to < from, `cannot raise the resolution from schema ${from} to ${to}`)
   const indexes = new Int32Array(side.indexes.length)
   const counts = new Float64Array(side.indexes.length)
-  let n = 0
+  let length = 0
   for (let i = 0; i < side.indexes.length; i++) {
     const index = reducedIndex(side.indexes[i]!, from, to)
-    if (n > 0 && indexes[n - 1] === index) counts[n - 1]! += side.counts[i]!
+    if (length > 0 && indexes[length - 1] === index) counts[length - 1]! += side.counts[i]!
     else {
-      indexes[n] = index
-      counts[n++] = side.counts[i]!
+      indexes[length] = index
+      counts[length++] = side.counts[i]!
     }
   }
-  return { indexes: indexes.subarray(0, n), counts: counts.subarray(0, n) }
+  return { indexes: indexes.subarray(0, length), counts: counts.subarray(0, length) }
 }
 
-/**
- * The buckets of a histogram in ascending order, as columns. The object is meant to be reused.
- * `inclusive` says which bounds belong to a bucket: 0 (lower, upper], 1 [lower, upper), 2 (lower, upper), 3 [lower,
- * upper].
- */
+// Which bounds belong to a bucket. The numbers are the boundary rules of Prometheus' API, where 2 means neither bound
+const includesUpper = 0
+const includesLower = 1
+const includesBoth = 3
+
+/** The buckets of a histogram in ascending order, as columns. The object is meant to be reused. */
 export class BucketList {
   length = 0
   lower = new Float64Array(64)
   upper = new Float64Array(64)
   counts = new Float64Array(64)
+  /** For each bucket, `includesUpper`, `includesLower` or `includesBoth`. */
   inclusive = new Uint8Array(64)
+
   #reserve(count: number): void {
     if (count <= this.lower.length) return
     const capacity = Math.max(count, this.lower.length * 2)
@@ -125,6 +128,7 @@ export class BucketList {
     this.counts = new Float64Array(capacity)
     this.inclusive = new Uint8Array(capacity)
   }
+
   /**
    * Fills the list with all buckets: negative ones from the lowest, the zero bucket if its count is above 0, then
    * positive ones. Buckets that overlap the zero bucket are cut at the zero threshold, as in Prometheus'
@@ -135,38 +139,41 @@ export class BucketList {
     const negative = sideOf(histogram, 'negative')
     const positive = sideOf(histogram, 'positive')
     this.#reserve(negative.indexes.length + positive.indexes.length + 1)
-    let n = 0
-    const custom = schema === customBucketsSchema
+    let length = 0
+    const isCustom = schema === customBucketsSchema
+
     for (let i = negative.indexes.length - 1; i >= 0; i--) {
       const index = negative.indexes[i]!
-      this.lower[n] = -bucketBound(index, schema, customBounds)
+      this.lower[length] = -bucketBound(index, schema, customBounds)
       let upper = -bucketBound(index - 1, schema, customBounds)
       if (upper < 0 && upper > -zeroThreshold) upper = -zeroThreshold
-      this.upper[n] = upper
-      this.inclusive[n] = custom ? 0 : 1
-      this.counts[n++] = negative.counts[i]!
+      this.upper[length] = upper
+      this.inclusive[length] = isCustom ? includesUpper : includesLower
+      this.counts[length++] = negative.counts[i]!
     }
+
     if (histogram.zeroCount > 0) {
-      this.lower[n] = -zeroThreshold
-      this.upper[n] = zeroThreshold
-      this.inclusive[n] = 3
-      this.counts[n++] = histogram.zeroCount
+      this.lower[length] = -zeroThreshold
+      this.upper[length] = zeroThreshold
+      this.inclusive[length] = includesBoth
+      this.counts[length++] = histogram.zeroCount
     }
-    // A bucket that follows its neighbour reuses that one's bound. NaN means that there is no previous bucket
-    let upperBefore = NaN
-    let indexBefore = NaN
+
+    // The upper bound of a bucket is reused as the lower bound of the next. NaN means that there is no previous bucket
+    let previousUpper = NaN
+    let previousIndex = NaN
     for (let i = 0; i < positive.indexes.length; i++) {
       const index = positive.indexes[i]!
-      let lower = indexBefore === index - 1 ? upperBefore : bucketBound(index - 1, schema, customBounds)
+      let lower = previousIndex === index - 1 ? previousUpper : bucketBound(index - 1, schema, customBounds)
       const upper = bucketBound(index, schema, customBounds)
-      upperBefore = upper
-      indexBefore = index
+      previousUpper = upper
+      previousIndex = index
       if (lower > 0 && lower < zeroThreshold) lower = zeroThreshold
-      this.lower[n] = lower
-      this.upper[n] = upper
-      this.inclusive[n] = custom && index === 0 ? 3 : 0
-      this.counts[n++] = positive.counts[i]!
+      this.lower[length] = lower
+      this.upper[length] = upper
+      this.inclusive[length] = isCustom && index === 0 ? includesBoth : includesUpper
+      this.counts[length++] = positive.counts[i]!
     }
-    this.length = n
+    this.length = length
   }
 }

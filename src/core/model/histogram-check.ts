@@ -1,40 +1,51 @@
-// Validates native histograms. Source: prometheus model/histogram Validate, with its texts.
+// Validates native histograms. Source: prometheus model/histogram Validate, whose error texts are used.
 import { customBucketsSchema, type Histogram, type Span } from './histogram.ts'
 import { isExponentialSchema } from './histogram-bounds.ts'
 
 /** Returns null, or an error message if the histogram is invalid. */
 export function checkHistogram(histogram: Histogram): string | null {
-  const custom = histogram.schema === customBucketsSchema
-  const problem = custom ? checkCustom(histogram) : checkExponential(histogram)
+  const isCustom = histogram.schema === customBucketsSchema
+  const problem = isCustom ? checkCustom(histogram) : checkExponential(histogram)
   if (problem !== null) return problem
   if (histogram.count < 0) return `observation count is  ${histogram.count}: histogram's observation count is negative`
+
   const { positiveBuckets, negativeBuckets } = histogram
-  let sum = histogram.zeroCount
+  let bucketsTotal = histogram.zeroCount
+  // `| 0` lets V8 treat the length as a 32-bit integer
   for (let i = 0, length = positiveBuckets.length | 0; i < length; i++) {
     const count = positiveBuckets[i]!
-    if (count < 0) return `positive side: ${negativeBucket(positiveBuckets)}`
-    sum += count
+    if (count < 0) return `positive side: ${checkNoNegativeCount(positiveBuckets)}`
+    bucketsTotal += count
   }
-  if (!histogram.isFloat) {
-    for (let i = 0; i < negativeBuckets.length; i++) sum += negativeBuckets[i]!
-    // Observations of NaN are in the count, but in no bucket
-    if (Number.isNaN(histogram.sum)) {
-      if (sum > histogram.count)
-        return `${sum} observations found in buckets, but the Count field is ${histogram.count}: histogram's observation count should be at least the number of observations found in the buckets`
-    } else if (sum !== histogram.count)
-      return `${sum} observations found in buckets, but the Count field is ${histogram.count}: histogram's observation count should equal the number of observations found in the buckets (in absence of NaN)`
+
+  // Only integer counts must add up exactly
+  if (histogram.isFloat) return null
+  for (let i = 0; i < negativeBuckets.length; i++) bucketsTotal += negativeBuckets[i]!
+
+  // Observations of NaN are in the count, but in no bucket
+  if (Number.isNaN(histogram.sum)) {
+    if (bucketsTotal > histogram.count)
+      return countMismatch(bucketsTotal, histogram, 'be at least the number of observations found in the buckets')
+  } else if (bucketsTotal !== histogram.count) {
+    const rule = 'equal the number of observations found in the buckets (in absence of NaN)'
+    return countMismatch(bucketsTotal, histogram, rule)
   }
   return null
+}
+
+function countMismatch(bucketsTotal: number, { count }: Histogram, rule: string): string {
+  const finding = `${bucketsTotal} observations found in buckets, but the Count field is ${count}`
+  return `${finding}: histogram's observation count should ${rule}`
 }
 
 function checkExponential(histogram: Histogram): string | null {
   if (!isExponentialSchema(histogram.schema))
     return `histogram has an invalid schema, which must be between -4 and 8 for exponential buckets, or -53 for custom buckets, got schema ${histogram.schema}`
-  const spans =
+  const problem =
     prefixed('positive side: ', checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, 'signed')) ??
     prefixed('negative side: ', checkSpans(histogram.negativeSpans, histogram.negativeBuckets.length, 'signed')) ??
-    prefixed('negative side: ', negativeBucket(histogram.negativeBuckets))
-  if (spans !== null) return spans
+    prefixed('negative side: ', checkNoNegativeCount(histogram.negativeBuckets))
+  if (problem !== null) return problem
   if (histogram.zeroCount < 0)
     return `zero bucket has observation count of ${histogram.zeroCount}: histogram has a bucket whose observation count is negative`
   return histogram.customBounds !== null ? 'histogram with exponential schema must not have custom bounds' : null
@@ -49,15 +60,17 @@ function checkCustom(histogram: Histogram): string | null {
   }
   if (bounds[bounds.length - 1] === Infinity)
     return 'custom buckets: last +Inf bound must not be explicitly defined: histogram custom bounds must be finite'
-  const spans = prefixed(
+
+  const problem = prefixed(
     'custom buckets: ',
     checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, 'unsigned'),
   )
-  if (spans !== null) return spans
+  if (problem !== null) return problem
   let covered = 0
   for (const span of histogram.positiveSpans) covered += span.offset + span.length
   if (bounds.length + 1 < covered)
     return `custom buckets: only ${bounds.length} custom bounds defined which is insufficient to cover total span length of ${covered}: histogram custom bounds are too few`
+
   if (histogram.zeroCount !== 0) return 'custom buckets: must have zero count of 0'
   if (histogram.zeroThreshold !== 0) return 'custom buckets: must have zero threshold of 0'
   if (histogram.negativeSpans.length > 0) return 'custom buckets: must not have negative spans'
@@ -73,7 +86,8 @@ function checkSpans(spans: readonly Span[], bucketCount: number, firstOffset: 's
   let needed = 0
   for (let i = 0; i < spans.length; i++) {
     const { offset, length } = spans[i]!
-    if (offset < 0 && !(i === 0 && firstOffset === 'signed'))
+    const mayBeNegative = i === 0 && firstOffset === 'signed'
+    if (offset < 0 && !mayBeNegative)
       return `span number ${i + 1} with offset ${offset}: histogram has a span whose offset is negative`
     needed += length
   }
@@ -82,7 +96,7 @@ function checkSpans(spans: readonly Span[], bucketCount: number, firstOffset: 's
     : `spans need ${needed} buckets, have ${bucketCount} buckets: histogram spans specify different number of buckets than provided`
 }
 
-function negativeBucket(counts: Float64Array): string | null {
+function checkNoNegativeCount(counts: Float64Array): string | null {
   for (let i = 0; i < counts.length; i++)
     if (counts[i]! < 0)
       return `bucket number ${i + 1} has observation count of ${counts[i]}: histogram has a bucket whose observation count is negative`

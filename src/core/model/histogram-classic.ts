@@ -12,9 +12,9 @@ export type ClassicSuffix = 'bucket' | 'sum' | 'count'
  * Which part of a classic histogram a metric name stands for, and the name without its suffix; null for any other name.
  */
 export function classicPart(name: string): { part: ClassicSuffix; base: string } | null {
-  if (name.endsWith('_bucket')) return { part: 'bucket', base: name.slice(0, -7) }
-  if (name.endsWith('_sum')) return { part: 'sum', base: name.slice(0, -4) }
-  if (name.endsWith('_count')) return { part: 'count', base: name.slice(0, -6) }
+  if (name.endsWith('_bucket')) return { part: 'bucket', base: name.slice(0, -'_bucket'.length) }
+  if (name.endsWith('_sum')) return { part: 'sum', base: name.slice(0, -'_sum'.length) }
+  if (name.endsWith('_count')) return { part: 'count', base: name.slice(0, -'_count'.length) }
   return null
 }
 
@@ -24,14 +24,14 @@ export function classicPart(name: string): { part: ClassicSuffix; base: string }
  */
 export class ClassicHistogram {
   #bounds: number[] = []
-  #counts: number[] = []
+  #cumulativeCounts: number[] = []
   #count = 0
   #sum = 0
   #hasCount = false
   #problem: string | null = null
   clear(): void {
     this.#bounds.length = 0
-    this.#counts.length = 0
+    this.#cumulativeCounts.length = 0
     this.#count = 0
     this.#sum = 0
     this.#hasCount = false
@@ -47,16 +47,19 @@ export class ClassicHistogram {
       this.#problem = `bucket count must be non-negative: le=${upperBound}, count=${cumulative}`
       return
     }
-    let at = this.#bounds.length
-    while (at > 0 && this.#bounds[at - 1]! >= upperBound) at--
-    if (this.#bounds[at] === upperBound) return
-    const below = at > 0 ? this.#counts[at - 1]! : 0
-    if (cumulative < below) this.#problem = `count is not cumulative: ${cumulative} < ${below}`
-    else if (at < this.#counts.length && cumulative > this.#counts[at]!)
-      this.#problem = `count is not cumulative: ${cumulative} > ${this.#counts[at]}`
+
+    // Finds the bucket's position among the sorted bounds
+    let index = this.#bounds.length
+    while (index > 0 && this.#bounds[index - 1]! >= upperBound) index--
+    if (this.#bounds[index] === upperBound) return
+
+    const countBelow = index > 0 ? this.#cumulativeCounts[index - 1]! : 0
+    if (cumulative < countBelow) this.#problem = `count is not cumulative: ${cumulative} < ${countBelow}`
+    else if (index < this.#cumulativeCounts.length && cumulative > this.#cumulativeCounts[index]!)
+      this.#problem = `count is not cumulative: ${cumulative} > ${this.#cumulativeCounts[index]}`
     else {
-      this.#bounds.splice(at, 0, upperBound)
-      this.#counts.splice(at, 0, cumulative)
+      this.#bounds.splice(index, 0, upperBound)
+      this.#cumulativeCounts.splice(index, 0, cumulative)
     }
   }
   setCount(count: number): void {
@@ -72,15 +75,17 @@ export class ClassicHistogram {
   convert(): Result<Histogram> {
     if (this.#problem !== null) return failure(this.#problem)
     if (!this.#hasCount && this.#bounds.length === 0) return failure('missing count')
+
     const bounds = this.#bounds.slice()
-    const cumulative = this.#counts.slice()
+    const cumulative = this.#cumulativeCounts.slice()
     const count = !this.#hasCount && cumulative.length > 0 ? cumulative[cumulative.length - 1]! : this.#count
     if (bounds[bounds.length - 1] !== Infinity) {
       bounds.push(Infinity)
       cumulative.push(count)
     }
-    const last = cumulative[cumulative.length - 1]!
-    if (count !== last) return failure(`count mismatch: count=${count} != le=+Inf count=${last}`)
+    const infinityCount = cumulative[cumulative.length - 1]!
+    if (count !== infinityCount) return failure(`count mismatch: count=${count} != le=+Inf count=${infinityCount}`)
+
     const isFloat = !cumulative.every(Number.isSafeInteger)
     const customBounds = Float64Array.from(bounds.slice(0, -1))
     const histogram: Histogram = {
@@ -98,7 +103,8 @@ export class ClassicHistogram {
       counterReset: counterReset.unknown,
     }
     // Removes empty buckets. As in Prometheus, an integer histogram keeps up to two in a row between populated ones
-    return success(compact(histogram, isFloat ? 0 : 2))
+    const emptyBucketsMax = isFloat ? 0 : 2
+    return success(compact(histogram, emptyBucketsMax))
   }
 }
 
@@ -106,10 +112,10 @@ export class ClassicHistogram {
 export function cumulativeCounts({ positiveSpans, positiveBuckets }: Histogram, length: number): Float64Array {
   const counts = new Float64Array(length)
   let bucket = 0
-  let next = 0
+  let countIndex = 0
   for (const { offset, length: count } of positiveSpans) {
     bucket += offset
-    for (let i = 0; i < count; i++) counts[bucket++] = positiveBuckets[next++]!
+    for (let i = 0; i < count; i++) counts[bucket++] = positiveBuckets[countIndex++]!
   }
   for (let i = 1; i < length; i++) counts[i]! += counts[i - 1]!
   return counts

@@ -1,56 +1,68 @@
 // Detects counter resets between native histograms. Source: prometheus FloatHistogram.DetectReset.
 import { counterReset, type Histogram } from './histogram.ts'
-import { boundsMatch, commonBounds, dropWithinZero, usesCustomBuckets, zeroCountFor } from './histogram-arithmetic.ts'
+import {
+  boundsMatch,
+  commonBounds,
+  dropWithinZero,
+  noCompensation,
+  usesCustomBuckets,
+  zeroCountFor,
+} from './histogram-arithmetic.ts'
 import { noBuckets, polarities, reduceSide, sideCounts, sideOf, sideSpans, spansAlike } from './histogram-buckets.ts'
 import type { SampleColumns } from './samples.ts'
 
 /**
- * Whether the counter was reset between `previous` and `current`. Unless the hint of `current` decides, it was reset if
- * a count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
+ * Whether the counter was reset between `previous` and `current`. Unless `current.counterReset` says so itself,
+ * it was reset if a count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
  */
 export function detectReset(current: Histogram, previous: Histogram): boolean {
   if (current.counterReset === counterReset.reset) return true
   if (current.counterReset === counterReset.notReset) return false
   if (current.count < previous.count) return true
+
   if (usesCustomBuckets(current)) {
     if (!usesCustomBuckets(previous)) return true
     if (!boundsMatch(current.customBounds, previous.customBounds)) return fellOnCommonBounds(current, previous)
   } else if (usesCustomBuckets(previous)) return true
   if (current.schema > previous.schema) return true
+
   if (current.zeroThreshold < previous.zeroThreshold) return true
   if (current.zeroThreshold === previous.zeroThreshold) {
     if (current.zeroCount < previous.zeroCount) return true
   } else {
-    // Widens the previous zero bucket to the current threshold. It becomes wider if that would cut a populated bucket
-    const wider = zeroCountFor(previous, null, current.zeroThreshold)
+    // Widens the previous zero bucket to the current threshold. If that threshold lies within a populated bucket, the
+    // result has a higher one, which counts as a reset
+    const wider = zeroCountFor(previous, noCompensation, current.zeroThreshold)
     if (wider.threshold !== current.zeroThreshold || current.zeroCount < wider.count) return true
   }
+
   for (const polarity of polarities) {
-    const now = sideCounts(current, polarity)
-    const before = sideCounts(previous, polarity)
-    const nowSpans = sideSpans(current, polarity)
-    const beforeSpans = sideSpans(previous, polarity)
-    if (
+    const currentCounts = sideCounts(current, polarity)
+    const previousCounts = sideCounts(previous, polarity)
+    const currentSpans = sideSpans(current, polarity)
+    const previousSpans = sideSpans(previous, polarity)
+    const hasSameLayout =
       current.schema === previous.schema &&
       current.zeroThreshold === previous.zeroThreshold &&
-      now.length === before.length &&
-      spansAlike(nowSpans, beforeSpans)
-    ) {
-      for (let i = 0; i < now.length; i++) if (now[i]! < before[i]!) return true
+      currentCounts.length === previousCounts.length &&
+      spansAlike(currentSpans, previousSpans)
+    if (hasSameLayout) {
+      for (let i = 0; i < currentCounts.length; i++) if (currentCounts[i]! < previousCounts[i]!) return true
       continue
     }
+
     // The layouts differ. Compares the buckets outside the current zero bucket, at the current resolution
-    const a = dropWithinZero(sideOf(current, polarity), current.schema, current.zeroThreshold)
-    const b = dropWithinZero(
+    const currentSide = dropWithinZero(sideOf(current, polarity), current.schema, current.zeroThreshold)
+    const previousSide = dropWithinZero(
       reduceSide(sideOf(previous, polarity), previous.schema, current.schema),
       current.schema,
       current.zeroThreshold,
     )
-    for (let i = 0, j = 0; j < b.indexes.length; j++) {
-      while (i < a.indexes.length && a.indexes[i]! < b.indexes[j]!) i++
-      if (i < a.indexes.length && a.indexes[i] === b.indexes[j]) {
-        if (a.counts[i]! < b.counts[j]!) return true
-      } else if (b.counts[j] !== 0) return true
+    for (let i = 0, j = 0; j < previousSide.indexes.length; j++) {
+      while (i < currentSide.indexes.length && currentSide.indexes[i]! < previousSide.indexes[j]!) i++
+      if (i < currentSide.indexes.length && currentSide.indexes[i] === previousSide.indexes[j]) {
+        if (currentSide.counts[i]! < previousSide.counts[j]!) return true
+      } else if (previousSide.counts[j] !== 0) return true
     }
   }
   return false
@@ -59,24 +71,25 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
 /** For different custom bounds: whether a count fell between two bounds that both histograms have. */
 function fellOnCommonBounds(current: Histogram, previous: Histogram): boolean {
   const bounds = commonBounds(current.customBounds, previous.customBounds)
-  const now = plainSums(current, bounds)
-  const before = plainSums(previous, bounds)
-  for (let i = 0; i < now.length; i++) if (now[i]! < before[i]!) return true
+  const currentCounts = plainSums(current, bounds)
+  const previousCounts = plainSums(previous, bounds)
+  for (let i = 0; i < currentCounts.length; i++) if (currentCounts[i]! < previousCounts[i]!) return true
   return false
 }
 
 /** The histogram's counts, added up into the coarser buckets of `bounds`, without Kahan summation. */
 function plainSums(histogram: Histogram, bounds: Float64Array): Float64Array {
   const side = sideOf(histogram, 'positive')
-  const own = histogram.customBounds ?? noBuckets
-  const out = new Float64Array(bounds.length + 1)
-  let at = 0
+  const histogramBounds = histogram.customBounds ?? noBuckets
+  const sums = new Float64Array(bounds.length + 1)
+  let bucket = 0
   for (let i = 0; i < side.indexes.length; i++) {
-    const upper = side.indexes[i]! < own.length ? own[side.indexes[i]!]! : Infinity
-    while (at < bounds.length && bounds[at]! < upper) at++
-    out[at]! += side.counts[i]!
+    const index = side.indexes[i]!
+    const upper = index < histogramBounds.length ? histogramBounds[index]! : Infinity
+    while (bucket < bounds.length && bounds[bucket]! < upper) bucket++
+    sums[bucket]! += side.counts[i]!
   }
-  return out
+  return sums
 }
 
 /**
@@ -87,12 +100,8 @@ export function forgetResets({ histograms, length }: SampleColumns, from: number
   if (histograms === null) return
   for (let i = from; i < length; i++) {
     const histogram = histograms[i] ?? null
-    if (
-      histogram === null ||
-      histogram.counterReset === counterReset.unknown ||
-      histogram.counterReset === counterReset.gauge
-    )
-      continue
+    if (histogram === null) continue
+    if (histogram.counterReset === counterReset.unknown || histogram.counterReset === counterReset.gauge) continue
     histograms[i] = { ...histogram, counterReset: counterReset.unknown }
   }
 }

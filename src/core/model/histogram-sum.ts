@@ -13,13 +13,16 @@ import {
   commonBounds,
   dropWithinZero,
   mapToBounds,
-  populated,
+  noCompensation,
+  plus,
   reconcileZero,
   setSide,
+  toSparse,
   usesCustomBuckets,
   type Combined,
   type MutableHistogram,
 } from './histogram-arithmetic.ts'
+import { reducedIndex } from './histogram-bounds.ts'
 import {
   polarities,
   reduceSide,
@@ -54,14 +57,19 @@ function zeroesLike(histogram: Histogram): Histogram {
 
 /** Adds a histogram to a compensated sum. Null if one has exponential and the other custom buckets. */
 export function addToSum(sum: HistogramSum, other: Histogram): Combined<HistogramSum> | null {
-  const a = sum.value
-  const custom = usesCustomBuckets(a)
-  if (custom !== usesCustomBuckets(other)) return null
-  const hint = combinedReset(a.counterReset, other.counterReset)
+  const previous = sum.value
+  const isCustom = usesCustomBuckets(previous)
+  if (isCustom !== usesCustomBuckets(other)) return null
+  const hint = combinedReset(previous.counterReset, other.counterReset)
   const resetCollision = hint === collision
-  let value: MutableHistogram = { ...a, isFloat: true, counterReset: resetCollision ? counterReset.unknown : hint }
+  let value: MutableHistogram = {
+    ...previous,
+    isFloat: true,
+    counterReset: resetCollision ? counterReset.unknown : hint,
+  }
   let compensation: MutableHistogram = { ...sum.compensation }
-  if (!custom) {
+
+  if (!isCustom) {
     // Widens both zero buckets to the same threshold
     const zero = reconcileZero(value, compensation, other)
     value = { ...zero.value }
@@ -72,54 +80,56 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
     value.zeroCount = kahan.sum
     compensation.zeroCount = kahan.rest
   }
+
   kahan.set(value.count, compensation.count)
   kahan.add(other.count)
   value.count = kahan.sum
   compensation.count = kahan.rest
+
   kahan.set(value.sum, compensation.sum)
   kahan.add(other.sum)
   value.sum = kahan.sum
   compensation.sum = kahan.rest
-  if (custom) {
-    if (!boundsMatch(a.customBounds, other.customBounds)) {
-      // Adds both histograms into the coarser buckets whose bounds they share, and keeps those that are not empty
-      const bounds = commonBounds(a.customBounds, other.customBounds)
-      const values = new Float64Array(bounds.length + 1)
-      const rest = new Float64Array(bounds.length + 1)
-      mapToBounds(sideOf(a, 'positive'), sum.compensation.positiveBuckets, a.customBounds, bounds, values, rest, 1)
-      mapToBounds(sideOf(other, 'positive'), null, other.customBounds, bounds, values, rest, 1)
-      const both = populated(values, rest)
-      value.customBounds = compensation.customBounds = bounds.length === 0 ? null : bounds
-      setSide(value, 'positive', both.values)
-      setSide(compensation, 'positive', both.rest)
-      return { result: { value, compensation }, resetCollision, boundsReconciled: true }
-    }
-    addSideToSum(
-      value,
-      compensation,
-      sideOf(value, 'positive'),
-      compensation.positiveBuckets,
-      sideOf(other, 'positive'),
-      null,
-      'positive',
-    )
+
+  if (isCustom && !boundsMatch(previous.customBounds, other.customBounds)) {
+    // Adds both histograms into the coarser buckets whose bounds they share, and keeps those that are not empty
+    const bounds = commonBounds(previous.customBounds, other.customBounds)
+    const values = new Float64Array(bounds.length + 1)
+    const rest = new Float64Array(bounds.length + 1)
+    const previousRest = sum.compensation.positiveBuckets
+    mapToBounds(sideOf(previous, 'positive'), previousRest, previous.customBounds, bounds, values, rest, plus)
+    mapToBounds(sideOf(other, 'positive'), noCompensation, other.customBounds, bounds, values, rest, plus)
+    const merged = toSparse(values, rest)
+    value.customBounds = bounds.length === 0 ? null : bounds
+    compensation.customBounds = value.customBounds
+    setSide(value, 'positive', merged.values)
+    setSide(compensation, 'positive', merged.rest)
+    return { result: { value, compensation }, resetCollision, boundsReconciled: true }
+  }
+
+  if (isCustom) {
+    const sumSide = sideOf(value, 'positive')
+    const otherSide = sideOf(other, 'positive')
+    addSideToSum(value, compensation, sumSide, compensation.positiveBuckets, otherSide, noCompensation, 'positive')
     return { result: { value, compensation }, resetCollision, boundsReconciled: false }
   }
-  const schema = Math.min(a.schema, other.schema)
+
+  // Exponential buckets are added at the lower of the two resolutions
+  const schema = Math.min(previous.schema, other.schema)
   for (const polarity of polarities) {
-    const restBefore = sideCounts(compensation, polarity)
-    const own = reduceCompensated(sideOf(value, polarity), restBefore, a.schema, schema)
-    const theirs = reduceCompensated(sideOf(other, polarity), null, other.schema, schema)
-    let otherSide = theirs.side
-    let otherRest = theirs.rest
+    const previousRest = sideCounts(compensation, polarity)
+    const reducedSum = reduceCompensated(sideOf(value, polarity), previousRest, previous.schema, schema)
+    const reducedOther = reduceCompensated(sideOf(other, polarity), noCompensation, other.schema, schema)
+
     // The zero count already includes the first buckets. Their compensations are dropped with them
-    const kept = dropWithinZero(otherSide, schema, value.zeroThreshold)
-    if (kept !== otherSide && otherRest !== null)
-      otherRest = otherRest.subarray(otherSide.counts.length - kept.counts.length)
-    otherSide = kept
-    addSideToSum(value, compensation, own.side, own.rest!, otherSide, otherRest, polarity)
+    const otherSide = dropWithinZero(reducedOther.side, schema, value.zeroThreshold)
+    let otherRest = reducedOther.rest
+    if (otherSide !== reducedOther.side && otherRest !== null)
+      otherRest = otherRest.subarray(reducedOther.side.counts.length - otherSide.counts.length)
+    addSideToSum(value, compensation, reducedSum.side, reducedSum.rest!, otherSide, otherRest, polarity)
   }
-  value.schema = compensation.schema = schema
+  value.schema = schema
+  compensation.schema = schema
   compensation.zeroThreshold = value.zeroThreshold
   return { result: { value, compensation }, resetCollision, boundsReconciled: false }
 }
@@ -143,50 +153,48 @@ export function finishSum(sum: HistogramSum): Histogram {
   return added === null ? sum.value : added.result
 }
 
-/** Adds the sides `own` and `other` bucket by bucket, and stores the result in `value` and `compensation`. */
+/** Adds `sumSide` and `other` bucket by bucket, and stores the result in `value` and `compensation`. */
 function addSideToSum(
   value: MutableHistogram,
   compensation: MutableHistogram,
-  own: Side,
-  ownRest: Float64Array,
+  sumSide: Side,
+  sumRest: Float64Array,
   other: Side,
   otherRest: Float64Array | null,
   polarity: Polarity,
 ): void {
-  const indexes = new Int32Array(own.indexes.length + other.indexes.length)
+  const indexes = new Int32Array(sumSide.indexes.length + other.indexes.length)
   const counts = new Float64Array(indexes.length)
   const rest = new Float64Array(indexes.length)
-  let n = 0
+  let length = 0
   let i = 0
   let j = 0
-  while (i < own.indexes.length || j < other.indexes.length) {
-    const x = i < own.indexes.length ? own.indexes[i]! : Infinity
-    const y = j < other.indexes.length ? other.indexes[j]! : Infinity
-    indexes[n] = Math.min(x, y)
-    if (x < y) {
-      counts[n] = own.counts[i]!
-      rest[n] = ownRest[i++]!
-    } else if (y < x) {
-      counts[n] = other.counts[j]!
-      rest[n] = otherRest === null ? 0 : otherRest[j]!
+  while (i < sumSide.indexes.length || j < other.indexes.length) {
+    const sumIndex = i < sumSide.indexes.length ? sumSide.indexes[i]! : Infinity
+    const otherIndex = j < other.indexes.length ? other.indexes[j]! : Infinity
+    indexes[length] = Math.min(sumIndex, otherIndex)
+    if (sumIndex < otherIndex) {
+      counts[length] = sumSide.counts[i]!
+      rest[length] = sumRest[i++]!
+    } else if (otherIndex < sumIndex) {
+      counts[length] = other.counts[j]!
+      rest[length] = otherRest === null ? 0 : otherRest[j]!
       j++
     } else {
-      kahan.set(own.counts[i]!, ownRest[i++]!)
+      kahan.set(sumSide.counts[i]!, sumRest[i++]!)
       kahan.add(other.counts[j]!)
       if (otherRest !== null && otherRest[j] !== 0) kahan.add(otherRest[j]!)
       j++
-      counts[n] = kahan.sum
-      rest[n] = kahan.rest
+      counts[length] = kahan.sum
+      rest[length] = kahan.rest
     }
-    n++
+    length++
   }
-  // Reuses the spans if the sum has the same buckets as before
-  const spans =
-    n === own.indexes.length && own.counts === sideCounts(value, polarity)
-      ? sideSpans(value, polarity)
-      : spansOf(indexes, n)
-  setSide(value, polarity, { spans, counts: n === counts.length ? counts : counts.slice(0, n) })
-  setSide(compensation, polarity, { spans, counts: n === rest.length ? rest : rest.slice(0, n) })
+
+  const hasSameBuckets = length === sumSide.indexes.length && sumSide.counts === sideCounts(value, polarity)
+  const spans = hasSameBuckets ? sideSpans(value, polarity) : spansOf(indexes, length)
+  setSide(value, polarity, { spans, counts: length === counts.length ? counts : counts.slice(0, length) })
+  setSide(compensation, polarity, { spans, counts: length === rest.length ? rest : rest.slice(0, length) })
 }
 
 /** Converts a side and its compensations from the schema `from` to the lower schema `to`. */
@@ -199,25 +207,21 @@ function reduceCompensated(
   if (from === to) return { side, rest }
   const reduced = reduceSide(side, from, to)
   const counts = new Float64Array(reduced.indexes.length)
-  const restOut = new Float64Array(reduced.indexes.length)
-  let n = -1
+  const reducedRest = new Float64Array(reduced.indexes.length)
+  let lastBucket = -1
   for (let i = 0; i < side.indexes.length; i++) {
-    const index = reduceSide(
-      { indexes: side.indexes.subarray(i, i + 1), counts: side.counts.subarray(i, i + 1) },
-      from,
-      to,
-    ).indexes[0]!
-    if (n >= 0 && reduced.indexes[n] === index) {
-      kahan.set(counts[n]!, restOut[n]!)
+    const index = reducedIndex(side.indexes[i]!, from, to)
+    if (lastBucket >= 0 && reduced.indexes[lastBucket] === index) {
+      kahan.set(counts[lastBucket]!, reducedRest[lastBucket]!)
       kahan.add(side.counts[i]!)
       kahan.add(rest === null ? 0 : rest[i]!)
-      counts[n] = kahan.sum
-      restOut[n] = kahan.rest
+      counts[lastBucket] = kahan.sum
+      reducedRest[lastBucket] = kahan.rest
     } else {
-      n++
-      counts[n] = side.counts[i]!
-      restOut[n] = rest === null ? 0 : rest[i]!
+      lastBucket++
+      counts[lastBucket] = side.counts[i]!
+      reducedRest[lastBucket] = rest === null ? 0 : rest[i]!
     }
   }
-  return { side: { indexes: reduced.indexes, counts }, rest: restOut }
+  return { side: { indexes: reduced.indexes, counts }, rest: reducedRest }
 }

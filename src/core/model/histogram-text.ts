@@ -13,39 +13,42 @@ const closings = [']', ')', ')', ']']
 export function printHistogram(histogram: Histogram): string {
   const parts = [`count:${formatFloatG(histogram.count)}`, `sum:${formatFloatG(histogram.sum)}`]
   const buckets = new BucketList()
-  buckets.fill({ ...histogram, zeroThreshold: 0, zeroCount: 0 }) // here, buckets are not cut at the zero bucket
-  let zeroPrinted = histogram.zeroCount === 0
-  const zero = `[${formatFloatG(-histogram.zeroThreshold)},${formatFloatG(histogram.zeroThreshold)}]:${formatFloatG(histogram.zeroCount)}`
+  // The zero bucket is left out of the list, because `fill` would cut the neighbouring buckets at its threshold
+  buckets.fill({ ...histogram, zeroThreshold: 0, zeroCount: 0 })
+
+  const { zeroThreshold, zeroCount } = histogram
+  const zeroBucket = `[${formatFloatG(-zeroThreshold)},${formatFloatG(zeroThreshold)}]:${formatFloatG(zeroCount)}`
+  let isZeroPending = zeroCount !== 0
   for (let i = 0; i < buckets.length; i++) {
-    if (!zeroPrinted && buckets.upper[i]! > 0) {
-      parts.push(zero)
-      zeroPrinted = true
+    if (isZeroPending && buckets.upper[i]! > 0) {
+      parts.push(zeroBucket)
+      isZeroPending = false
     }
     if (buckets.counts[i] === 0) continue
     const kind = buckets.inclusive[i]!
-    parts.push(
-      `${openings[kind]}${formatFloatG(buckets.lower[i]!)},${formatFloatG(buckets.upper[i]!)}${closings[kind]}:${formatFloatG(buckets.counts[i]!)}`,
-    )
+    const lower = formatFloatG(buckets.lower[i]!)
+    const upper = formatFloatG(buckets.upper[i]!)
+    parts.push(`${openings[kind]}${lower},${upper}${closings[kind]}:${formatFloatG(buckets.counts[i]!)}`)
   }
-  if (!zeroPrinted) parts.push(zero)
+  if (isZeroPending) parts.push(zeroBucket)
   return `{${parts.join(', ')}}`
 }
 
 export function printTestHistogram(histogram: Histogram): string {
   // The test format has one span for each side, so all gaps are filled with empty buckets
-  const whole = compact(histogram, Number.MAX_SAFE_INTEGER)
+  const filled = compact(histogram, Number.MAX_SAFE_INTEGER)
   const parts: string[] = []
-  if (whole.schema !== 0) parts.push(`schema:${whole.schema}`)
-  if (whole.count !== 0) parts.push(`count:${formatFloatG(whole.count)}`)
-  if (whole.sum !== 0) parts.push(`sum:${formatFloatG(whole.sum)}`)
-  if (whole.zeroCount !== 0) parts.push(`z_bucket:${formatFloatG(whole.zeroCount)}`)
-  if (whole.zeroThreshold !== 0) parts.push(`z_bucket_w:${formatFloatG(whole.zeroThreshold)}`)
-  if (usesCustomBuckets(whole)) parts.push(`custom_values:${printList(whole.customBounds)}`)
-  if (whole.counterReset === counterReset.reset) parts.push('counter_reset_hint:reset')
-  else if (whole.counterReset === counterReset.notReset) parts.push('counter_reset_hint:not_reset')
-  else if (whole.counterReset === counterReset.gauge) parts.push('counter_reset_hint:gauge')
-  printSide(parts, 'buckets', 'offset', whole.positiveSpans, whole.positiveBuckets)
-  printSide(parts, 'n_buckets', 'n_offset', whole.negativeSpans, whole.negativeBuckets)
+  if (filled.schema !== 0) parts.push(`schema:${filled.schema}`)
+  if (filled.count !== 0) parts.push(`count:${formatFloatG(filled.count)}`)
+  if (filled.sum !== 0) parts.push(`sum:${formatFloatG(filled.sum)}`)
+  if (filled.zeroCount !== 0) parts.push(`z_bucket:${formatFloatG(filled.zeroCount)}`)
+  if (filled.zeroThreshold !== 0) parts.push(`z_bucket_w:${formatFloatG(filled.zeroThreshold)}`)
+  if (usesCustomBuckets(filled)) parts.push(`custom_values:${printList(filled.customBounds)}`)
+  if (filled.counterReset === counterReset.reset) parts.push('counter_reset_hint:reset')
+  else if (filled.counterReset === counterReset.notReset) parts.push('counter_reset_hint:not_reset')
+  else if (filled.counterReset === counterReset.gauge) parts.push('counter_reset_hint:gauge')
+  printSide(parts, 'buckets', 'offset', filled.positiveSpans, filled.positiveBuckets)
+  printSide(parts, 'n_buckets', 'n_offset', filled.negativeSpans, filled.negativeBuckets)
   return `{{${parts.join(' ')}}}`
 }
 

@@ -10,7 +10,8 @@ export type Span = Readonly<{ offset: number; length: number }>
 
 /**
  * A native histogram. Bucket counts are always absolute, even if a protocol or chunk has deltas.
- * An exponential bucket i of schema s is (2^(2^-s)^(i-1), 2^(2^-s)^i]; a custom bucket i is (bounds[i-1], bounds[i]].
+ * The exponential bucket i is (base^(i-1), base^i], with base = 2^(2^-schema).
+ * The custom bucket i is (customBounds[i-1], customBounds[i]].
  */
 export type Histogram = Readonly<{
   /** Integer and float histograms have different encodings in chunks and protocols. PromQL treats them alike. */

@@ -4,12 +4,25 @@
 //
 // Numbers, times and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and
 // util/jsonutil.
-//
-// Bytes are given as ASCII codes:  34 "   44 ,   45 -   46 .   48 0   58 :   91 [   92 \   93 ]   123 {   125 }
 import { viewOf } from '../base/byte-ranges.ts'
 import { labelTexts } from './label-texts.ts'
 import type { Labels } from './labels.ts'
 import { formatFloatE, formatFloatF } from './number-text.ts'
+
+// ASCII codes. Those from `space` to `tilde` are printable
+const space = 32
+const quote = 34
+const comma = 44
+const minus = 45
+const point = 46
+const digitZero = 48
+const colon = 58
+const openBracket = 91
+const backslash = 92
+const closeBracket = 93
+const openBrace = 123
+const closeBrace = 125
+const tilde = 126
 
 /** Returns pages of at least `jsonPageBytesMin` bytes. Their content does not matter. */
 export type PageSource = () => Uint8Array
@@ -17,6 +30,7 @@ export type PageSource = () => Uint8Array
 export const jsonPageBytesMin = 4096
 /** Longer text is written in pieces. Each piece fits into a page even if every character is escaped. */
 const pieceLength = 512
+const safeIntegerDigitsMax = 16
 
 export class JsonBytes {
   /** The current page. Loops of callers may write to it directly, after they have called `room`. */
@@ -25,23 +39,24 @@ export class JsonBytes {
   view: DataView
   /** The next position in the current page. */
   at = 0
-  readonly #pages: PageSource
-  readonly #parts: Uint8Array[] = []
+  readonly #newPage: PageSource
+  readonly #fullParts: Uint8Array[] = []
   /** The number of bytes written to earlier pages. */
-  #before = 0
-  constructor(pages: PageSource = plainPage) {
-    this.#pages = pages
-    this.bytes = pages()
+  #earlierBytes = 0
+  constructor(newPage: PageSource = plainPage) {
+    this.#newPage = newPage
+    this.bytes = newPage()
     this.view = viewOf(this.bytes)
   }
 
   get length(): number {
-    return this.#before + this.at
+    return this.#earlierBytes + this.at
   }
 
   /** Everything that was written, as views of the pages. Valid until the pages are reused. */
   parts(): Uint8Array[] {
-    return this.at === 0 && this.#parts.length > 0 ? this.#parts : [...this.#parts, this.bytes.subarray(0, this.at)]
+    if (this.at === 0 && this.#fullParts.length > 0) return this.#fullParts
+    return [...this.#fullParts, this.bytes.subarray(0, this.at)]
   }
 
   /**
@@ -49,7 +64,7 @@ export class JsonBytes {
    * `length`.
    */
   takeFullParts(): Uint8Array[] {
-    return this.#parts.splice(0)
+    return this.#fullParts.splice(0)
   }
 
   /** A copy of everything that was written. */
@@ -69,9 +84,9 @@ export class JsonBytes {
   }
 
   #nextPage(): void {
-    if (this.at > 0) this.#parts.push(this.bytes.subarray(0, this.at))
-    this.#before += this.at
-    this.bytes = this.#pages()
+    if (this.at > 0) this.#fullParts.push(this.bytes.subarray(0, this.at))
+    this.#earlierBytes += this.at
+    this.bytes = this.#newPage()
     this.view = viewOf(this.bytes)
     this.at = 0
   }
@@ -102,25 +117,25 @@ export class JsonBytes {
   }
 
   /** Appends a text that `readyText` has encoded once for many uses. */
-  ready({ view: from, length }: ReadyText): void {
+  ready({ view: source, length }: ReadyText): void {
     this.room(length + readyOverrun)
     const { view, at } = this
     // Copies eight bytes at a time, as floats. A NaN could lose bits, but valid UTF-8 is never NaN (label-texts.ts)
-    for (let i = 0; i < length; i += 8) view.setFloat64(at + i, from.getFloat64(i, true), true)
+    for (let i = 0; i < length; i += 8) view.setFloat64(at + i, source.getFloat64(i, true), true)
     this.at = at + length
   }
 
   /** Appends bytes unchanged. */
-  raw(from: Uint8Array, start: number, end: number): void {
+  raw(source: Uint8Array, start: number, end: number): void {
     let i = start
     while (end - i > pieceLength) {
-      this.raw(from, i, i + pieceLength)
+      this.raw(source, i, i + pieceLength)
       i += pieceLength
     }
     this.room(end - i)
     const { bytes } = this
     let at = this.at
-    for (; i < end; i++) bytes[at++] = from[i]!
+    for (; i < end; i++) bytes[at++] = source[i]!
     this.at = at
   }
 
@@ -128,88 +143,92 @@ export class JsonBytes {
   string(text: string): void {
     const { length } = text
     if (length > pieceLength) {
-      this.#escaped(text)
+      this.#escapedString(text)
       return
     }
     this.room(length + 2)
     const { bytes } = this
     let at = this.at
-    bytes[at++] = 34
+    bytes[at++] = quote
     for (let i = 0; i < length; i++) {
       const code = text.charCodeAt(i)
-      if (code < 32 || code > 126 || code === 34 || code === 92) {
-        this.#escaped(text)
+      if (code < space || code > tilde || code === quote || code === backslash) {
+        this.#escapedString(text)
         return
       }
       bytes[at++] = code
     }
-    bytes[at++] = 34
+    bytes[at++] = quote
     this.at = at
   }
 
-  #escaped(text: string): void {
-    this.byte(34)
+  #escapedString(text: string): void {
+    this.byte(quote)
     for (let i = 0; i < text.length;) {
       let end = Math.min(text.length, i + pieceLength)
-      // Does not divide a surrogate pair
-      if (end < text.length && (text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end++
-      const inner = JSON.stringify(text.slice(i, end)).slice(1, -1).replace(/\\./g, asGo)
-      this.room(inner.length * 3)
-      this.at += encoder.encodeInto(inner, this.bytes.subarray(this.at)).written
+      const dividesSurrogatePair = end < text.length && (text.charCodeAt(end - 1) & 0xfc00) === 0xd800
+      if (dividesSurrogatePair) end++
+
+      const quoted = JSON.stringify(text.slice(i, end))
+      const escaped = quoted.slice(1, -1).replace(/\\./g, toGoEscape)
+      // A UTF-16 code unit takes at most three bytes
+      this.room(escaped.length * 3)
+      this.at += encoder.encodeInto(escaped, this.bytes.subarray(this.at)).written
       i = end
     }
-    this.byte(34)
+    this.byte(quote)
   }
 
   /** `{"name":"value",…}` */
   labels(labels: Labels): void {
     // Copies the text from a cache if it is there. 'wanted' means that the cache would like to keep the text
-    const known = labelTexts.write(labels, this)
-    if (known === 'written') return
+    const cacheResult = labelTexts.write(labels, this)
+    if (cacheResult === 'written') return
+
     this.room(1)
     const { bytes, at } = this
-    this.byte(123)
+    this.byte(openBrace)
     for (let i = 0; i < labels.length; i += 2) {
-      if (i > 0) this.byte(44)
+      if (i > 0) this.byte(comma)
       this.string(labels[i]!)
-      this.byte(58)
+      this.byte(colon)
       this.string(labels[i + 1]!)
     }
-    this.byte(125)
+    this.byte(closeBrace)
     // A text that is divided between two pages is not cached now, but when it is next written
-    if (known === 'wanted' && this.bytes === bytes) labelTexts.keep(labels, bytes, at, this.at)
+    if (cacheResult === 'wanted' && this.bytes === bytes) labelTexts.keep(labels, bytes, at, this.at)
   }
 
   /** `["text",…]` */
   strings(list: readonly string[]): void {
-    this.byte(91)
+    this.byte(openBracket)
     for (let i = 0; i < list.length; i++) {
-      if (i > 0) this.byte(44)
+      if (i > 0) this.byte(comma)
       this.string(list[i]!)
     }
-    this.byte(93)
+    this.byte(closeBracket)
   }
 
   /** Milliseconds as seconds: `1435781430.781`, `-0.050`, `5`. */
   timestamp(timeMs: number): void {
     let ms = timeMs
     if (ms < 0) {
-      this.byte(45)
+      this.byte(minus)
       ms = -ms
     }
     const seconds = Math.floor(ms / 1000)
     const fraction = ms - seconds * 1000
     this.digits(seconds)
     if (fraction === 0) return
-    this.byte(46)
-    if (fraction < 100) this.byte(48)
-    if (fraction < 10) this.byte(48)
+    this.byte(point)
+    if (fraction < 100) this.byte(digitZero)
+    if (fraction < 10) this.byte(digitZero)
     this.digits(fraction)
   }
 
   /** A whole number ≥ 0 below 2^53. */
   digits(value: number): void {
-    this.room(16)
+    this.room(safeIntegerDigitsMax)
     this.at = writeDigits(this.bytes, this.at, value)
   }
 
@@ -244,55 +263,56 @@ function writeDigits(bytes: Uint8Array, start: number, value: number): number {
   for (let limit = 10; value >= limit; limit *= 10) length++
   const end = start + length
   let at = end
-  let rest = value
+  let remaining = value
   // Integers of 32 bits are divided much faster than doubles
-  while (rest > 999_999_999) {
-    const tenth = Math.floor(rest / 10)
-    bytes[--at] = 48 + (rest - tenth * 10)
-    rest = tenth
+  while (remaining > 999_999_999) {
+    const tenth = Math.floor(remaining / 10)
+    bytes[--at] = digitZero + (remaining - tenth * 10)
+    remaining = tenth
   }
-  let small = rest | 0
+  let remaining32 = remaining | 0
   do {
-    const tenth = (small / 10) | 0
-    bytes[--at] = 48 + (small - tenth * 10)
-    small = tenth
-  } while (small > 0)
+    const tenth = (remaining32 / 10) | 0
+    bytes[--at] = digitZero + (remaining32 - tenth * 10)
+    remaining32 = tenth
+  } while (remaining32 > 0)
   return end
 }
 
 /** Writes a sample value in quotes, and returns its end. Needs room for `sampleBytesMax`. */
 export function writeSample(bytes: Uint8Array, start: number, value: number): number {
   let at = start
-  bytes[at++] = 34
-  const size = Math.abs(value)
-  // The second test excludes −0, which keeps its sign below
-  if (size < 1e15 && (value !== 0 || 1 / value > 0)) {
-    if (Math.floor(size) === size) {
-      if (value < 0) bytes[at++] = 45
-      at = writeDigits(bytes, at, size)
-      bytes[at++] = 34
+  bytes[at++] = quote
+  const magnitude = Math.abs(value)
+  // The second test excludes −0, whose sign only the general path at the end prints
+  if (magnitude < 1e15 && (value !== 0 || 1 / value > 0)) {
+    // Fast path for whole numbers
+    if (Math.floor(magnitude) === magnitude) {
+      if (value < 0) bytes[at++] = minus
+      at = writeDigits(bytes, at, magnitude)
+      bytes[at++] = quote
       return at
     }
     // Fast path for up to 6 decimals: if the value in millionths is a whole number below 10^15 that converts back to
     // the same double, then its digits are the shortest representation
-    if (size < 1e9 && size >= 1e-6) {
-      const millionths = Math.round(size * 1e6)
-      if (millionths / 1e6 === size) {
-        if (value < 0) bytes[at++] = 45
+    if (magnitude < 1e9 && magnitude >= 1e-6) {
+      const millionths = Math.round(magnitude * 1e6)
+      if (millionths / 1e6 === magnitude) {
+        if (value < 0) bytes[at++] = minus
         at = writeMillionths(bytes, at, millionths)
-        bytes[at++] = 34
+        bytes[at++] = quote
         return at
       }
     }
   }
-  const text =
-    size >= 1e-6 && size < 1e21
-      ? String(value) // in this range, JavaScript and Go print the same
-      : size === 0 || !Number.isFinite(value)
-        ? formatFloatF(value)
-        : formatFloatE(value)
+
+  let text: string
+  // In the first range, JavaScript and Go print the same
+  if (magnitude >= 1e-6 && magnitude < 1e21) text = String(value)
+  else if (magnitude === 0 || !Number.isFinite(value)) text = formatFloatF(value)
+  else text = formatFloatE(value)
   for (let i = 0; i < text.length; i++) bytes[at++] = text.charCodeAt(i)
-  bytes[at++] = 34
+  bytes[at++] = quote
   return at
 }
 
@@ -300,7 +320,7 @@ export function writeSample(bytes: Uint8Array, start: number, value: number): nu
 function writeMillionths(bytes: Uint8Array, start: number, millionths: number): number {
   const whole = Math.floor(millionths / 1e6)
   let at = writeDigits(bytes, start, whole)
-  bytes[at++] = 46
+  bytes[at++] = point
   let fraction = (millionths - whole * 1e6) | 0
   let places = 6
   while (fraction % 10 === 0) {
@@ -310,7 +330,7 @@ function writeMillionths(bytes: Uint8Array, start: number, millionths: number): 
   const end = at + places
   for (let i = end - 1; i >= at; i--) {
     const tenth = (fraction / 10) | 0
-    bytes[i] = 48 + (fraction - tenth * 10)
+    bytes[i] = digitZero + (fraction - tenth * 10)
     fraction = tenth
   }
   return end
@@ -322,8 +342,10 @@ const encoder = new TextEncoder()
  * Converts `\b` and `\f`, for which Go has no short form. The caller passes every escape, so that an escaped backslash
  * is not mistaken for the start of one of these.
  */
-function asGo(escape: string): string {
-  return escape === '\\b' ? '\\u0008' : escape === '\\f' ? '\\u000c' : escape
+function toGoEscape(escape: string): string {
+  if (escape === '\\b') return '\\u0008'
+  if (escape === '\\f') return '\\u000c'
+  return escape
 }
 
 /** A page on the heap, used by default. */

@@ -40,42 +40,46 @@ export function decodeLabels(bytes: Uint8Array): Labels {
  * @returns an unsigned 32-bit number.
  */
 export function hashBytes(bytes: Uint8Array, start: number, end: number, seed = 0): number {
-  let h = seed | 0
+  let state = seed | 0
   let i = start
   for (const last = end - 4; i <= last; i += 4)
-    h = mixWord(h, bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24))
-  let k = 0
-  for (let shift = 0; i < end; i++, shift += 8) k |= bytes[i]! << shift
-  return finishHash(h, k, end - start) >>> 0
+    state = mixWord(state, bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24))
+  let tail = 0
+  for (let shift = 0; i < end; i++, shift += 8) tail |= bytes[i]! << shift
+  return finishHash(state, tail, end - start) >>> 0
 }
 
 /** Like `hashBytes`, but faster for callers that have a view. The result is signed, so V8 need not allocate it. */
 export function hashRange(view: DataView, start: number, end: number, seed: number): number {
-  let h = seed | 0
+  let state = seed | 0
   let i = start
-  for (const last = end - 4; i <= last; i += 4) h = mixWord(h, view.getInt32(i, true))
-  let k = 0
-  for (let shift = 0; i < end; i++, shift += 8) k |= view.getUint8(i) << shift
-  return finishHash(h, k, end - start)
+  for (const last = end - 4; i <= last; i += 4) state = mixWord(state, view.getInt32(i, true))
+  let tail = 0
+  for (let shift = 0; i < end; i++, shift += 8) tail |= view.getUint8(i) << shift
+  return finishHash(state, tail, end - start)
 }
 
 function scramble(word: number): number {
-  const k = Math.imul(word, 0xcc9e2d51)
-  return Math.imul((k << 15) | (k >>> 17), 0x1b873593)
+  const mixed = Math.imul(word, 0xcc9e2d51)
+  return Math.imul((mixed << 15) | (mixed >>> 17), 0x1b873593)
 }
 
 function mixWord(hash: number, word: number): number {
-  const h = hash ^ scramble(word)
-  return (Math.imul((h << 13) | (h >>> 19), 5) + (0xe6546b64 | 0)) | 0
+  const state = hash ^ scramble(word)
+  return (Math.imul((state << 13) | (state >>> 19), 5) + (0xe6546b64 | 0)) | 0
 }
 
-/** @param rest the bytes after the last whole word. */
-function finishHash(hash: number, rest: number, length: number): number {
-  let h = hash ^ scramble(rest) ^ length
-  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35)
-  return h ^ (h >>> 16)
+/** @param tail the bytes after the last whole word. */
+function finishHash(hash: number, tail: number, length: number): number {
+  let state = hash ^ scramble(tail) ^ length
+  state = Math.imul(state ^ (state >>> 16), 0x85ebca6b)
+  state = Math.imul(state ^ (state >>> 13), 0xc2b2ae35)
+  return state ^ (state >>> 16)
 }
+
+const letterL = 0x6c
+const letterE = 0x65
+const quantile = 'quantile'
 
 /**
  * The hash that assigns a series to a shard.
@@ -85,46 +89,48 @@ function finishHash(hash: number, rest: number, length: number): number {
  * The argument must contain exactly the canonical label bytes of the series.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {
-  let h = 0
+  let state = 0
   let i = 0
   while (i < end) {
     const labelStart = i
+    // Most lengths take one byte, and are read here without a call
     let length = bytes[i++]!
     if (length >= 0x80) {
-      const more = readUvarintTail(bytes, i, length)
-      length = more.value
-      i = more.position
+      const longLength = readUvarintTail(bytes, i, length)
+      length = longLength.value
+      i = longLength.position
     }
     const nameStart = i
     // The name is empty, `le` or `quantile`
-    const skip =
+    const isIgnored =
       length === 0 ||
-      (length === 2 && bytes[nameStart] === 0x6c && bytes[nameStart + 1] === 0x65) ||
-      (length === 8 && isQuantile(bytes, nameStart))
+      (length === 2 && bytes[nameStart] === letterL && bytes[nameStart + 1] === letterE) ||
+      (length === quantile.length && isQuantile(bytes, nameStart))
     i += length
+
+    // Skips the value
     length = bytes[i++]!
     if (length >= 0x80) {
-      const more = readUvarintTail(bytes, i, length)
-      length = more.value
-      i = more.position
+      const longLength = readUvarintTail(bytes, i, length)
+      length = longLength.value
+      i = longLength.position
     }
     i += length
-    if (!skip) h = hashRange(view, labelStart, i, h)
+    if (!isIgnored) state = hashRange(view, labelStart, i, state)
   }
-  return h >>> 0
+  return state >>> 0
 }
 
-function isQuantile(bytes: Uint8Array, at: number): boolean {
-  for (let k = 0; k < 8; k++) if (bytes[at + k] !== quantile.charCodeAt(k)) return false
+function isQuantile(bytes: Uint8Array, start: number): boolean {
+  for (let k = 0; k < quantile.length; k++) if (bytes[start + k] !== quantile.charCodeAt(k)) return false
   return true
 }
-const quantile = 'quantile'
 
 /** Reads the rest of a uvarint that has more than one byte. */
-function readUvarintTail(bytes: Uint8Array, at: number, first: number): { value: number; position: number } {
-  let value = first & 0x7f
+function readUvarintTail(bytes: Uint8Array, start: number, firstByte: number): { value: number; position: number } {
+  let value = firstByte & 0x7f
   let scale = 128
-  let position = at
+  let position = start
   for (;;) {
     const byte = bytes[position++]!
     value += (byte & 0x7f) * scale
@@ -133,9 +139,10 @@ function readUvarintTail(bytes: Uint8Array, at: number, first: number): { value:
   }
 }
 
-/** End of the label that begins at `at`. */
-export function labelEnd(bytes: Uint8Array, at: number): number {
-  let i = at
+/** End of the label that begins at `start`. */
+export function labelEnd(bytes: Uint8Array, start: number): number {
+  let i = start
+  // Skips the name and then the value. Each begins with its length as a uvarint
   for (let part = 0; part < 2; part++) {
     let length = 0
     let scale = 1

@@ -9,7 +9,12 @@ export function overrideLabels(labels: Labels, changes: LabelChanges): Labels {
   let i = 0
   let j = 0
   while (i < labels.length || j < changes.length) {
-    const order = i >= labels.length ? 1 : j >= changes.length ? -1 : compareText(labels[i]!, changes[j]!)
+    // Negative if the next label comes first, positive if the next change does, and 0 if both have the same name
+    let order: number
+    if (i >= labels.length) order = 1
+    else if (j >= changes.length) order = -1
+    else order = compareText(labels[i]!, changes[j]!)
+
     if (order < 0) {
       out.push(labels[i]!, labels[i + 1]!)
       i += 2

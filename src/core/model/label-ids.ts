@@ -33,10 +33,11 @@ export function labelIdReader(
   }
 }
 
-let selections = 0
+let lastSelectionId = 0
 
+/** A value for `PartSet.selectionId` that no other set of this thread has. */
 export function newSelectionId(): number {
-  return ++selections
+  return ++lastSelectionId
 }
 
 /** Memory of a text besides its characters: its header, and entries in a Map and an array. */

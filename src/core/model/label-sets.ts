@@ -32,8 +32,8 @@ export class LabelSets {
    * Returns the number of a label set, and adds the set if it is new. In this case, the number is the previous `count`.
    */
   add(list: IdList): number {
-    const known = this.find(list)
-    if (known !== -1) return known
+    const existing = this.find(list)
+    if (existing !== -1) return existing
 
     const { ids, length } = list
     const set = this.count++
@@ -49,8 +49,9 @@ export class LabelSets {
     this.#starts[set + 1] = start + length
     this.#hashes[set] = hashOf(list)
 
+    // Keeps the table at most half full
     if (this.count * 2 > this.#table.length) this.#rehash(this.#table.length * 2)
-    else this.#place(set)
+    else this.#insertInTable(set)
     return set
   }
 
@@ -59,10 +60,13 @@ export class LabelSets {
     const hash = hashOf(list)
     const mask = this.#table.length - 1
     let slot = hash & mask
-    for (let entry = this.#table[slot]!; entry !== 0; entry = this.#table[(slot = (slot + 1) & mask)]!) {
-      if (this.#hashes[entry - 1] === hash && this.#equals(entry - 1, list)) return entry - 1
+    for (;;) {
+      const entry = this.#table[slot]!
+      if (entry === 0) return -1
+      const set = entry - 1
+      if (this.#hashes[set] === hash && this.#equals(set, list)) return set
+      slot = (slot + 1) & mask
     }
-    return -1
   }
 
   /** The ids of a set, as a view. */
@@ -85,7 +89,7 @@ export class LabelSets {
     return true
   }
 
-  #place(set: number): void {
+  #insertInTable(set: number): void {
     const mask = this.#table.length - 1
     let slot = this.#hashes[set]! & mask
     while (this.#table[slot] !== 0) slot = (slot + 1) & mask
@@ -94,7 +98,7 @@ export class LabelSets {
 
   #rehash(size: number): void {
     this.#table = new Uint32Array(size)
-    for (let set = 0; set < this.count; set++) this.#place(set)
+    for (let set = 0; set < this.count; set++) this.#insertInTable(set)
   }
 }
 
@@ -120,10 +124,11 @@ export class LabelSetNumbers {
     return this.#sets.count
   }
 
+  /** The number of a label set. A new set gets the next number. */
   of(labels: Labels): number {
     this.#list.length = 0
     for (let i = 0; i < labels.length; i++) this.#push(labels[i]!)
-    return this.#number()
+    return this.#addCurrentList()
   }
 
   /**
@@ -133,24 +138,25 @@ export class LabelSetNumbers {
   ofValues(labels: Labels, names: readonly string[]): number {
     this.#list.length = 0
     for (let i = 0; i < names.length; i++) this.#push(labelValue(labels, names[i]!))
-    return this.#number()
+    return this.#addCurrentList()
   }
 
   #push(text: string): void {
     const list = this.#list
-    const at = list.length
+    const position = list.length
     // If the previous set had the same text here, its id is still in the list
-    if (at < this.#texts.length && this.#texts[at] === text) list.length++
+    if (position < this.#texts.length && this.#texts[position] === text) list.length++
     else {
-      this.#texts[at] = text
+      this.#texts[position] = text
       list.push(this.#ids.of(text))
     }
   }
 
-  #number(): number {
+  #addCurrentList(): number {
     const countBefore = this.#sets.count
     const number = this.#sets.add(this.#list)
-    if (number === countBefore && this.#reserve !== undefined) {
+    const isNew = number === countBefore
+    if (isNew && this.#reserve !== undefined) {
       const bytes = this.#ids.sizeBytes + this.#sets.sizeBytes
       this.#reserve(bytes - this.#reservedBytes)
       this.#reservedBytes = bytes
@@ -159,6 +165,7 @@ export class LabelSetNumbers {
   }
 }
 
+/** A multiplicative hash. Its two factors are primes of xxHash, which spread bits well. */
 function hashOf({ ids, length }: IdList): number {
   let hash = length
   for (let i = 0; i < length; i++) {

@@ -7,7 +7,10 @@ import type { Labels } from './labels.ts'
 /** Longer texts are not cached, because a cached text must fit into one page of a response. */
 const textLengthMax = 2048
 /** The copying loop reads and writes up to this number of bytes too many. */
-const overrun = 7
+const overrunBytes = 7
+const bufferBytesMin = 128 << 10
+/** In place of a text's number, for a label set whose text has not been cached yet. Numbers start at 1. */
+const noText = 0
 
 /** The part of JsonBytes that texts are copied to. */
 type Output = { readonly view: DataView; at: number; room(count: number): void }
@@ -15,8 +18,8 @@ type Output = { readonly view: DataView; at: number; room(count: number): void }
 class LabelTexts {
   /** The limit for all cached texts together. Further ones are not cached. */
   bytesMax = 8 << 20
-  /** Number of the text of each announced label set; 0: it has none yet. */
-  readonly #texts = new Map<Labels, number>()
+  /** Number of the text of each announced label set, or `noText`. */
+  readonly #textNumbers = new Map<Labels, number>()
   /** Text n is #bytes[#ends[n − 1], #ends[n]). */
   #ends = new Uint32Array(1024)
   #count = 0
@@ -25,11 +28,11 @@ class LabelTexts {
 
   /** Announces that a label set will be used by several responses. */
   expect(labels: Labels): void {
-    this.#texts.set(labels, 0)
+    this.#textNumbers.set(labels, noText)
   }
 
   isExpected(labels: Labels): boolean {
-    return this.#texts.has(labels)
+    return this.#textNumbers.has(labels)
   }
 
   /**
@@ -37,12 +40,13 @@ class LabelTexts {
    * result is 'wanted', pass it to `keep`.
    */
   write(labels: Labels, into: Output): 'written' | 'wanted' | 'unknown' {
-    const text = this.#texts.get(labels)
-    if (text === undefined) return 'unknown'
-    if (text === 0) return 'wanted'
-    const start = this.#ends[text - 1]!
-    const length = this.#ends[text]! - start
-    into.room(length + overrun)
+    const textNumber = this.#textNumbers.get(labels)
+    if (textNumber === undefined) return 'unknown'
+    if (textNumber === noText) return 'wanted'
+
+    const start = this.#ends[textNumber - 1]!
+    const length = this.#ends[textNumber]! - start
+    into.room(length + overrunBytes)
     const { view, at } = into
     const from = this.#view
     // Copies eight bytes at a time, as floats. A NaN could lose bits, but valid UTF-8 never reads as NaN: the last two
@@ -57,19 +61,22 @@ class LabelTexts {
     const length = to - from
     const start = this.#ends[this.#count]!
     if (length > textLengthMax || start + length > this.bytesMax) return
-    if (start + length + overrun > this.#bytes.length) {
-      this.#bytes = lengthen(this.#bytes, Math.min(this.bytesMax, Math.max(start + length, 1 << 16) * 2) + overrun)
+    if (start + length + overrunBytes > this.#bytes.length) {
+      const capacity = Math.min(this.bytesMax, Math.max((start + length) * 2, bufferBytesMin))
+      this.#bytes = lengthen(this.#bytes, capacity + overrunBytes)
       this.#view = new DataView(this.#bytes.buffer)
     }
     if (this.#count + 1 === this.#ends.length) this.#ends = lengthen(this.#ends, this.#ends.length * 2)
+
     this.#bytes.set(bytes.subarray(from, to), start)
-    this.#ends[++this.#count] = start + length
-    this.#texts.set(labels, this.#count)
+    this.#count++
+    this.#ends[this.#count] = start + length
+    this.#textNumbers.set(labels, this.#count)
   }
 
   /** Forgets all label sets. */
   clear(): void {
-    this.#texts.clear()
+    this.#textNumbers.clear()
     this.#count = 0
   }
 }

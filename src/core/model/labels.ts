@@ -14,15 +14,15 @@ export const metricNameLabel = '__name__'
  */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0
-  const n = Math.min(a.length, b.length)
-  for (let i = 0; i < n; i++) {
-    const x = a.charCodeAt(i)
-    const y = b.charCodeAt(i)
-    if (x !== y) {
-      const xs = x >= 0xd800 && x <= 0xdfff
-      const ys = y >= 0xd800 && y <= 0xdfff
-      if (xs !== ys) return xs ? 1 : -1
-      return x - y
+  const commonLength = Math.min(a.length, b.length)
+  for (let i = 0; i < commonLength; i++) {
+    const unitA = a.charCodeAt(i)
+    const unitB = b.charCodeAt(i)
+    if (unitA !== unitB) {
+      const isSurrogateA = unitA >= 0xd800 && unitA <= 0xdfff
+      const isSurrogateB = unitB >= 0xd800 && unitB <= 0xdfff
+      if (isSurrogateA !== isSurrogateB) return isSurrogateA ? 1 : -1
+      return unitA - unitB
     }
   }
   return a.length - b.length
@@ -30,10 +30,16 @@ export function compareText(a: string, b: string): number {
 
 /** Merges two lists of distinct texts that are sorted by `compareText`. The result may be one of them. */
 export function sortedUnion(a: readonly string[], b: readonly string[]): readonly string[] {
-  if (a.length === 0 || b.length === 0) return a.length === 0 ? b : a
+  if (a.length === 0) return b
+  if (b.length === 0) return a
   const out: string[] = []
   for (let i = 0, j = 0; i < a.length || j < b.length;) {
-    const order = i === a.length ? 1 : j === b.length ? -1 : compareText(a[i]!, b[j]!)
+    // A list that has ended comes last
+    let order: number
+    if (i === a.length) order = 1
+    else if (j === b.length) order = -1
+    else order = compareText(a[i]!, b[j]!)
+
     out.push(order <= 0 ? a[i]! : b[j]!)
     if (order <= 0) i++
     if (order >= 0) j++
@@ -52,20 +58,25 @@ export function labelsFrom(pairs: Iterable<readonly [string, string]>): Labels {
     const value = values.get(name)!
     if (value !== '') out.push(name, value)
   }
-  // A copy has no spare room, which would be half of a small array
-  return out.slice()
+  return trimmed(out)
 }
 
-/** The labels of both sets. If both have a name, the value of `over` applies. */
-export function mergeLabels(base: Labels, over: Labels): Labels {
-  if (base.length === 0 || over.length === 0) return base.length === 0 ? over : base
+/** The labels of both sets. If both have a name, the value of `overrides` applies. */
+export function mergeLabels(base: Labels, overrides: Labels): Labels {
+  if (base.length === 0) return overrides
+  if (overrides.length === 0) return base
   const out: string[] = []
-  for (let b = 0, o = 0; b < base.length || o < over.length;) {
-    const order = b === base.length ? 1 : o === over.length ? -1 : compareText(base[b]!, over[o]!)
-    if (order < 0) out.push(base[b]!, base[b + 1]!)
-    else out.push(over[o]!, over[o + 1]!)
-    if (order <= 0) b += 2
-    if (order >= 0) o += 2
+  for (let i = 0, j = 0; i < base.length || j < overrides.length;) {
+    // A list that has ended comes last
+    let order: number
+    if (i === base.length) order = 1
+    else if (j === overrides.length) order = -1
+    else order = compareText(base[i]!, overrides[j]!)
+
+    if (order < 0) out.push(base[i]!, base[i + 1]!)
+    else out.push(overrides[j]!, overrides[j + 1]!)
+    if (order <= 0) i += 2
+    if (order >= 0) j += 2
   }
   return out
 }
@@ -83,7 +94,7 @@ export function labelsFromObject(object: Readonly<Record<string, string>>): Labe
 export function labelsToObject(labels: Labels): Record<string, string> {
   const object: Record<string, string> = {}
   for (let i = 0; i < labels.length; i += 2) {
-    // `__proto__` may be the name of a label
+    // A label may be named `__proto__`, and assigning that property would be ignored
     if (labels[i] === '__proto__') return Object.fromEntries(labelPairs(labels))
     object[labels[i]!] = labels[i + 1]!
   }
@@ -115,17 +126,18 @@ export function trimmed(labels: string[]): Labels {
 /** Sets or replaces a label. An empty value removes it. */
 export function withLabel(labels: Labels, name: string, value: string): Labels {
   const out: string[] = []
-  let placed = value === ''
+  // A label that is removed needs no place
+  let isPlaced = value === ''
   for (let i = 0; i < labels.length; i += 2) {
     const order = compareText(labels[i]!, name)
     if (order === 0) continue
-    if (!placed && order > 0) {
+    if (!isPlaced && order > 0) {
       out.push(name, value)
-      placed = true
+      isPlaced = true
     }
     out.push(labels[i]!, labels[i + 1]!)
   }
-  if (!placed) out.push(name, value)
+  if (!isPlaced) out.push(name, value)
   return trimmed(out)
 }
 
@@ -143,6 +155,7 @@ export function onlyLabels(labels: Labels, names: ReadonlySet<string>): Labels {
 
 /** A string that is equal exactly if the label sets are, as a key for a Map. Also works for other lists of texts. */
 export function labelsKey(labels: Labels): string {
+  // `keyPart` explains the separator and the escapes
   const key = labels.join('\xff')
   const needsEscapes = key.includes('\0') || labels.some((text) => text.includes('\xff'))
   return needsEscapes ? labels.map(keyPart).join('\xff') : key
@@ -161,9 +174,8 @@ export function valuesKey(labels: Labels, names: readonly string[]): string {
  * legal in labels. NUL is the escape character: NUL becomes NUL and `0`, and U+00FF becomes NUL and `1`.
  */
 export function keyPart(text: string): string {
-  return text.includes('\xff') || text.includes('\0')
-    ? text.replaceAll('\0', '\x000').replaceAll('\xff', '\x001')
-    : text
+  if (!text.includes('\xff') && !text.includes('\0')) return text
+  return text.replaceAll('\0', '\x000').replaceAll('\xff', '\x001')
 }
 
 export function labelsEqual(a: Labels, b: Labels): boolean {
@@ -174,8 +186,8 @@ export function labelsEqual(a: Labels, b: Labels): boolean {
 
 /** Compares label sets pair by pair, the name before the value. A prefix comes first. */
 export function compareLabels(a: Labels, b: Labels): number {
-  const n = Math.min(a.length, b.length)
-  for (let i = 0; i < n; i++) {
+  const commonLength = Math.min(a.length, b.length)
+  for (let i = 0; i < commonLength; i++) {
     const order = compareText(a[i]!, b[i]!)
     if (order !== 0) return order
   }
@@ -199,8 +211,8 @@ export function printLabels(labels: Labels): string {
 export function printSeries(labels: Labels): string {
   const name = metricName(labels)
   if (name === '' || !isLegacyMetricName(name)) return printLabels(labels)
-  const rest = withoutLabels(labels, nameOnly)
-  return rest.length === 0 ? name : name + printLabels(rest)
+  const otherLabels = withoutLabels(labels, nameOnly)
+  return otherLabels.length === 0 ? name : name + printLabels(otherLabels)
 }
 
 const nameOnly: ReadonlySet<string> = new Set([metricNameLabel])
@@ -220,7 +232,9 @@ export function isUtf8Name(name: string): boolean {
 
 /** Quotes a string like Go's strconv.Quote. */
 export function quote(text: string): string {
+  // Printable ASCII without quotes and backslashes needs no escapes
   if (/^[\x20\x21\x23-\x5b\x5d-\x7e]*$/.test(text)) return `"${text}"`
+
   let out = '"'
   for (const char of text) {
     const code = char.codePointAt(0)!
@@ -234,8 +248,8 @@ export function quote(text: string): string {
     else if (char === '\f') out += '\\f'
     else if (char === '\v') out += '\\v'
     else if (code < 0x20 || code === 0x7f) out += `\\x${code.toString(16).padStart(2, '0')}`
-    else if (code >= 0xdc80 && code <= 0xdcff)
-      out += `\\x${(code & 0xff).toString(16)}` // an invalid UTF-8 byte (promql/lex/string.ts)
+    // PromQL's strings hold each byte that is not UTF-8 as one of these lone surrogates (promql/lex/string.ts)
+    else if (code >= 0xdc80 && code <= 0xdcff) out += `\\x${(code & 0xff).toString(16)}`
     else if (code >= 0xd800 && code <= 0xdfff) out += '\\ufffd'
     else if (printable.test(char)) out += char
     else if (code < 0x10000) out += `\\u${code.toString(16).padStart(4, '0')}`

@@ -45,12 +45,14 @@ export interface CompiledMatcher {
  */
 export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
-  if (kind === '=') return new ReadyMatcher(matcher, (text) => text === value, [value], value, { isAllMatch: false })
-  if (kind === '!=') return new ReadyMatcher(matcher, (text) => text !== value, [value], value, { isAllMatch: false })
+  if (kind === '=' || kind === '!=') {
+    const matches: Test = kind === '=' ? (text) => text === value : (text) => text !== value
+    return new ReadyMatcher(matcher, { matches, setMatches: [value], prefix: value })
+  }
 
   const key = kind + keyPart(name) + '\xff' + value
-  const known = compiledCache.get(key)
-  if (known !== undefined) return known
+  const cached = compiledCache.get(key)
+  if (cached !== undefined) return cached
   // `keep` returns the value, and stores it in the map within a memory limit that the thread's caches share
   return threadCaches.compiled.keep(compiledCache, key, compilePattern(matcher), keptPatternBytes(matcher))
 }
@@ -80,21 +82,26 @@ export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
   return bytes
 }
 
-/** Estimates the memory of a pattern. The constants are rough sizes in bytes of a text, a glob and the matcher. */
+// Rough sizes of the parts of a compiled matcher
+const matcherBytes = 2_000
+const globBytes = 300
+const dottedGroupBytes = 300
+/** For each segment between the dots of a dotted literal. */
+const segmentBytes = 50
+const textBytes = (text: string): number => 150 + 4 * text.length
+
+/** Estimates the memory of a pattern. */
 function measurePattern(source: string): number {
   const shape = regexShape(source)
   // RE2 compiles such a pattern twice: without and with anchors
   if (shape === null) return 2 * regexBytes(source)
-  const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + 150 + 4 * text.length, 0)
-  const dottedBytes = shape.dotted.reduce(
-    (sum, { lengths, keys }) => sum + 300 + textsBytes(keys) + 50 * lengths.length * keys.length,
-    0,
-  )
-  const shapeBytes = shape.globs.reduce(
-    (sum, glob) => sum + 300 + textsBytes(glob.literals),
-    2_000 + textsBytes(shape.literals) + dottedBytes,
-  )
-  return hasManyGlobs(shape) ? shapeBytes + regexBytes(source) : shapeBytes
+
+  const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + textBytes(text), 0)
+  let bytes = matcherBytes + textsBytes(shape.literals)
+  for (const { lengths, keys } of shape.dotted)
+    bytes += dottedGroupBytes + textsBytes(keys) + segmentBytes * lengths.length * keys.length
+  for (const glob of shape.globs) bytes += globBytes + textsBytes(glob.literals)
+  return hasManyGlobs(shape) ? bytes + regexBytes(source) : bytes
 }
 
 /** Compiles all matchers. Throws the errors of compileMatcher. */
@@ -113,6 +120,10 @@ const keptShare = 0.25
 
 type Test = (text: string) => boolean
 
+/** The fields of a `CompiledMatcher` that depend on its pattern. The defaults claim nothing about the values. */
+type PatternFields = Pick<CompiledMatcher, 'matches'> &
+  Partial<Pick<CompiledMatcher, 'setMatches' | 'prefix' | 'isAllMatch'>>
+
 class ReadyMatcher implements CompiledMatcher {
   readonly name: string
   readonly kind: MatchKind
@@ -124,14 +135,7 @@ class ReadyMatcher implements CompiledMatcher {
   readonly isAllMatch: boolean
   readonly isNegative: boolean
 
-  /** The arguments become the fields of the same names, which `CompiledMatcher` describes. */
-  constructor(
-    matcher: Matcher,
-    matches: Test,
-    setMatches: readonly string[] | null,
-    prefix: string,
-    { isAllMatch }: Readonly<{ isAllMatch: boolean }>,
-  ) {
+  constructor(matcher: Matcher, { matches, setMatches = null, prefix = '', isAllMatch = false }: PatternFields) {
     this.name = matcher.name
     this.kind = matcher.kind
     this.value = matcher.value
@@ -145,43 +149,31 @@ class ReadyMatcher implements CompiledMatcher {
 }
 
 function compilePattern(matcher: Matcher): CompiledMatcher {
-  const source = matcher.value
-  const negative = matcher.kind === '!~'
-  // The arguments describe the pattern itself: its test, its finite set of values, their prefix, and whether it matches
-  // everything. `!~` is applied here.
-  const ready = (test: Test, set: readonly string[] | null, prefix: string, all = false): CompiledMatcher =>
-    new ReadyMatcher(matcher, negative ? (text) => !test(text) : test, set, prefix, { isAllMatch: all && !negative })
+  const fields = analyzePattern(matcher.value)
+  if (matcher.kind !== '!~') return new ReadyMatcher(matcher, fields)
 
+  const { matches } = fields
+  return new ReadyMatcher(matcher, { ...fields, matches: (text) => !matches(text), isAllMatch: false })
+}
+
+/** The fields of a matcher with `=~` and this pattern. */
+function analyzePattern(source: string): PatternFields {
   const shape = regexShape(source)
   if (shape === null) {
-    compileRegex(source) // first without anchors, which must not be in the error message
-    const prefix = regexPrefix(source)
-    return ready(regexTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
+    // Checks the pattern without anchors first, because they must not appear in an error message
+    compileRegex(source)
+    return withRe2(source)
   }
-
-  // The pattern ignores case, and the shape's literals are in lower case
-  if (shape.foldCase) {
-    const folded = alternativesTest(shape)
-    let exact: Test | null = null
-    // Some non-ASCII letters are equal to ASCII letters if case is ignored, such as the Kelvin sign. RE2 handles them
-    return ready(
-      (text) => {
-        if (isAscii(text)) return folded(text.toLowerCase())
-        exact ??= regexTest(compileRegex(source, { anchored: true }), '')
-        return exact(text)
-      },
-      null,
-      '',
-    )
-  }
+  if (shape.foldCase) return { matches: caseInsensitiveTest(source, shape) }
+  if (hasManyGlobs(shape)) return withRe2(source)
 
   const literals = [...new Set(shape.literals)]
-  if (hasManyGlobs(shape)) {
-    const prefix = regexPrefix(source)
-    return ready(regexTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
-  }
-  if (shape.globs.length + shape.dotted.length === 0)
-    return ready(literalsTest(literals), literals, commonPrefix(literals))
+  if (shape.globs.length === 0 && shape.dotted.length === 0)
+    return { matches: literalsTest(literals), setMatches: literals, prefix: commonPrefix(literals) }
+
+  // The alternative `.*` matches every value
+  if (shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any'))
+    return { matches: () => true, isAllMatch: true }
 
   // The text with which each alternative begins; '' if it begins with a wildcard
   const starts = [
@@ -189,9 +181,24 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
     ...dottedPrefixes(shape.dotted),
     ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : '')),
   ]
-  // The alternative `.*` matches every value
-  const all = shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any')
-  return ready(all ? () => true : alternativesTest(shape), null, all ? '' : commonPrefix(starts), all)
+  return { matches: alternativesTest(shape), prefix: commonPrefix(starts) }
+}
+
+function withRe2(source: string): PatternFields {
+  const prefix = regexPrefix(source)
+  return { matches: regexTest(compileRegex(source, { anchored: true }), prefix), prefix }
+}
+
+/** @param shape its literals are in lower case. */
+function caseInsensitiveTest(source: string, shape: Shape): Test {
+  const testLowerCase = alternativesTest(shape)
+  let testWithRe2: Test | null = null
+  return (text) => {
+    if (isAscii(text)) return testLowerCase(text.toLowerCase())
+    // Some non-ASCII letters are equal to ASCII letters if case is ignored, such as the Kelvin sign. RE2 handles them
+    testWithRe2 ??= regexTest(compileRegex(source, { anchored: true }))
+    return testWithRe2(text)
+  }
 }
 
 function alternativesTest({ literals, globs, dotted }: Shape): Test {
@@ -240,8 +247,8 @@ function prefixTest(globs: readonly Glob[]): Test {
 function literalsTest(literals: readonly string[]): Test {
   if (literals.length === 0) return () => false
   if (literals.length === 1) {
-    const only = literals[0]!
-    return (text) => text === only
+    const literal = literals[0]!
+    return (text) => text === literal
   }
   const set = new Set(literals)
   return (text) => set.has(text)
@@ -256,33 +263,37 @@ function globTest({ literals, gaps }: Glob): Test {
   const last = literals[count - 1]!
   if (count === 1) {
     const [before, after] = gaps
+    // A gap of `some` takes at least one character
     const lengthMin = first.length + (before === 'some' ? 1 : 0) + (after === 'some' ? 1 : 0)
     if (before === 'none') return (text) => text.length >= lengthMin && text.startsWith(first)
     if (after === 'none') return (text) => text.length >= lengthMin && text.endsWith(first)
     if (before === 'any' && after === 'any') return (text) => text.includes(first)
   }
+
   return (text) => {
-    let at = 0
+    let matchedEnd = 0
     for (let i = 0; i < count; i++) {
       const literal = literals[i]!
       const gap = gaps[i]!
       if (gap === 'none') {
         if (!text.startsWith(literal)) return false // this gap can only be before the first literal
-        at = literal.length
+        matchedEnd = literal.length
         continue
       }
-      const from = gap === 'some' ? at + 1 : at
-      if (i === count - 1 && gaps[count] === 'none') return text.length - last.length >= from && text.endsWith(last)
+      const from = gap === 'some' ? matchedEnd + 1 : matchedEnd
+      const mustEndText = i === count - 1 && gaps[count] === 'none'
+      if (mustEndText) return text.length - last.length >= from && text.endsWith(last)
       const found = from > text.length ? -1 : text.indexOf(literal, from)
       if (found < 0) return false
-      at = found + literal.length
+      matchedEnd = found + literal.length
     }
-    return gaps[count] === 'any' || (gaps[count] === 'some' ? text.length > at : text.length === at)
+    if (gaps[count] === 'any') return true
+    return gaps[count] === 'some' ? text.length > matchedEnd : text.length === matchedEnd
   }
 }
 
 /** Tests with RE2, after a test of the prefix. Caches a limited number of results, because label values repeat. */
-function regexTest(regex: Regex, prefix: string): Test {
+function regexTest(regex: Regex, prefix = ''): Test {
   const results = new Map<string, boolean>()
   return (text) => {
     if (prefix !== '' && !text.startsWith(prefix)) return false
@@ -298,9 +309,9 @@ function isAscii(text: string): boolean {
 function commonPrefix(texts: readonly string[]): string {
   let prefix = texts[0] ?? ''
   for (const text of texts) {
-    let n = 0
-    while (n < prefix.length && prefix[n] === text[n]) n++
-    prefix = prefix.slice(0, n)
+    let length = 0
+    while (length < prefix.length && prefix[length] === text[length]) length++
+    prefix = prefix.slice(0, length)
   }
   // Does not end in the middle of a surrogate pair
   return /[\ud800-\udbff]$/.test(prefix) ? prefix.slice(0, -1) : prefix

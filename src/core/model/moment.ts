@@ -23,31 +23,28 @@ export function momentOf(ms: number): Moment {
   return Object.freeze({ ms: Math.floor(ms), nanos: 0, offsetMinutes: 0 })
 }
 
-/** Groups 1 to 6 are year to second, 7 is the fraction, 8 is `Z`, and 9 to 11 are the zone's sign, hours, minutes. */
-const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:([Zz])|([+-])(\d\d):?(\d\d))$/
+/** Captures year to second, then the fraction, and the sign, hours and minutes of a zone other than `Z`. */
+const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:[Zz]|([+-])(\d\d):?(\d\d))$/
+type DateAndTime = [year: number, month: number, day: number, hour: number, minute: number, second: number]
 
 /** Parses RFC 3339; null if the text or the date is invalid. Digits after the ninth are cut off. */
 export function parseMoment(text: string): Moment | null {
   const match = rfc3339.exec(text)
   if (match === null) return null
-  const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [
-    number,
-    number,
-    number,
-    number,
-    number,
-    number,
-  ]
-  const zoneHours = Number(match[10] ?? 0)
-  const zoneMinutes = Number(match[11] ?? 0)
+  const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as DateAndTime
+  const [fractionDigits = '', zoneSign = '+', zoneHoursText = '0', zoneMinutesText = '0'] = match.slice(7)
+  const zoneHours = Number(zoneHoursText)
+  const zoneMinutes = Number(zoneMinutesText)
+
   if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return null
   if (hour > 23 || minute > 59 || second > 59 || zoneHours > 23 || zoneMinutes > 59) return null
-  const fraction = Number((match[7] ?? '').slice(0, 9).padEnd(9, '0'))
-  const offsetMinutes = (match[9] === '-' ? -1 : 1) * (zoneHours * 60 + zoneMinutes)
+
+  const fractionNanos = Number(fractionDigits.slice(0, 9).padEnd(9, '0'))
+  const offsetMinutes = (zoneSign === '-' ? -1 : 1) * (zoneHours * 60 + zoneMinutes)
   const seconds = daysOf(year, month, day) * 86_400 + hour * 3600 + minute * 60 + second - offsetMinutes * 60
   const moment = {
-    ms: seconds * 1000 + Math.floor(fraction / 1e6),
-    nanos: fraction % 1e6,
+    ms: seconds * 1000 + Math.floor(fractionNanos / 1e6),
+    nanos: fractionNanos % 1e6,
     // Turns the −0 of `-00:00` into 0
     offsetMinutes: offsetMinutes === 0 ? 0 : offsetMinutes,
   }
@@ -60,17 +57,30 @@ export function parseMoment(text: string): Moment | null {
  * @see Go time.RFC3339Nano
  */
 export function printMoment({ ms, nanos, offsetMinutes }: Moment): string {
-  const two = (value: number): string => String(value).padStart(2, '0')
-  const local = ms + offsetMinutes * 60_000
-  const days = Math.floor(local / 86_400_000)
-  const ofDay = local - days * 86_400_000
+  const localMs = ms + offsetMinutes * 60_000
+  const days = Math.floor(localMs / 86_400_000)
   const { year, month, day } = calendarDay(days)
-  const time = `${two(Math.floor(ofDay / 3_600_000))}:${two(Math.floor(ofDay / 60_000) % 60)}:${two(Math.floor(ofDay / 1000) % 60)}`
-  const fraction = String((ofDay % 1000) * 1e6 + nanos)
-    .padStart(9, '0')
-    .replace(/0+$/, '')
-  const size = Math.abs(offsetMinutes)
-  const zone =
-    offsetMinutes === 0 ? 'Z' : `${offsetMinutes < 0 ? '-' : '+'}${two(Math.floor(size / 60))}:${two(size % 60)}`
-  return `${String(year).padStart(4, '0')}-${two(month)}-${two(day)}T${time}${fraction === '' ? '' : `.${fraction}`}${zone}`
+  const date = `${String(year).padStart(4, '0')}-${twoDigits(month)}-${twoDigits(day)}`
+
+  const msOfDay = localMs - days * 86_400_000
+  const hour = Math.floor(msOfDay / 3_600_000)
+  const minute = Math.floor(msOfDay / 60_000) % 60
+  const second = Math.floor(msOfDay / 1000) % 60
+  const time = `${twoDigits(hour)}:${twoDigits(minute)}:${twoDigits(second)}`
+
+  const fractionNanos = (msOfDay % 1000) * 1e6 + nanos
+  const fractionDigits = String(fractionNanos).padStart(9, '0').replace(/0+$/, '')
+  const fraction = fractionDigits === '' ? '' : `.${fractionDigits}`
+  return `${date}T${time}${fraction}${printZone(offsetMinutes)}`
+}
+
+function printZone(offsetMinutes: number): string {
+  if (offsetMinutes === 0) return 'Z'
+  const sign = offsetMinutes < 0 ? '-' : '+'
+  const minutes = Math.abs(offsetMinutes)
+  return `${sign}${twoDigits(Math.floor(minutes / 60))}:${twoDigits(minutes % 60)}`
+}
+
+function twoDigits(value: number): string {
+  return String(value).padStart(2, '0')
 }

@@ -7,35 +7,40 @@ import type { Labels } from './labels.ts'
  */
 export type PackedLabels = Readonly<{ strings: readonly string[]; refs: Uint32Array; ends: Uint32Array }>
 
-export function packLabels(all: readonly Labels[]): PackedLabels {
-  const numbers = new Map<string, number>()
+export function packLabels(labelSets: readonly Labels[]): PackedLabels {
+  const stringIndexes = new Map<string, number>()
   const strings: string[] = []
   let total = 0
-  for (const labels of all) total += labels.length
+  for (const labels of labelSets) total += labels.length
   const refs = new Uint32Array(total)
-  const ends = new Uint32Array(all.length)
-  let at = 0
-  for (let i = 0; i < all.length; i++) {
-    for (const text of all[i]!) {
-      let number = numbers.get(text)
-      if (number === undefined) {
-        number = strings.push(text) - 1
-        numbers.set(text, number)
+  const ends = new Uint32Array(labelSets.length)
+
+  let position = 0
+  for (let i = 0; i < labelSets.length; i++) {
+    for (const text of labelSets[i]!) {
+      let stringIndex = stringIndexes.get(text)
+      if (stringIndex === undefined) {
+        stringIndex = strings.length
+        strings.push(text)
+        stringIndexes.set(text, stringIndex)
       }
-      refs[at++] = number
+      refs[position++] = stringIndex
     }
-    ends[i] = at
+    ends[i] = position
   }
   return { strings, refs, ends }
 }
 
 export function unpackLabels({ strings, refs, ends }: PackedLabels): Labels[] {
-  const out: Labels[] = []
-  let at = 0
+  const labelSets: Labels[] = []
+  let position = 0
   for (const end of ends) {
     const labels: string[] = []
-    while (at < end) labels.push(strings[refs[at++]!]!)
-    out.push(labels)
+    for (; position < end; position++) {
+      const stringIndex = refs[position]!
+      labels.push(strings[stringIndex]!)
+    }
+    labelSets.push(labels)
   }
-  return out
+  return labelSets
 }

@@ -49,16 +49,19 @@ type RegexOptions = Readonly<{ anchored?: boolean; isTrusted?: boolean }>
  */
 export function compileRegex(source: string, options: RegexOptions = {}): Regex {
   const anchored = options.anchored === true
-  const known = remembered.get(keyOf(source, anchored))
+  const cached = compiledCache.get(keyOf(source, anchored))
+  if (cached !== undefined) return cached
+
   // A pattern that is certainly valid is compiled only at its first use. Many patterns of a large configuration are
   // never used, and would only push others out of the cache
-  if (known !== undefined || isCertainlyValid(source)) return known ?? new Re2Regex(source, anchored, null)
+  if (isCertainlyValid(source)) return new Re2Regex(source, anchored)
+
   if (options.isTrusted !== true && regexBytes(source) > compileLimit.bytesMax)
     throw new PromhiveError(
       'BAD_REQUEST',
       `error parsing regexp: ${memoryExcess('the expression', compileLimit.bytesMax)}`,
     )
-  return compiledRegex(source, anchored)
+  return compileAndCache(source, anchored)
 }
 
 /** The error message that `compileRegex` throws for a pattern, or null. */
@@ -73,26 +76,30 @@ export function regexProblem(source: string, options: RegexOptions = {}): string
 
 /** Characters, `.` and common escapes, each with an optional repetition; alternatives; and groups of these. */
 const term = String.raw`(?:[\w:/ ;,=@.-]|\\[.dw])[*+?]?|\|`
-const usual = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
+const commonPattern = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
+const commonLengthMax = 500
 
 /**
  * A cheap check that recognizes most valid patterns. Compiling takes much longer, even milliseconds before V8 has
  * optimized the compiler.
  */
-const isCertainlyValid = (source: string): boolean => source.length <= 500 && usual.test(source)
+const isCertainlyValid = (source: string): boolean => source.length <= commonLengthMax && commonPattern.test(source)
 
 /** Compiled patterns. `threadCaches.compiled` adds the entries, and empties the map at its memory limit. */
-const remembered = new Map<string, Re2Regex>()
+const compiledCache = new Map<string, Re2Regex>()
 const keyOf = (source: string, anchored: boolean): string => (anchored ? '^' : ' ') + source
 /** The memory of a compiled pattern after some use: `fixed` bytes, plus a `share` of what compiling it takes. */
 const keptBytes = { fixed: 20_000, share: 0.2 }
 
-function compiledRegex(source: string, anchored: boolean): Re2Regex {
+function compileAndCache(source: string, anchored: boolean): Re2Regex {
   const key = keyOf(source, anchored)
-  const known = remembered.get(key)
-  if (known !== undefined) return known
-  const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
-  return threadCaches.compiled.keep(remembered, key, made, keptBytes.fixed + regexBytes(source) * keptBytes.share)
+  const cached = compiledCache.get(key)
+  if (cached !== undefined) return cached
+
+  const pattern = anchored ? `^(?s:${source})$` : source
+  const regex = new Re2Regex(source, anchored, compilePattern(pattern, source))
+  const sizeBytes = keptBytes.fixed + regexBytes(source) * keptBytes.share
+  return threadCaches.compiled.keep(compiledCache, key, regex, sizeBytes)
 }
 
 function compilePattern(pattern: string, source: string): RE2JS {
@@ -117,14 +124,15 @@ class Re2Regex implements Regex {
   readonly anchored: boolean
   /** Null until its first use, if compiling was put off. */
   #program: RE2JS | null
-  #names: Record<string, number> | null = null
-  constructor(source: string, anchored: boolean, program: RE2JS | null) {
+  #groupIndexes: Record<string, number> | null = null
+  constructor(source: string, anchored: boolean, program: RE2JS | null = null) {
     this.source = source
     this.anchored = anchored
     this.#program = program
   }
   get #compiled(): RE2JS {
-    return (this.#program ??= compiledRegex(this.source, this.anchored).#compiled)
+    this.#program ??= compileAndCache(this.source, this.anchored).#compiled
+    return this.#program
   }
   test(text: string): boolean {
     return this.#compiled.test(text)
@@ -132,9 +140,9 @@ class Re2Regex implements Regex {
   match(text: string): RegexMatch | null {
     return this.#matchFrom(text, 0)
   }
-  #matchFrom(text: string, from: number): RegexMatch | null {
+  #matchFrom(text: string, searchStart: number): RegexMatch | null {
     const matcher = this.#compiled.matcher(text)
-    if (!matcher.find(from)) return null
+    if (!matcher.find(searchStart)) return null
     const groups: (string | undefined)[] = []
     for (let i = 0; i <= matcher.groupCount(); i++) groups.push(matcher.group(i) ?? undefined)
     return { start: matcher.start(), end: matcher.end(), groups }
@@ -142,50 +150,53 @@ class Re2Regex implements Regex {
   expand(template: string, match: RegexMatch): string {
     if (!template.includes('$')) return template
     let out = ''
-    let at = 0
+    let offset = 0
     for (;;) {
-      const dollar = template.indexOf('$', at)
-      if (dollar < 0) return out + template.slice(at)
-      out += template.slice(at, dollar)
+      const dollar = template.indexOf('$', offset)
+      if (dollar < 0) return out + template.slice(offset)
+      out += template.slice(offset, dollar)
       if (template[dollar + 1] === '$') {
         out += '$'
-        at = dollar + 2
+        offset = dollar + 2
         continue
       }
-      reference.lastIndex = dollar
-      const found = reference.exec(template)
+      referencePattern.lastIndex = dollar
+      const found = referencePattern.exec(template)
       if (found === null) {
         out += '$' // without a reference, the dollar sign is kept
-        at = dollar + 1
+        offset = dollar + 1
         continue
       }
-      out += this.#group(found[1] ?? found[2]!, match)
-      at = reference.lastIndex
+      const [, bracedName, plainName] = found
+      out += this.#groupText(bracedName ?? plainName!, match)
+      offset = referencePattern.lastIndex
     }
   }
-  #group(name: string, match: RegexMatch): string {
-    if (/^(0|[1-9][0-9]{0,8})$/.test(name)) return match.groups[Number(name)] ?? ''
-    this.#names ??= this.#compiled.namedGroups()
-    const index = Object.hasOwn(this.#names, name) ? this.#names[name] : undefined
+  #groupText(name: string, match: RegexMatch): string {
+    const isNumber = /^(0|[1-9][0-9]{0,8})$/.test(name)
+    if (isNumber) return match.groups[Number(name)] ?? ''
+    this.#groupIndexes ??= this.#compiled.namedGroups()
+    const index = Object.hasOwn(this.#groupIndexes, name) ? this.#groupIndexes[name] : undefined
     return index === undefined ? '' : (match.groups[index] ?? '')
   }
   replaceAll(text: string, template: string): string {
     let out = ''
-    let copied = 0
-    let from = 0
-    while (from <= text.length) {
-      const match = this.#matchFrom(text, from)
+    let copiedEnd = 0
+    let searchStart = 0
+    while (searchStart <= text.length) {
+      const match = this.#matchFrom(text, searchStart)
       if (match === null) break
-      out += text.slice(copied, match.start)
+      out += text.slice(copiedEnd, match.start)
       // An empty match directly after the previous match is not replaced
-      if (match.end > copied || match.start === 0) out += this.expand(template, match)
-      copied = match.end
-      const width = from < text.length && text.codePointAt(from)! > 0xffff ? 2 : 1
-      from = Math.max(from + width, match.end)
+      if (match.end > copiedEnd || match.start === 0) out += this.expand(template, match)
+      copiedEnd = match.end
+      // The search advances by at least one character, which may be a surrogate pair
+      const width = searchStart < text.length && text.codePointAt(searchStart)! > 0xffff ? 2 : 1
+      searchStart = Math.max(searchStart + width, match.end)
     }
-    return out + text.slice(copied)
+    return out + text.slice(copiedEnd)
   }
 }
 
 /** `${name}`, or `$name` with the longest possible name. Names have letters, digits and _. */
-const reference = /\$(?:\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/uy
+const referencePattern = /\$(?:\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/uy

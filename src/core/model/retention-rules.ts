@@ -2,7 +2,7 @@
 // decides, and a series without one has the general retention.
 import { labelValue, type Labels } from './labels.ts'
 import { matchersKey, type Matcher } from './matcher.ts'
-import { compileMatchers } from './matching.ts'
+import { compileMatchers, type CompiledMatcher } from './matching.ts'
 
 export type RetentionRule = Readonly<{
   /** The selector as the user wrote it, for display. A rule for all series has '', and no matchers. */
@@ -31,12 +31,17 @@ export function rulesKey(rules: readonly RetentionRule[]): string {
 export function ruleFinder(rules: readonly Pick<RetentionRule, 'matchers'>[]): (labels: Labels) => number | null {
   const compiled = rules.map(({ matchers }) => compileMatchers(matchers))
   return (labels) => {
-    const index = compiled.findIndex((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+    const index = compiled.findIndex((ruleMatchers) =>
+      ruleMatchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))),
+    )
     return index < 0 ? null : index
   }
 }
 
-/** The rules with matchers that are followed by a rule with a shorter time, and so may exempt their series from it. */
+/**
+ * The rules that have matchers and precede a rule with a shorter time. The first match decides, so each of them may
+ * keep series longer than that later rule would.
+ */
 export function longRules(rules: readonly RetentionRule[]): RetentionRule[] {
   return rules.filter(
     ({ matchers, timeMs }, i) => matchers.length > 0 && rules.slice(i).some((later) => later.timeMs < timeMs),
@@ -48,17 +53,22 @@ export function longRules(rules: readonly RetentionRule[]): RetentionRule[] {
  * other, so there may be false negatives.
  */
 export function selectsAllOf(outer: readonly Matcher[], inner: readonly Matcher[]): boolean {
-  const narrower = compileMatchers(inner)
-  return compileMatchers(outer).every((wide) => {
-    if (wide.isAllMatch) return true
-    return narrower.some((narrow) => {
-      if (narrow.name !== wide.name) return false
-      if (narrow.kind === wide.kind && narrow.value === wide.value) return true
-      // `setMatches` is the finite list of values that a matcher accepts, or rejects if it is negative; else null
-      if (!narrow.isNegative && narrow.setMatches !== null) return narrow.setMatches.every(wide.matches)
-      return wide.isNegative && wide.setMatches !== null && !wide.setMatches.some(narrow.matches)
-    })
-  })
+  const innerMatchers = compileMatchers(inner)
+  return compileMatchers(outer).every(
+    (wide) => wide.isAllMatch || innerMatchers.some((narrow) => implies(narrow, wide)),
+  )
+}
+
+/** Whether every series that passes `narrow` certainly passes `wide`. */
+function implies(narrow: CompiledMatcher, wide: CompiledMatcher): boolean {
+  if (narrow.name !== wide.name) return false
+  if (narrow.kind === wide.kind && narrow.value === wide.value) return true
+
+  // `setMatches` is the finite list of values that a matcher accepts, or rejects if it is negative; else null
+  const acceptedByNarrow = narrow.isNegative ? null : narrow.setMatches
+  if (acceptedByNarrow !== null) return acceptedByNarrow.every(wide.matches)
+  const rejectedByWide = wide.isNegative ? wide.setMatches : null
+  return rejectedByWide !== null && !rejectedByWide.some(narrow.matches)
 }
 
 /**

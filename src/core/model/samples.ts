@@ -29,7 +29,7 @@ export class SampleColumns {
    * The number of samples that the source has counted but not returned, as the hints `countsOnly` and `summary` allow.
    */
   omitted = 0
-  /** How many more changes of the value there would be with the omitted samples. */
+  /** For `changes()`: how many more changes of the value there would be with the omitted samples. */
   omittedChanges = 0
   /**
    * Memory that decoders may reuse for the buckets of histograms. A reader that sets it must copy each histogram that
@@ -50,7 +50,8 @@ export class SampleColumns {
     this.histograms = null
     this.startTimes = null
     this.weights = null
-    this.omitted = this.omittedChanges = 0
+    this.omitted = 0
+    this.omittedChanges = 0
   }
 
   /** Whether the samples have nothing but times and float values. */
@@ -58,11 +59,11 @@ export class SampleColumns {
     return this.histograms === null && this.startTimes === null && this.weights === null
   }
 
-  /** Makes room for `more` samples. This may replace the arrays. */
-  reserve(more: number): void {
-    const need = this.length + more
-    if (need <= this.times.length) return
-    const capacity = Math.max(need, this.times.length * 2)
+  /** Makes room for further samples. This may replace the arrays. */
+  reserve(extraSamples: number): void {
+    const neededLength = this.length + extraSamples
+    if (neededLength <= this.times.length) return
+    const capacity = Math.max(neededLength, this.times.length * 2)
     this.times = growTo(this.times, capacity)
     // Copied as bits: a staleness marker that is copied as a number may lose its signalling bit
     this.bits = growTo(this.bits, capacity * 2)
@@ -76,6 +77,8 @@ export class SampleColumns {
     const i = this.length++
     this.times[i] = time
     this.values[i] = value
+
+    // The optional columns are created by the first sample that needs them
     if (histogram !== null && this.histograms === null) this.histograms = new Array<Histogram | null>(i).fill(null)
     if (this.histograms !== null) this.histograms[i] = histogram
     if (startTime !== 0 && this.startTimes === null) this.startTimes = new Float64Array(this.times.length)

@@ -5,6 +5,11 @@ import { labelValue, metricNameLabel, quote, withLabel, type Labels } from './la
 import { selectorsOrAll, type Matcher } from './matcher.ts'
 import { compileMatchers, type CompiledMatcher } from './matching.ts'
 
+function printMatcher({ name, kind, value }: Matcher): string {
+  const printedName = /^\w+$/.test(name) ? name : quote(name)
+  return `${printedName}${kind}${quote(value)}`
+}
+
 export class Scope {
   readonly matchers: readonly Matcher[]
   /** The matchers as PromQL. Scopes with the same text are equal. */
@@ -14,7 +19,7 @@ export class Scope {
   /** Throws BAD_REQUEST if a pattern is invalid. */
   constructor(matchers: readonly Matcher[]) {
     this.matchers = matchers
-    this.text = `{${matchers.map(({ name, kind, value }) => `${/^\w+$/.test(name) ? name : quote(name)}${kind}${quote(value)}`).join(', ')}}`
+    this.text = `{${matchers.map(printMatcher).join(', ')}}`
     this.#compiled = compileMatchers(matchers)
   }
 
@@ -43,8 +48,9 @@ export class Scope {
 /** Adds the matchers of a scope to a selector. An empty selector stands for all series. */
 export function narrowedSelector(selector: readonly Matcher[], scope: readonly Matcher[]): readonly Matcher[] {
   // A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none
-  const isSelector = selector.length > 0 || compileMatchers(scope).some(({ isEmptyMatch }) => !isEmptyMatch)
-  return isSelector ? [...selector, ...scope] : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope]
+  const isValidSelector = selector.length > 0 || compileMatchers(scope).some(({ isEmptyMatch }) => !isEmptyMatch)
+  if (isValidSelector) return [...selector, ...scope]
+  return [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope]
 }
 
 /** Like `narrowedSelector`, for each of several alternative selectors. An empty list stands for all series. */
@@ -66,11 +72,16 @@ export function matcherOfValues(name: string, values: readonly string[]): Matche
  * label.
  */
 export function tenantsOf(matchers: readonly Matcher[], label: string): readonly string[] {
-  const own = matchers.filter(({ name }) => name === label)
+  const labelMatchers = matchers.filter(({ name }) => name === label)
   // A further matcher may choose one of the tenants that the first allows
-  const chosen = own.find((one) => one.kind === '=' && new Scope(own).includes([label, one.value]))
-  const { kind, value = '' } = chosen ?? own[0] ?? {}
-  if (kind !== '=~') return kind === '=' && value !== '' ? [value] : []
+  const chosen = labelMatchers.find(
+    (matcher) => matcher.kind === '=' && new Scope(labelMatchers).includes([label, matcher.value]),
+  )
+  const { kind, value = '' } = chosen ?? labelMatchers[0] ?? {}
+  if (kind === '=' && value !== '') return [value]
+  if (kind !== '=~') return []
+
   // Splits the pattern at each `|` that is not escaped, and removes the escapes
-  return (value.match(/(?:\\.|[^\\|])+/gs) ?? []).map((escaped) => escaped.replace(/\\(.)/gs, '$1'))
+  const alternatives = value.match(/(?:\\.|[^\\|])+/gs) ?? []
+  return alternatives.map((escaped) => escaped.replace(/\\(.)/gs, '$1'))
 }

@@ -1,6 +1,7 @@
 // Limits of the number of series, and the causes for which a new series is refused.
 // src/storage/tsdb/head/series-limiter.ts applies them.
-import { labelValue, quote, type Labels } from './labels.ts'
+import { addTo } from '../base/multi-map.ts'
+import { labelPairs, labelValue, quote, type Labels } from './labels.ts'
 
 /** A limit for each value of the label `by`. 0 means no limit. */
 export type LabelLimit = Readonly<{
@@ -59,21 +60,24 @@ export function shardShare(seriesMax: number, shards: number): number {
 /** Names the limit. Says nothing about other series, so that it can be shown to any sender. */
 export function limitText({ by, value, seriesMax }: LimitCause): string {
   const limit = `is at its limit of ${seriesMax.toLocaleString('en-US')} series`
-  if (by === '') return 'a series limit is reached'
+  if (by === forgottenCause.by) return 'a series limit is reached'
   if (by === byTotal) return `the storage ${limit}`
   if (by !== byMemory) return `${by}=${quote(value)} ${limit}`
-  return `the memory limit leaves no room for new series${value === '' ? '' : ` of job=${quote(value)}`}`
+  const job = value === '' ? '' : ` of job=${quote(value)}`
+  return `the memory limit leaves no room for new series${job}`
 }
 
 export function sourceText({ metric, share, label }: SeriesSource): string {
-  return `about ${Math.round(share * 100)} % of them are ${metric}${label === '' ? '' : `, whose label ${label} has the most values`}`
+  const labelText = label === '' ? '' : `, whose label ${label} has the most values`
+  return `about ${Math.round(share * 100)} % of them are ${metric}${labelText}`
 }
 
-const refused = 'new series are refused, because '
+const refusalPrefix = 'new series are refused, because '
 
 /** Names the limit and, if it is known, where the refused series come from. */
 export function causeText(cause: LimitCause): string {
-  return `${refused}${limitText(cause)}${cause.source === null ? '' : `; ${sourceText(cause.source)}`}`
+  const source = cause.source === null ? '' : `; ${sourceText(cause.source)}`
+  return `${refusalPrefix}${limitText(cause)}${source}`
 }
 
 /**
@@ -81,25 +85,28 @@ export function causeText(cause: LimitCause): string {
  * limit is by one of `ownLabels`. Other texts are unchanged.
  */
 export function withoutSharedSource(text: string, ownLabels: readonly string[]): string {
-  const isShared = text.startsWith(refused) && !ownLabels.some((label) => text.startsWith(`${refused}${label}=`))
+  const isShared =
+    text.startsWith(refusalPrefix) && !ownLabels.some((label) => text.startsWith(`${refusalPrefix}${label}=`))
   return isShared ? text.replace(/; about \d+ % of them are .*/s, '') : text
 }
 
 /** Finds the source of many series from a sample of them; null if the sample is empty. */
 export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
-  const [first] = [...Map.groupBy(sample, (labels) => labelValue(labels, '__name__'))].sort(
-    ([, a], [, b]) => b.length - a.length,
-  )
-  if (first === undefined) return null
-  const [metric, series] = first
-  const values = new Map<string, Set<string>>()
-  for (const labels of series)
-    for (let i = 0; i < labels.length; i += 2)
-      values.set(labels[i]!, (values.get(labels[i]!) ?? new Set<string>()).add(labels[i + 1]!))
-  // `le` ranks last: in a small sample, a histogram may have more buckets than the label at fault has values
-  const rank = ([name, { size }]: [string, Set<string>]): number => (name === 'le' ? Math.min(size, 1.5) : size)
-  const [most] = [...values].filter(([, { size }]) => size > 1).sort((a, b) => rank(b) - rank(a))
-  return { metric, share: series.length / sample.length, label: most?.[0] ?? '' }
+  const byMetric = Map.groupBy(sample, (labels) => labelValue(labels, '__name__'))
+  const [mostFrequent] = [...byMetric].sort(([, a], [, b]) => b.length - a.length)
+  if (mostFrequent === undefined) return null
+  const [metric, series] = mostFrequent
+
+  const valuesByName = new Map<string, Set<string>>()
+  for (const labels of series) for (const [name, value] of labelPairs(labels)) addTo(valuesByName, name, value)
+
+  // `le` ranks below every label with two values, because in a small sample, a histogram may have more buckets than
+  // the label at fault has values
+  const rank = ([name, { size }]: [string, Set<string>]): number => (name === 'le' ? 1.5 : size)
+  const varyingLabels = [...valuesByName].filter(([, { size }]) => size > 1)
+  const [mostVarying] = varyingLabels.sort((a, b) => rank(b) - rank(a))
+  const [label = ''] = mostVarying ?? []
+  return { metric, share: series.length / sample.length, label }
 }
 
 /**
@@ -118,11 +125,11 @@ export class CauseTable<T> {
   /** The number of a limit. Creates its entry if it is new. */
   idOf(by: string, value: string, create: () => T): number {
     const key = `${by}\0${value}`
-    const known = this.#ids.get(key)
-    if (known !== undefined) return known
+    const existingId = this.#ids.get(key)
+    if (existingId !== undefined) return existingId
     if (this.#ids.size === causesMax) {
-      const [oldest, id] = this.#ids.entries().next().value!
-      this.#ids.delete(oldest)
+      const [oldestKey, id] = this.#ids.entries().next().value!
+      this.#ids.delete(oldestKey)
       this.#entries.delete(id)
     }
     this.#lastId = (this.#lastId % idMax) + 1

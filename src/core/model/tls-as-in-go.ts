@@ -8,10 +8,12 @@
  * @param minVersion the oldest allowed version of TLS.
  */
 export function ciphersAsInGo(suites: string, minVersion: 'TLS10' | 'TLS11' | 'TLS12' | 'TLS13' | ''): string {
-  const isOld = minVersion === 'TLS10' || minVersion === 'TLS11'
+  const allowsOldTls = minVersion === 'TLS10' || minVersion === 'TLS11'
   // The security level is part of the cipher list for TLS 1.2 and older. With only TLS 1.3 suites, that list is absent
   if (suites.split(':').every((suite) => suite.startsWith('TLS_'))) return suites
-  return `${suites}:@SECLEVEL=${isOld ? 0 : 1}`
+  // Level 1 accepts RSA keys of 1,024 bits, and level 0 also the old versions of TLS
+  const securityLevel = allowsOldTls ? 0 : 1
+  return `${suites}:@SECLEVEL=${securityLevel}`
 }
 
 /** The private context of a tls.Server. Node has no server option for accepting partial chains. */

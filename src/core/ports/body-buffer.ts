@@ -1,47 +1,49 @@
 // Reusable memory for the bodies of responses. A response is written into it and parsed; then the next response uses
 // the same memory.
 //
-//   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
+// A `BodyBuffer` serves one request. It takes a piece (an array of bytes) from the thread's `BodyMemory`, and gives it
+// back in `free`. The pieces that wait for the next request are the spares.
 //
 // A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no
 // memory.
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 
-const nothing = new Uint8Array(0)
+const noMemory = new Uint8Array(0)
 const acceptsAll = (): boolean => true
 
 /** The number of free pieces that are kept. */
 const sparesMax = 8
 /** A larger piece is freed, not kept. */
-const spareBytesMax = 32 << 20
+const pieceBytesMax = 32 << 20
 /** The total size of the free pieces. */
 const allSparesBytesMax = 64 << 20
 /** After this number of bodies, pieces that none of them needed are dropped. */
-const roundBodies = 64
+const bodiesPerRound = 64
 /** The upper bound of `usualBytes`. */
 const usualBytesMax = 1 << 20
+const pieceBytesMin = 4096
 
 /** The memory for all bodies of a thread. */
 export class BodyMemory {
   #spares: Uint8Array<ArrayBuffer>[] = []
   /** The total size of `#spares`. */
-  #held = 0
-  /** The number of pieces given back in this round, which ends after `roundBodies`. */
-  #bodies = 0
+  #spareBytes = 0
+  /** The number of pieces given back in this round, which ends after `bodiesPerRound`. */
+  #bodiesInRound = 0
   /** Size of the largest body in this round of bodies, and in the previous one. */
-  #largest = 0
-  #largestBefore = 0
+  #largestBytes = 0
+  #previousLargestBytes = 0
 
-  readonly #ownMax: number | undefined
+  readonly #givenSpareBytesMax: number | undefined
 
   /** @param spareBytes a lower limit for the size of all free pieces. Default: that of the thread. */
   constructor(spareBytes?: number) {
-    this.#ownMax = spareBytes
+    this.#givenSpareBytesMax = spareBytes
   }
 
-  get #heldMax(): number {
-    return Math.min(this.#ownMax ?? threadCaches.spareBytesMax, allSparesBytesMax)
+  get #spareBytesMax(): number {
+    return Math.min(this.#givenSpareBytesMax ?? threadCaches.spareBytesMax, allSparesBytesMax)
   }
 
   /** A buffer without memory. */
@@ -51,12 +53,12 @@ export class BodyMemory {
 
   /** Size of all free pieces. */
   get spareBytes(): number {
-    return this.#held
+    return this.#spareBytes
   }
 
   /** Initial size for a body of unknown length: that of the largest recent body. */
   get usualBytes(): number {
-    return Math.min(Math.max(this.#largest, this.#largestBefore), usualBytesMax)
+    return Math.min(Math.max(this.#largestBytes, this.#previousLargestBytes), usualBytesMax)
   }
 
   /** The smallest free piece of at least this size, or a new one. Its contents are undefined. */
@@ -71,34 +73,39 @@ export class BodyMemory {
 
   /**
    * Takes a piece back for reuse.
-   * @param used number of bytes that the body needed.
+   * @param usedBytes number of bytes that the body needed.
    */
-  give(piece: Uint8Array<ArrayBuffer>, used: number): void {
-    this.#largest = Math.max(this.#largest, used)
-    if (++this.#bodies >= roundBodies) {
+  give(piece: Uint8Array<ArrayBuffer>, usedBytes: number): void {
+    this.#largestBytes = Math.max(this.#largestBytes, usedBytes)
+    this.#bodiesInRound++
+    if (this.#bodiesInRound >= bodiesPerRound) {
       // At the end of a round, drops the pieces of more than four times its largest body
-      const needed = Math.max(this.#largest, 4096) * 4
-      this.#largestBefore = this.#largest
-      this.#bodies = this.#largest = 0
-      for (let i = this.#spares.length - 1; i >= 0; i--) if (this.#spares[i]!.length > needed) this.#remove(i)
-      if (piece.length > needed) return
+      const usefulBytesMax = Math.max(this.#largestBytes, pieceBytesMin) * 4
+      this.#previousLargestBytes = this.#largestBytes
+      this.#bodiesInRound = 0
+      this.#largestBytes = 0
+      for (let i = this.#spares.length - 1; i >= 0; i--) if (this.#spares[i]!.length > usefulBytesMax) this.#remove(i)
+      if (piece.length > usefulBytesMax) return
     }
+
     if (piece.length === 0) return
-    if (piece.length > Math.min(spareBytesMax, this.#heldMax)) return freeColumn(piece)
+    if (piece.length > Math.min(pieceBytesMax, this.#spareBytesMax)) return freeColumn(piece)
     this.#spares.push(piece)
-    this.#held += piece.length
-    while (this.#spares.length > sparesMax || this.#held > this.#heldMax) this.#remove(this.#smallest())
+    this.#spareBytes += piece.length
+    while (this.#spares.length > sparesMax || this.#spareBytes > this.#spareBytesMax)
+      this.#remove(this.#smallestIndex())
   }
 
-  #smallest(): number {
-    let found = 0
-    for (let i = 1; i < this.#spares.length; i++) if (this.#spares[i]!.length < this.#spares[found]!.length) found = i
-    return found
+  #smallestIndex(): number {
+    let smallest = 0
+    for (let i = 1; i < this.#spares.length; i++)
+      if (this.#spares[i]!.length < this.#spares[smallest]!.length) smallest = i
+    return smallest
   }
 
   #remove(i: number): Uint8Array<ArrayBuffer> {
     const [piece] = this.#spares.splice(i, 1)
-    this.#held -= piece!.length
+    this.#spareBytes -= piece!.length
     return piece!
   }
 }
@@ -107,7 +114,7 @@ export class BodyMemory {
 export class BodyBuffer {
   readonly #memory: BodyMemory | null
   /** The memory. Only the first `length` bytes are valid. Replaced when the buffer grows. */
-  bytes: Uint8Array<ArrayBuffer> = nothing
+  bytes: Uint8Array<ArrayBuffer> = noMemory
   length = 0
   /** Called with the size so far as the body arrives, compressed or not. False fails the request with TOO_LARGE. */
   accepts: (bytes: number) => boolean = acceptsAll
@@ -123,21 +130,24 @@ export class BodyBuffer {
    * least doubled.
    */
   reserve(bytes: number): void {
-    const before = this.bytes
-    if (bytes <= before.length) return
-    const wanted = before.length === 0 ? bytes : Math.max(bytes, before.length * 2)
-    if (this.#memory === null) this.bytes = new Uint8Array(wanted)
-    else this.bytes = this.#memory.take(pieceBytes(wanted))
-    if (this.length > 0) this.bytes.set(before.subarray(0, this.length))
-    if (before.length > 0) this.#memory?.give(before, this.length)
+    const oldPiece = this.bytes
+    if (bytes <= oldPiece.length) return
+    const wantedBytes = oldPiece.length === 0 ? bytes : Math.max(bytes, oldPiece.length * 2)
+    if (this.#memory === null) this.bytes = new Uint8Array(wantedBytes)
+    else this.bytes = this.#memory.take(roundUpPieceSize(wantedBytes))
+    if (this.length > 0) this.bytes.set(oldPiece.subarray(0, this.length))
+    if (oldPiece.length > 0) this.#memory?.give(oldPiece, this.length)
   }
 
   /** Appends source[from, to). */
   append(source: Uint8Array, from: number, to: number): void {
     const length = this.length + to - from
-    if (length > this.bytes.length)
-      this.reserve(this.bytes.length > 0 ? length : Math.max(length, this.#memory?.usualBytes ?? 4096))
-    this.bytes.set(from === 0 && to === source.length ? source : source.subarray(from, to), this.length)
+    if (length > this.bytes.length) {
+      const isFirstPiece = this.bytes.length === 0
+      this.reserve(isFirstPiece ? Math.max(length, this.#memory?.usualBytes ?? pieceBytesMin) : length)
+    }
+    const isWholeSource = from === 0 && to === source.length
+    this.bytes.set(isWholeSource ? source : source.subarray(from, to), this.length)
     this.length = length
   }
 
@@ -153,7 +163,7 @@ export class BodyBuffer {
   /** Returns the memory. The buffer is then empty, and can be used again. */
   free(): void {
     const { bytes, length } = this
-    this.bytes = nothing
+    this.bytes = noMemory
     this.length = 0
     if (bytes.length > 0) this.#memory?.give(bytes, length)
   }
@@ -163,8 +173,8 @@ export class BodyBuffer {
  * Sizes are rounded up in steps of a quarter, so that a slightly larger body still fits into the piece of the previous
  * one.
  */
-function pieceBytes(bytes: number): number {
-  let step = 4096
+function roundUpPieceSize(bytes: number): number {
+  let step = pieceBytesMin
   while (step * 8 < bytes) step *= 2
   return Math.ceil(bytes / step) * step
 }
@@ -174,13 +184,13 @@ function pieceBytes(bytes: number): number {
  * The bytes are valid only during the call, which must not throw.
  */
 export class BodyStream extends BodyBuffer {
-  readonly #take: (bytes: Uint8Array) => void
-  constructor(take: (bytes: Uint8Array) => void) {
+  readonly #onBytes: (bytes: Uint8Array) => void
+  constructor(onBytes: (bytes: Uint8Array) => void) {
     super()
-    this.#take = take
+    this.#onBytes = onBytes
   }
   override reserve(): void {}
   override append(source: Uint8Array, from: number, to: number): void {
-    if (to > from) this.#take(source.subarray(from, to))
+    if (to > from) this.#onBytes(source.subarray(from, to))
   }
 }

@@ -17,16 +17,16 @@ export interface Timer {
 }
 
 /**
- * Time until the wall clock reaches a multiple of `everyMs`. Threads and nodes that do their periodic work at the same
- * moments wake up each other, and servers, less often.
+ * Time until the wall clock reaches a multiple of `everyMs`. If threads and nodes do their periodic work at the same
+ * moments, they wake each other and their servers less often.
  */
 export function untilMark(clock: Clock, everyMs: number): number {
   return everyMs - (clock.nowMs() % everyMs)
 }
 
 /**
- * Adjusts a delay so that it ends at the nearest whole second of the wall clock, where polls share one wake-up. Delays
- * below a second are unchanged.
+ * Adjusts a delay so that it ends at the nearest whole second of the wall clock, so that periodic tasks share one
+ * wake-up. Delays below a second are unchanged.
  */
 export function untilSecond(clock: Clock, delayMs: number): number {
   const nowMs = clock.nowMs()

@@ -16,17 +16,17 @@ const reserveBytesMax = 2 ** 30
 /** `withinRoom` checks only after this many steps, because on a network file system each check is a request. */
 const stepsPerCheck = 8
 
-const mostPercent = 90
+const largePercent = 90
 const smallPercent = 5
 
 /** The percentage of the free space that work may take even if that reaches into the reserve. */
 const percentByKind = {
   /** Work that frees its input or removes its output: a merge, a conversion, the cleaning of tombstones. */
-  rewrite: mostPercent,
+  rewrite: largePercent,
   /** Work that retention and repairs wait for: an upload, or a download that replaces local files. */
-  transfer: mostPercent,
+  transfer: largePercent,
   /** Work that an operator waits for: a snapshot, a backup, an export. */
-  order: mostPercent,
+  order: largePercent,
   /** Work that takes space permanently, and can wait: an import, a new replica, a merge of hard-linked blocks. */
   addition: smallPercent,
 } as const
@@ -43,12 +43,15 @@ export function reserveBytes(totalBytes: number): number {
 
 /** How much of the free space this kind of work must leave free. */
 export function keptBytes({ freeBytes, totalBytes }: DiskSpace, kind: WorkKind): number {
-  return Math.min(reserveBytes(totalBytes), Math.floor((freeBytes * (100 - percentByKind[kind])) / 100))
+  const beyondShareBytes = Math.floor((freeBytes * (100 - percentByKind[kind])) / 100)
+  return Math.min(reserveBytes(totalBytes), beyondShareBytes)
 }
 
 /** The inverse of `keptBytes`, for messages and plans: the free space with which the work may run. */
 export function neededFreeBytes({ totalBytes }: DiskSpace, { kind, bytes }: DiskWork): number {
-  return Math.ceil(Math.min(bytes + reserveBytes(totalBytes), (bytes * 100) / percentByKind[kind]))
+  const toSpareReserve = bytes + reserveBytes(totalBytes)
+  const toFitInShare = (bytes * 100) / percentByKind[kind]
+  return Math.ceil(Math.min(toSpareReserve, toFitInShare))
 }
 
 /** How much space must be freed before the work may run; 0 if it may run now. */
@@ -67,7 +70,7 @@ export function spareBytes(disk: MeasuredDisk, directory: string): number {
 /** Throws STORAGE_FULL unless the work may run now. */
 export function checkRoom(disk: MeasuredDisk, directory: string, work: DiskWork): void {
   const bytes = lackingBytes(disk, directory, work)
-  if (bytes > 0) throw lackOfRoom(bytes)
+  if (bytes > 0) throw noRoomError(bytes)
 }
 
 /**
@@ -94,7 +97,7 @@ export class Room {
   /** Throws STORAGE_FULL if the room is used up, or would be after writing so many more bytes. */
   check(bytes = 0): void {
     const excessBytes = bytes + this.#keptBytes - freeBytesOf(this.#disk, this.#directory)
-    if (excessBytes > 0) throw lackOfRoom(excessBytes)
+    if (excessBytes > 0) throw noRoomError(excessBytes)
   }
 }
 
@@ -111,15 +114,16 @@ export function* withinRoom<T>(disk: MeasuredDisk, directory: string, work: Disk
   checkRoom(disk, directory, work)
 
   const room = new Room(disk, directory, work.kind)
-  let count = 0
+  let stepCount = 0
   const result = yield* stepsWhile(steps, () => {
-    if (++count % stepsPerCheck === 0) room.check()
+    stepCount++
+    if (stepCount % stepsPerCheck === 0) room.check()
     return true
   })
   return result!.value
 }
 
-function lackOfRoom(bytes: number): PromhiveError {
+function noRoomError(bytes: number): PromhiveError {
   const megabytes = Math.ceil(bytes / 1e6)
   return new PromhiveError(
     'STORAGE_FULL',

@@ -106,11 +106,10 @@ export interface DiskLock {
  */
 export function makeDurableDirectory(disk: Disk, path: string): void {
   if (path === '' || disk.exists(path)) return
-  const at = path.lastIndexOf('/')
-  const parent = path.slice(0, Math.max(at, 0))
-  makeDurableDirectory(disk, parent)
+  const slash = path.lastIndexOf('/')
+  if (slash > 0) makeDurableDirectory(disk, path.slice(0, slash))
   disk.makeDirectory(path)
-  disk.syncDirectory(at < 0 ? '.' : parent || '/')
+  disk.syncDirectory(directoryOf(path))
 }
 
 /**
@@ -136,7 +135,8 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft =
  * For other callers, the sync blocks the thread.
  */
 export function* syncDirectorySteps(disk: Disk, path: string): Steps {
-  if ((yield () => disk.syncNames(path)) !== true) disk.syncDirectory(path)
+  const isSynced = yield () => disk.syncNames(path)
+  if (isSynced !== true) disk.syncDirectory(path)
 }
 
 /**
@@ -181,5 +181,6 @@ export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boole
 /** The directory of a file; `.` for a name without one. */
 export function directoryOf(path: string): string {
   const slash = path.lastIndexOf('/')
-  return slash < 0 ? '.' : path.slice(0, slash) || '/'
+  if (slash < 0) return '.'
+  return slash === 0 ? '/' : path.slice(0, slash)
 }

@@ -30,10 +30,16 @@ export type Hop = Readonly<{ method: HttpRequest['method']; url: URL; body: Uint
 
 /** An error like Go's url.Error, `Get "url": why`, without the password in the URL. */
 export function requestError(method: string, url: string, why: string, cause?: unknown): PromhiveError {
-  const shown = redactUrl(url)
-  const known = cause instanceof PromhiveError ? cause : null
-  const message = `${method[0]}${method.slice(1).toLowerCase()} "${shown}": ${why}`
-  return new PromhiveError(known?.code ?? 'UNAVAILABLE', message, { ...known?.detail, method, url: shown }, cause)
+  const redacted = redactUrl(url)
+  const promhiveCause = cause instanceof PromhiveError ? cause : null
+  const capitalizedMethod = `${method[0]}${method.slice(1).toLowerCase()}`
+  const message = `${capitalizedMethod} "${redacted}": ${why}`
+  return new PromhiveError(
+    promhiveCause?.code ?? 'UNAVAILABLE',
+    message,
+    { ...promhiveCause?.detail, method, url: redacted },
+    cause,
+  )
 }
 
 /** Marks the failure of a request for which no connection was established, so that the server has received nothing. */
@@ -54,54 +60,58 @@ export function isRedirect(status: number): boolean {
 }
 
 /**
- * Sends a request with `once`, and follows redirects if the options allow it: 301, 302 and 303 are followed with GET,
- * 307 and 308 repeat the request.
- * @param once throws errors with complete messages (see requestError).
- * @param parsed the parsed URL, if the caller has it.
+ * Sends a request with `sendOnce`, and follows redirects if `followsRedirects` is set: 301, 302 and 303 are followed
+ * with GET, 307 and 308 repeat the request.
+ * @param sendOnce throws errors with complete messages (see requestError).
+ * @param parsedUrl the request's URL, if the caller has already parsed it.
  */
 export async function follow<A extends Readonly<{ status: number; headers: Readonly<Record<string, string>> }>>(
   request: HttpRequest,
-  redirects: boolean,
-  once: (hop: Hop) => Promise<A>,
-  parsed?: URL,
+  followsRedirects: boolean,
+  sendOnce: (hop: Hop) => Promise<A>,
+  parsedUrl?: URL,
 ): Promise<A> {
-  const first = parsed ?? parseHttpUrl(withLocalHost(request.url))
-  if (first === null) {
+  const firstUrl = parsedUrl ?? parseHttpUrl(withLocalHost(request.url))
+  if (firstUrl === null) {
     const url = redactUrl(request.url)
     const why = /^https?:\/\//i.test(url) ? 'its host or port is not valid' : 'a URL begins with http:// or https://'
     throw new PromhiveError('BAD_REQUEST', `cannot request "${url}": ${why}`, { url })
   }
-  let hop: Hop = { method: request.method, url: first, body: request.body, foreign: false }
-  for (let count = 0; ; count++) {
+
+  let hop: Hop = { method: request.method, url: firstUrl, body: request.body, foreign: false }
+  for (let redirectCount = 0; ; redirectCount++) {
     const { method, url } = hop
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       throw asUnsent(requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`))
-    const response = await once(hop)
+    const response = await sendOnce(hop)
     const location = response.headers['location']
-    if (!redirects || location === undefined || !redirectStatuses.has(response.status)) return response
-    if (count === redirectsMax) throw requestError(method, url.href, `stopped after ${redirectsMax} redirects`)
-    const next = parseHttpUrl(location, url)
-    if (next === null) throw requestError(method, url.href, `failed to parse Location header "${location}"`)
-    const repeat = response.status >= 307 || method === 'GET'
+    if (!followsRedirects || location === undefined || !redirectStatuses.has(response.status)) return response
+
+    if (redirectCount === redirectsMax) throw requestError(method, url.href, `stopped after ${redirectsMax} redirects`)
+    const nextUrl = parseHttpUrl(location, url)
+    if (nextUrl === null) throw requestError(method, url.href, `failed to parse Location header "${location}"`)
+    const keepsMethod = response.status >= 307 || method === 'GET'
     hop = {
-      method: repeat ? method : 'GET',
-      url: next,
-      body: repeat ? hop.body : undefined,
-      foreign: hop.foreign || !isDomainOrSubdomain(next.hostname, first.hostname),
+      method: keepsMethod ? method : 'GET',
+      url: nextUrl,
+      body: keepsMethod ? hop.body : undefined,
+      foreign: hop.foreign || !isDomainOrSubdomain(nextUrl.hostname, firstUrl.hostname),
     }
   }
 }
 
-/** As in Go, an address that is only a port means this machine. */
+/** As in Go, an empty host means this machine: `http://:9090/` becomes `http://localhost:9090/`. */
 const withLocalHost = (url: string): string =>
   url.replace(/^(https?:\/\/(?:[^/?#]*@)?)(?=:\d+(?:[/?#]|$))/i, '$1localhost')
 
 /** Go's rule for sending credentials after a redirect: only to the same host or a subdomain. */
 function isDomainOrSubdomain(name: string, parent: string): boolean {
-  return name === parent || (!/[:%]/.test(name) && name.endsWith(`.${parent}`))
+  if (name === parent) return true
+  const isIpv6 = /[:%]/.test(name)
+  return !isIpv6 && name.endsWith(`.${parent}`)
 }
 
-const sensitive: ReadonlySet<string> = new Set([
+const sensitiveHeaders: ReadonlySet<string> = new Set([
   'authorization',
   'www-authenticate',
   'cookie',
@@ -109,6 +119,8 @@ const sensitive: ReadonlySet<string> = new Set([
   'proxy-authorization',
   'proxy-authenticate',
 ])
+
+const noInlineSecret = ''
 
 /** `list` has names and values alternately. `authorized` and `host` say whether it has Authorization and Host. */
 export type RequestHeaders = { list: string[]; authorized: boolean; host: boolean }
@@ -125,31 +137,32 @@ export function requestHeaders(
 ): RequestHeaders {
   const headers: RequestHeaders = { list: [], authorized: false, host: false }
   const { list } = headers
-  const droppedBody = hop.body === undefined && request.body !== undefined
-  // Whether the request has its own User-Agent and Accept-Encoding
-  let agent = false
-  let encoding = false
+  const isBodyDropped = hop.body === undefined && request.body !== undefined
+  let hasUserAgent = false
+  let hasAcceptEncoding = false
   for (const name in request.headers) {
-    const lower = name.toLowerCase()
-    if (hop.foreign && sensitive.has(lower)) continue
-    if (droppedBody && lower.startsWith('content-')) continue
-    if (lower === 'authorization') headers.authorized = true
-    else if (lower === 'user-agent') agent = true
-    else if (lower === 'accept-encoding') encoding = true
-    else if (lower === 'host') headers.host = true
+    const lowerName = name.toLowerCase()
+    if (hop.foreign && sensitiveHeaders.has(lowerName)) continue
+    if (isBodyDropped && lowerName.startsWith('content-')) continue
+    if (lowerName === 'authorization') headers.authorized = true
+    else if (lowerName === 'user-agent') hasUserAgent = true
+    else if (lowerName === 'accept-encoding') hasAcceptEncoding = true
+    else if (lowerName === 'host') headers.host = true
     list.push(name, byteText(request.headers[name]!))
   }
-  if (!agent) list.push('user-agent', userAgent)
-  if (!encoding && request.compression !== false) list.push('accept-encoding', 'gzip')
+  if (!hasUserAgent) list.push('user-agent', userAgent)
+  if (!hasAcceptEncoding && request.compression !== false) list.push('accept-encoding', 'gzip')
+
   for (const name in options.httpHeaders) {
-    if (hop.foreign && sensitive.has(name.toLowerCase())) continue
-    const { values, secrets: hidden, files } = options.httpHeaders[name]!
+    if (hop.foreign && sensitiveHeaders.has(name.toLowerCase())) continue
+    const { values, secrets: secretValues, files } = options.httpHeaders[name]!
     for (const value of values) list.push(name, byteText(value))
-    for (const value of hidden) list.push(name, byteText(value))
-    for (const path of files) list.push(name, secrets.secret('', path, 'headers file'))
+    for (const value of secretValues) list.push(name, byteText(value))
+    for (const path of files) list.push(name, secrets.secret(noInlineSecret, path, 'headers file'))
   }
+
   if (!headers.authorized && !hop.foreign) {
-    const value = credentials(hop.url, options, secrets)
+    const value = authorizationHeader(hop.url, options, secrets)
     if (value !== null) {
       list.push('authorization', value)
       headers.authorized = true
@@ -159,7 +172,11 @@ export function requestHeaders(
 }
 
 /** The Authorization header, from the user in the URL, basic_auth or authorization, in this order. */
-function credentials(url: URL, { basicAuth, authorization }: HttpClientOptions, secrets: Secrets): string | null {
+function authorizationHeader(
+  url: URL,
+  { basicAuth, authorization }: HttpClientOptions,
+  secrets: Secrets,
+): string | null {
   const basic = (user: string, password: string): string =>
     `Basic ${Buffer.from(`${user}:${password}`, 'latin1').toString('base64')}`
   if (url.username !== '' || url.password !== '') return basic(unescaped(url.username), unescaped(url.password))
@@ -168,7 +185,8 @@ function credentials(url: URL, { basicAuth, authorization }: HttpClientOptions, 
     return basic(user, secrets.secret(basicAuth.password, basicAuth.passwordFile, 'basic auth password'))
   }
   if (authorization === undefined) return null
-  return `${byteText(authorization.type)} ${secrets.secret(authorization.credentials, authorization.credentialsFile, 'authorization credentials')}`
+  const { type, credentials, credentialsFile } = authorization
+  return `${byteText(type)} ${secrets.secret(credentials, credentialsFile, 'authorization credentials')}`
 }
 
 /** Decodes escapes such as `%C3%BC` to bytes. Other percent signs are kept. */

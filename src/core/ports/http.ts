@@ -15,7 +15,7 @@ export interface Http {
 
 /** The same port, with another default name for clients. */
 export function namedHttp(http: Http, name: string): Http {
-  return { client: (options, own) => http.client(options, own ?? name) }
+  return { client: (options, clientName) => http.client(options, clientName ?? name) }
 }
 
 export interface HttpClient {

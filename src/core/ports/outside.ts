@@ -1,6 +1,6 @@
-// The ports through which a server can change something outside of its process. Servers get them as one set, so that a
-// trial, which runs beside a Prometheus only to compare results, can restrict them all
-// (src/analysis/trial/confinement.ts). A port that is added here causes a type error there until it is handled.
+// The ports through which a server can change something outside of its process. Servers get them as one set, so that
+// a trial can restrict them all. A trial is a server that runs beside a Prometheus only to compare results. A port that
+// is added here causes a type error in src/analysis/trial/confinement.ts until it is restricted there.
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { OpenKafkaProducer } from './kafka.ts'

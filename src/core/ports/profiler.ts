@@ -30,8 +30,9 @@ export type ProfileNode = Readonly<{
   url: string
   /** From 1. */
   line: number
-  /** CPU: samples and nanoseconds in this function itself. Heap: objects and bytes that it allocated. */
+  /** In a CPU profile, the samples in this function itself. In a heap profile, the objects that it allocated. */
   count: number
+  /** In a CPU profile, the nanoseconds of those samples. In a heap profile, the allocated bytes. */
   amount: number
 }>
 

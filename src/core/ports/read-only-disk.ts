@@ -4,10 +4,11 @@ import { assert } from '../base/assert.ts'
 import type { Disk } from './disk.ts'
 
 export function readOnlyDisk(disk: Disk): Disk {
+  /** Returns a method that throws. */
   const refuse =
-    (what: string) =>
+    (operation: string) =>
     (path: string): never => {
-      assert(false, `${path} is only to be read: ${what}`)
+      assert(false, `${path} is only to be read: ${operation}`)
     }
   return {
     open: (path, mode) => (mode === 'read' ? disk.open(path, mode) : refuse(mode)(path)),

@@ -19,15 +19,16 @@ export class ReservedBody extends BodyBuffer {
   }
 
   override append(source: Uint8Array, from: number, to: number): void {
-    if (this.#droppedBytes === 0 && this.#reservation.tryReserve((to - from) * this.#expansion))
-      super.append(source, from, to)
-    else this.#droppedBytes += to - from
+    const bytes = to - from
+    const isReserved = this.#droppedBytes === 0 && this.#reservation.tryReserve(bytes * this.#expansion)
+    if (isReserved) super.append(source, from, to)
+    else this.#droppedBytes += bytes
   }
 
   /** To be called before the body is used. If bytes were dropped, ends the query's attempt and throws. */
   checkComplete(): void {
     if (this.#droppedBytes === 0) return
-    // Called only to record how much memory the next attempt needs
+    // The result is ignored: a failed reservation records how much memory the next attempt needs
     this.#reservation.tryReserve(this.#droppedBytes * this.#expansion)
     this.#reservation.restart()
     throw memoryShortage()

@@ -116,15 +116,15 @@ export async function withDeadline<T>(
   timeoutMs: number,
   work: Promise<T>,
 ): Promise<T> {
-  let late = false
+  let hasTimedOut = false
   const timer = clock.after(timeoutMs, () => {
-    late = true
+    hasTimedOut = true
     stream.close()
   })
   try {
     return await work
   } catch (thrown) {
-    throw late ? new PromhiveError('QUERY_TIMEOUT', 'i/o timeout', { timeoutMs }, thrown) : thrown
+    throw hasTimedOut ? new PromhiveError('QUERY_TIMEOUT', 'i/o timeout', { timeoutMs }, thrown) : thrown
   } finally {
     timer.cancel()
   }

@@ -36,22 +36,24 @@ export async function writeStateAsync<T extends object>(
 
 function encodeState<T extends object>(format: StateFormat<T>, state: T): Uint8Array {
   const { checked = JSON.stringify, checkKey = 'check' } = format
-  return utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n')
+  const checksum = crc32c(utf8Bytes(checked(state)))
+  return utf8Bytes(JSON.stringify({ ...state, [checkKey]: checksum }) + '\n')
 }
+
+/** The path by which errors of a `Shape` name the whole document. */
+const rootPath = ''
 
 /** The value is null if the file is missing. A damaged file gives a problem; an inaccessible one throws. */
 export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): Result<T | null> {
   if (!disk.exists(path)) return success(null)
   try {
-    const { [format.checkKey ?? 'check']: check, ...fields } = JSON.parse(utf8Text(disk.read(path))) as Record<
-      string,
-      unknown
-    >
-    const state = format.shape(fields, '')
-    if (check === undefined && format.mayLackCheck?.(state) === true) return success(state)
-    return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields)))
-      ? success(state)
-      : failure('checksum does not match')
+    const document = JSON.parse(utf8Text(disk.read(path))) as Record<string, unknown>
+    const { [format.checkKey ?? 'check']: checksum, ...fields } = document
+    const state = format.shape(fields, rootPath)
+    if (checksum === undefined && format.mayLackCheck?.(state) === true) return success(state)
+
+    const checkedText = format.checked?.(state) ?? JSON.stringify(fields)
+    return checksum === crc32c(utf8Bytes(checkedText)) ? success(state) : failure('checksum does not match')
   } catch (thrown) {
     if (isInaccessible(thrown)) throw thrown
     return failure(messageOf(thrown))

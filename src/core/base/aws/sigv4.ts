@@ -11,8 +11,22 @@ export type AwsRequest = Readonly<{
   body: string | Uint8Array
 }>
 
-const escaped = (text: string): string =>
+/** AWS also requires the escapes of five characters that `encodeURIComponent` leaves alone. */
+const uriEncode = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+
+function sortedQuery(url: URL): string {
+  const parameters = Array.from(url.searchParams, ([name, value]) => ({
+    name: uriEncode(name),
+    value: uriEncode(value),
+  }))
+  // Sorted before names and values are joined, so that `Id.1` precedes `Id.10`
+  parameters.sort((a, b) => {
+    const comesFirst = a.name === b.name ? a.value < b.value : a.name < b.name
+    return comesFirst ? -1 : 1
+  })
+  return parameters.map(({ name, value }) => `${name}=${value}`).join('&')
+}
 
 /** Replaces the hash of a body that is not signed. Only S3 accepts this. */
 export const unsignedPayload = 'UNSIGNED-PAYLOAD'
@@ -29,39 +43,40 @@ export function signRequest(
 ): Record<string, string> {
   const url = new URL(request.url)
   // For example `20260102T030405Z`
-  const time = `${new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')}`
-  const date = time.slice(0, 8)
+  const time = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
+  const date = time.slice(0, 'YYYYMMDD'.length)
   const headers: Record<string, string> = {
     ...request.headers,
     'X-Amz-Date': time,
     ...(credentials.sessionToken !== '' && { 'X-Amz-Security-Token': credentials.sessionToken }),
   }
-  const signed = Object.entries({ ...headers, host: url.host })
+
+  const signedHeaders = Object.entries({ ...headers, host: url.host })
     .map(([name, value]) => [name.toLowerCase(), value.trim().replace(/ +/g, ' ')] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-  const names = signed.map(([name]) => name).join(';')
-  // Sorted before names and values are joined, so that `Id.1` precedes `Id.10`
-  const query = Array.from(url.searchParams, ([name, value]) => ({ name: escaped(name), value: escaped(value) }))
-    .sort((a, b) => ((a.name === b.name ? a.value < b.value : a.name < b.name) ? -1 : 1))
-    .map(({ name, value }) => `${name}=${value}`)
+  const signedNames = signedHeaders.map(([name]) => name).join(';')
+  const query = sortedQuery(url)
   // The path is already escaped in the URL. S3 signs it escaped once, and all other services sign it escaped twice
-  const inPath = scope.service === 's3' ? (part: string): string => escaped(decodeURIComponent(part)) : escaped
-  const canonical = [
+  const encodeSegment =
+    scope.service === 's3' ? (part: string): string => uriEncode(decodeURIComponent(part)) : uriEncode
+  const canonicalRequest = [
     request.method,
-    url.pathname.split('/').map(inPath).join('/'),
-    query.join('&'),
-    ...signed.map(([name, value]) => `${name}:${value}`),
-    '',
-    names,
+    url.pathname.split('/').map(encodeSegment).join('/'),
+    query,
+    ...signedHeaders.map(([name, value]) => `${name}:${value}`),
+    '', // An empty line ends the headers
+    signedNames,
     request.headers['X-Amz-Content-Sha256'] ?? hexOf(sha256(request.body)),
   ].join('\n')
-  const place = `${date}/${scope.region}/${scope.service}/aws4_request`
-  const toSign = ['AWS4-HMAC-SHA256', time, place, hexOf(sha256(canonical))].join('\n')
-  let key = hmacSha256(`AWS4${credentials.secretKey}`, date)
-  for (const part of [scope.region, scope.service, 'aws4_request']) key = hmacSha256(key, part)
-  const signature = hexOf(hmacSha256(key, toSign))
+
+  const credentialScope = `${date}/${scope.region}/${scope.service}/aws4_request`
+  const stringToSign = ['AWS4-HMAC-SHA256', time, credentialScope, hexOf(sha256(canonicalRequest))].join('\n')
+  let signingKey = hmacSha256(`AWS4${credentials.secretKey}`, date)
+  for (const part of [scope.region, scope.service, 'aws4_request']) signingKey = hmacSha256(signingKey, part)
+  const signature = hexOf(hmacSha256(signingKey, stringToSign))
+  const credential = `${credentials.accessKey}/${credentialScope}`
   return {
     ...headers,
-    Authorization: `AWS4-HMAC-SHA256 Credential=${credentials.accessKey}/${place}, SignedHeaders=${names}, Signature=${signature}`,
+    Authorization: `AWS4-HMAC-SHA256 Credential=${credential}, SignedHeaders=${signedNames}, Signature=${signature}`,
   }
 }

@@ -2,7 +2,7 @@
 // Most servers need little of either, so these are only upper bounds: memory-budget.ts sets nothing aside for them.
 
 /** Each limit as a fraction of the process' memory limit. */
-const parts = {
+const shares = {
   /**
    * The bodies of all requests to one listen address, and their parsed form. The same limit applies to compiling one
    * query or pattern.
@@ -13,15 +13,15 @@ const parts = {
   /** Pushed metrics in `promhive pushgateway`. */
   pushes: 1 / 3,
   silences: 1 / 8,
-  /** The size of the record of incidents. About half of it is in memory. */
+  /** The stored history of incidents. About half of this size is in memory. */
   incidents: 1 / 4,
-  /** Saved documents of one kind. */
+  /** The documents of one kind that users have saved, such as rule groups or dashboards. */
   documents: 1 / 16,
 } as const
 
 /** @param limitBytes the memory limit of the process; Infinity: none. */
-export const clientBytes = (limitBytes: number, part: keyof typeof parts): number =>
-  Math.floor(limitBytes * parts[part])
+export const clientBytes = (limitBytes: number, purpose: keyof typeof shares): number =>
+  Math.floor(limitBytes * shares[purpose])
 
 /**
  * The memory for compiling one query or pattern in this thread; `limitThreadCaches` sets it. It is global because

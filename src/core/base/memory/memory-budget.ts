@@ -26,7 +26,7 @@ const runtimeBytes = 120 << 20
 export function memoryBudget(limitBytes: number): MemoryBudget {
   // A limit below twice the runtime's size cannot be met anyway. Leave half of it for data, so that work can go on
   const runtime = Math.min(runtimeBytes, Math.floor(limitBytes / 2))
-  const share = (part: number): number => Math.floor((limitBytes - runtime) * part)
+  const share = (fraction: number): number => Math.floor((limitBytes - runtime) * fraction)
   return {
     limitBytes,
     runtimeBytes: runtime,
@@ -47,17 +47,20 @@ const natsBytesMin = 64 << 20
 export function divideWithNats(limitBytes: number): Readonly<{ nodeBytes: number; natsBytes: number }> {
   if (limitBytes === Infinity) return { nodeBytes: Infinity, natsBytes: Infinity }
 
+  const wantedBytes = Math.max(natsBytesMin, limitBytes * natsShare)
   // A tiny limit must still leave most of the memory to the node
-  const natsBytes = Math.floor(Math.min(Math.max(natsBytesMin, limitBytes * natsShare), limitBytes / 4))
+  const natsBytes = Math.floor(Math.min(wantedBytes, limitBytes / 4))
   return { nodeBytes: limitBytes - natsBytes, natsBytes }
 }
 
+const limitBytesPerWorker = 512 << 20
+
 /**
- * The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit
- * can spare.
+ * The number of storage workers that the limit allows. The runtime's share includes one. Each further worker takes tens
+ * of megabytes, which only a larger limit can spare.
  */
 export function workersWithin({ limitBytes }: MemoryBudget): number {
-  return Math.max(1, Math.round(limitBytes / (512 << 20)))
+  return Math.max(1, Math.round(limitBytes / limitBytesPerWorker))
 }
 
 /**

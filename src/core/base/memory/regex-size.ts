@@ -17,7 +17,7 @@ const repetitionsMax = 1_000
 
 /** The pattern need not be valid. */
 export function regexBytes(source: string): number {
-  const { count, literals } = instructionsOf(source)
+  const { count, literals } = countInstructions(source)
   return patternBytes + (count - literals) * instructionBytes + literals * literalBytes
 }
 
@@ -25,17 +25,33 @@ export function regexBytes(source: string): number {
  * The memory that repetitions and Unicode classes add, which an estimate by length misses. `text` may be anything that
  * contains patterns, such as a query or a rule file.
  */
-export const expansionBytes = (text: string): number =>
-  /\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0
+export function expansionBytes(text: string): number {
+  const hasRepetitionOrUnicodeClass = /\{\d|\\[pP]/.test(text)
+  return hasRepetitionOrUnicodeClass ? countInstructions(text).added * instructionBytes : 0
+}
+
+/** Matches one token of a pattern. The first alternative that fits applies. */
+const tokenPattern = new RegExp(
+  [
+    /\\[pP](?:\{[\w^]*\}|.)/, // A Unicode class: \p{Greek}, \pL
+    /\\x\{\w*\}/, // A code point: \x{41}
+    /\\./, // Another escape
+    /\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]/, // A class in brackets
+    /\{(\d+)(?:,(\d*))?\}/, // A repetition, {min,max}, whose numbers are captured
+    /./,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'gs',
+)
+/** Matches a token that is a plain character, or escaped punctuation. */
+const literalPattern = /^(?:[\w:/-]|\\\W)$/
 
 /**
  * Estimates the `count` of compiled instructions. Of these, `added` come from repetitions and Unicode classes, and
  * `literals` from plain characters.
  */
-function instructionsOf(source: string): { count: number; added: number; literals: number } {
-  // In this order: `\p{Greek}`, `\x{41}`, another escape, `[a class]`, `{least,most}`, or any character
-  const token =
-    /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
+function countInstructions(source: string): { count: number; added: number; literals: number } {
   /** The count at the start of each open group. */
   const groupStarts: number[] = []
   let count = 0
@@ -44,17 +60,22 @@ function instructionsOf(source: string): { count: number; added: number; literal
   /** The instructions of the last character, class or group, which a following repetition would copy. */
   let operandSize = 0
 
-  for (const [text, least, most] of source.matchAll(token)) {
+  for (const [text, minText, maxText] of source.matchAll(tokenPattern)) {
     tokens++
-    if (/^(?:[\w:/-]|\\\W)$/.test(text)) literals++
-    if (least !== undefined) {
-      const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
-      // In `{least,most}`, copies are optional, so each also needs a branch instruction
-      count += 1 + (copies - 1) * (most ? operandSize + 1 : operandSize)
+    if (literalPattern.test(text)) literals++
+    if (minText !== undefined) {
+      const copies = Math.min(Math.max(Number(minText), Number(maxText ?? 0), 1), repetitionsMax)
+      // In `{min,max}`, copies are optional, so each also needs a branch instruction
+      const copySize = maxText ? operandSize + 1 : operandSize
+      count += 1 + (copies - 1) * copySize
       operandSize = 0
-    } else if (text === '(') groupStarts.push(count++)
-    else if (text === ')') operandSize = ++count - (groupStarts.pop() ?? count)
-    else {
+    } else if (text === '(') {
+      groupStarts.push(count)
+      count++
+    } else if (text === ')') {
+      count++
+      operandSize = count - (groupStarts.pop() ?? count)
+    } else {
       const unicodeClasses = text.length === 1 ? 0 : text.split(/\\[pP]/).length - 1
       count += 1 + unicodeClasses * unicodeClassSize
       // The copies of a class share its ranges, so each is only one instruction

@@ -9,15 +9,22 @@ import { threadCaches } from './thread-caches.ts'
 const headerBytes = 64
 export const sharedPageBytes = 256 << 10
 
+/** `state` has one element, which is `free` or `inUse`. */
 type Page = Readonly<{ state: Int32Array; data: Uint8Array }>
+
+const free = 0
+const inUse = 1
+
+const stateView = (memory: SharedArrayBuffer): Int32Array => new Int32Array(memory, 0, 1)
+const isFree = (page: Page): boolean => Atomics.load(page.state, 0) === free
 
 export class SharedPages {
   readonly #pagesMax: number
   #pages: Page[] = []
   /** The index in `#pages` at which the search for a free page continues. */
-  #next = 0
+  #searchIndex = 0
   /** The largest number of pages that were in use at the same time since the last `trim`. */
-  #peak = 0
+  #peakInUse = 0
 
   readonly #onTake: () => void
 
@@ -40,41 +47,47 @@ export class SharedPages {
     this.#onTake()
     const pages = this.#pages
     for (let i = 0; i < pages.length; i++) {
-      if (this.#next >= pages.length) this.#next = 0
-      const page = pages[this.#next++]!
-      if (Atomics.load(page.state, 0) !== 0) continue
-      Atomics.store(page.state, 0, 1)
-      this.#peak = Math.max(this.#peak, this.#inUse())
+      if (this.#searchIndex >= pages.length) this.#searchIndex = 0
+      const page = pages[this.#searchIndex++]!
+      if (!isFree(page)) continue
+      Atomics.store(page.state, 0, inUse)
+      this.#peakInUse = Math.max(this.#peakInUse, this.#countInUse())
       return page.data
     }
-    this.#peak = pages.length
-    if (pages.length >= Math.min(this.#pagesMax, threadCaches.spareBytesMax / sharedPageBytes))
-      return new Uint8Array(sharedPageBytes)
+
+    // All pages are in use
+    this.#peakInUse = pages.length
+    const allowedPages = Math.min(this.#pagesMax, threadCaches.spareBytesMax / sharedPageBytes)
+    if (pages.length >= allowedPages) return new Uint8Array(sharedPageBytes)
+
     const memory = new SharedArrayBuffer(headerBytes + sharedPageBytes)
-    const page = { state: new Int32Array(memory, 0, 1), data: new Uint8Array(memory, headerBytes) }
-    page.state[0] = 1
+    const page = { state: stateView(memory), data: new Uint8Array(memory, headerBytes) }
+    page.state[0] = inUse
     pages.push(page)
-    this.#peak = pages.length
+    this.#peakInUse = pages.length
     return page.data
   }
 
   /** Frees pages that were not needed since the last call. */
   trim(): void {
-    let spare = this.#pages.length - this.#peak
-    // Drops up to `spare` free pages
-    this.#pages = this.#pages.filter((page) => !(spare > 0 && Atomics.load(page.state, 0) === 0 && spare-- > 0))
-    this.#peak = this.#inUse()
+    let pagesToDrop = this.#pages.length - this.#peakInUse
+    const remainingPages: Page[] = []
+    for (const page of this.#pages) {
+      if (pagesToDrop > 0 && isFree(page)) pagesToDrop--
+      else remainingPages.push(page)
+    }
+    this.#pages = remainingPages
+    this.#peakInUse = this.#countInUse()
   }
 
-  #inUse(): number {
+  #countInUse(): number {
     let count = 0
-    for (const page of this.#pages) if (Atomics.load(page.state, 0) !== 0) count++
+    for (const page of this.#pages) if (!isFree(page)) count++
     return count
   }
 }
 
 /** Releases the pages of these views. Ignores arrays that are not views of pages. */
 export function releasePages(parts: readonly Uint8Array[]): void {
-  for (const { buffer } of parts)
-    if (buffer instanceof SharedArrayBuffer) Atomics.store(new Int32Array(buffer, 0, 1), 0, 0)
+  for (const { buffer } of parts) if (buffer instanceof SharedArrayBuffer) Atomics.store(stateView(buffer), 0, free)
 }

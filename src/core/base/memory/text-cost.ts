@@ -10,8 +10,8 @@ type Marks = Readonly<Record<string, number>>
 
 const [lineFeed, quote, hash, percent, ampersand, apostrophe, backslash, backtick, bar] = Buffer.from('\n"#%&\'\\`|')
 
-/** The extra cost for each value of a byte. */
-function tableOf(marks: Marks): Uint16Array {
+/** A table that gives the extra cost of each of the 256 byte values. */
+function buildCostTable(marks: Marks): Uint16Array {
   const table = new Uint16Array(256)
   for (const [characters, bytes] of Object.entries(marks))
     for (const byte of Buffer.from(characters)) table[byte] = bytes
@@ -20,7 +20,7 @@ function tableOf(marks: Marks): Uint16Array {
 
 /** A cost of `perByte` for each byte of the text, plus that of the marks, wherever they are. */
 export function weights(perByte: number, marks: Marks): TextCost {
-  const table = tableOf(marks)
+  const table = buildCostTable(marks)
   return (text) => {
     let bytes = perByte * text.length
     for (let i = 0; i < text.length; i++) bytes += table[text[i]!]!
@@ -33,12 +33,14 @@ const longString = { lengthMin: 16 << 10, perByte: 8 }
 
 /** Counts the marks outside of strings: URLs, times and queries are full of them. */
 function jsonWeights(perByte: number, marks: Marks): TextCost {
-  const table = tableOf(marks)
+  const table = buildCostTable(marks)
   return (text) => {
     let bytes = perByte * text.length
     for (let i = 0; i < text.length; i++) {
       bytes += table[text[i]!]!
       if (text[i] !== quote) continue
+
+      // Skips the string
       const start = i++
       while (i < text.length && text[i] !== quote) i += text[i] === backslash ? 2 : 1
       if (i - start >= longString.lengthMin) bytes += (i - start) * (longString.perByte - perByte)
@@ -48,10 +50,12 @@ function jsonWeights(perByte: number, marks: Marks): TextCost {
 }
 
 /** The characters that add a node to a syntax tree of PromQL. */
-const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
+const queryMarks = buildCostTable({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
 /** The cost of each `|` in a string, which begins an alternative of a regular expression. */
 const alternativeBytes = 400
-/** The value of a hexadecimal digit, given its ASCII code. */
+/** The cost of each byte of a form. */
+const formBytesPerByte = 5
+/** The value of a hexadecimal digit, given its ASCII code. The low four bits of `A` and `a` are 1, so letters add 9. */
 const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)
 
 /**
@@ -59,32 +63,40 @@ const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)
  * extra: Grafana expands variables to regular expressions with many alternatives.
  */
 function formCost(text: Uint8Array): number {
-  let bytes = 5 * text.length
-  /** The character that ends the current string or comment. */
-  let closing: number | undefined
+  let bytes = formBytesPerByte * text.length
+  /** The character that ends the current string or comment; undefined outside of them. */
+  let closingByte: number | undefined
   let isEscaped = false
   for (let i = 0; i < text.length; i++) {
     // Each parameter begins outside of strings
     if (text[i] === ampersand) {
-      closing = undefined
+      closingByte = undefined
       isEscaped = false
     }
 
-    // Decodes `%XX`
-    const byte = text[i] === percent ? ((hexValue(text[++i]) << 4) | hexValue(text[++i])) & 0xff : text[i]!
-    if (closing === undefined) {
+    let byte = text[i]!
+    if (byte === percent) {
+      // Decodes `%XX`
+      byte = ((hexValue(text[i + 1]) << 4) | hexValue(text[i + 2])) & 0xff
+      i += 2
+    }
+
+    if (closingByte === undefined) {
       bytes += queryMarks[byte]!
-      if (byte === hash) closing = lineFeed
-      else if (byte === quote || byte === apostrophe || byte === backtick) closing = byte
+      if (byte === hash) closingByte = lineFeed
+      else if (byte === quote || byte === apostrophe || byte === backtick) closingByte = byte
     } else if (isEscaped) isEscaped = false
-    else if (byte === closing) closing = undefined
+    else if (byte === closingByte) closingByte = undefined
     else if (byte === bar) bytes += alternativeBytes
-    else isEscaped = byte === backslash && (closing === quote || closing === apostrophe)
+    else isEscaped = byte === backslash && (closingByte === quote || closingByte === apostrophe)
   }
   return bytes
 }
 
-/** The memory that each kind of request body takes while it is parsed and checked. */
+/**
+ * The memory that each kind of request body takes while it is parsed and checked. The first argument is the cost of
+ * each byte, and the second has the extra costs of marks.
+ */
 export const parsingCosts = {
   form: formCost,
   multipartForm: weights(5, { '%({[,': 400, '\n': 200 }),

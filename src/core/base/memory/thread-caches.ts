@@ -8,12 +8,14 @@ import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
 
 /** An entry of a Map, and the header of its key. */
 const entryBytes = 64
+/** An entry that would take a larger share of an allowance is not stored. */
+const entryShareMax = 1 / 8
 
+/** A limit of bytes that several caches share. */
 export class CacheAllowance {
   bytesMax: number
   bytes = 0
-  /** The caches that have entries. */
-  readonly #filled = new Set<Map<string, unknown>>()
+  readonly #nonEmptyCaches = new Set<Map<string, unknown>>()
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
@@ -25,9 +27,9 @@ export class CacheAllowance {
    */
   keep<T>(cache: Map<string, T>, key: string, value: T, valueBytes = 0): T {
     const bytes = entryBytes + key.length + valueBytes
-    if (bytes > this.bytesMax / 8) return value
+    if (bytes > this.bytesMax * entryShareMax) return value
     if (this.bytes + bytes > this.bytesMax) this.clear()
-    if (cache.size === 0) this.#filled.add(cache)
+    if (cache.size === 0) this.#nonEmptyCaches.add(cache)
     this.bytes += bytes
     cache.set(key, value)
     return value
@@ -39,8 +41,8 @@ export class CacheAllowance {
   }
 
   clear(): void {
-    for (const filled of this.#filled) filled.clear()
-    this.#filled.clear()
+    for (const cache of this.#nonEmptyCaches) cache.clear()
+    this.#nonEmptyCaches.clear()
     this.bytes = 0
   }
 }
@@ -48,7 +50,7 @@ export class CacheAllowance {
 /** The size of each kind of cache in `threadCaches` if memory is plentiful. `spare` is for a pool of unused buffers. */
 export const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
 /** The minimum sizes, which a small server's rules and dashboards need. They count as the budget's fixed overhead. */
-const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
+const minimumBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 
 export const threadCaches = {
   /** Syntax trees, matchers and regular expressions. */
@@ -69,8 +71,9 @@ export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   const wholeShare = (cache: 'patterns' | 'labelValues'): number => cacheBytes(budget, cache, Infinity)
 
   // The share named `patterns` pays for all three kinds, in each worker and in the main thread
-  const patternBytes = wholeShare('patterns') / (workers + 1) / kinds.length
-  for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
+  const threads = workers + 1
+  const bytesPerKind = wholeShare('patterns') / threads / kinds.length
+  for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], minimumBytes[kind] + bytesPerKind)
 
   // Clients send the queries and patterns, so compiling one may take as much memory as their requests
   compileLimit.bytesMax = clientBytes(budget.limitBytes, 'requests')
@@ -78,5 +81,5 @@ export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   // Only storage workers have a head
   threadCaches.labelValueBytesMax = wholeShare('labelValues') / workers
   // Unused buffers may keep only a small part of the memory that running scrapes need
-  threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
+  threadCaches.spareBytesMax = Math.min(usualBytes.spare, minimumBytes.spare + budget.scrapeBytes / 8)
 }

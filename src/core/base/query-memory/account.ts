@@ -1,5 +1,5 @@
 // Accounts for the memory of queries in one thread. All threads share a pool (pool.ts), in which each query has a
-// numbered slot. A query reserves memory in its `MemoryAccount`, which charges that slot. Slot 0 means no limit.
+// numbered slot. A query reserves memory in its `MemoryAccount`, which charges that slot.
 //
 // Memory that a query has dropped stays resident until V8 collects it, which V8 may put off for hundreds of megabytes.
 // So `ThreadMemory` counts this garbage, and forces a collection when there is too much.
@@ -14,8 +14,10 @@ import { QueryBursts } from './bursts.ts'
 import type { CacheLoan } from './cache-loan.ts'
 import { priorities, type MemoryPool } from './pool.ts'
 
+/** The slot for work whose memory is not limited. */
+const unlimitedSlot = 0
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
-const chargeBytes = 64 << 10
+const chargeStepBytes = 64 << 10
 /** The share of the pool that the garbage of all threads may have. */
 const garbageShare = 1 / 4
 /** Less garbage in a thread is never worth a collection. */
@@ -26,21 +28,22 @@ const garbageBytesMin = 8 << 20
  */
 export const youngGarbageBytes = 2 << 20
 /** The approximate garbage that even the smallest query leaves, without reserving it. */
-const requestBytes = 64 << 10
+const unreservedGarbageBytes = 64 << 10
 
 /** Runs a full garbage collection in this thread. `shrink` also returns the heap's free pages to the system. */
 export type CollectGarbage = (mode?: 'shrink') => void
 
+/** Counts the garbage of all queries in one thread, and decides when to collect it. */
 export class ThreadMemory {
   readonly pool: MemoryPool
   /** Detects the end of a burst of clients' queries, such as a visit to a dashboard. */
   readonly bursts = new QueryBursts()
   readonly #collect: CollectGarbage | undefined
-  readonly #bufferBytes: () => number
+  readonly #measureBufferBytes: () => number
   readonly #loan: CacheLoan | undefined
   #garbageBytes = 0
-  /** The lowest result of `#bufferBytes` since the last collection. */
-  #leastBufferBytes = Infinity
+  /** The lowest result of `#measureBufferBytes` since the last collection. */
+  #lowestBufferBytes = Infinity
 
   /**
    * @param collect without it, no collection is forced.
@@ -49,7 +52,7 @@ export class ThreadMemory {
    */
   constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0, loan?: CacheLoan) {
     this.#loan = loan
-    this.#bufferBytes = bufferBytes
+    this.#measureBufferBytes = bufferBytes
     this.pool = pool
     this.#collect = collect
   }
@@ -102,9 +105,9 @@ export class ThreadMemory {
   }
 
   #limitBufferGrowth(): void {
-    const bytes = this.#bufferBytes()
-    this.#leastBufferBytes = Math.min(this.#leastBufferBytes, bytes)
-    if (this.#exceedsShare(bytes - this.#leastBufferBytes)) this.#collectNow()
+    const bytes = this.#measureBufferBytes()
+    this.#lowestBufferBytes = Math.min(this.#lowestBufferBytes, bytes)
+    if (this.#exceedsShare(bytes - this.#lowestBufferBytes)) this.#collectNow()
   }
 
   /**
@@ -139,7 +142,7 @@ export class ThreadMemory {
   #collectNow(): void {
     this.#garbageBytes = 0
     this.#collect?.()
-    this.#leastBufferBytes = this.#bufferBytes()
+    this.#lowestBufferBytes = this.#measureBufferBytes()
   }
 }
 
@@ -165,7 +168,8 @@ export class MemoryAccount {
   /** The most that this query can get, after waiting for others. */
   get limitBytes(): number {
     const { pool } = this.#thread
-    return this.#slot === 0 ? Infinity : pool.limitOf(pool.isOfRule(this.#slot) ? priorities.rule : priorities.client)
+    if (this.#slot === unlimitedSlot) return Infinity
+    return pool.limitOf(pool.isOfRule(this.#slot) ? priorities.rule : priorities.client)
   }
 
   /**
@@ -190,11 +194,12 @@ export class MemoryAccount {
   }
 
   #ensureCharged(bytes: number): boolean {
-    const missing = this.#reservedBytes + bytes - this.#chargedBytes
-    if (missing <= 0 || this.#slot === 0) return true
-    const more = Math.ceil(missing / chargeBytes) * chargeBytes
-    if (!this.#thread.pool.charge(this.#slot, more)) return false
-    this.#chargedBytes += more
+    const missingBytes = this.#reservedBytes + bytes - this.#chargedBytes
+    if (missingBytes <= 0 || this.#slot === unlimitedSlot) return true
+
+    const extraBytes = Math.ceil(missingBytes / chargeStepBytes) * chargeStepBytes
+    if (!this.#thread.pool.charge(this.#slot, extraBytes)) return false
+    this.#chargedBytes += extraBytes
     this.#thread.limitCaches()
     this.#thread.limitBuffers()
     return true
@@ -202,10 +207,10 @@ export class MemoryAccount {
 
   addGarbage(bytes: number): void {
     // The thread counts none of this query's garbage until it exceeds `youngGarbageBytes`, and then all of it
-    const counted = (): number => (this.#garbageBytes > youngGarbageBytes ? this.#garbageBytes : 0)
-    const before = counted()
+    const countedBytes = (): number => (this.#garbageBytes > youngGarbageBytes ? this.#garbageBytes : 0)
+    const beforeBytes = countedBytes()
     this.#garbageBytes += bytes
-    this.#thread.addGarbage(counted() - before)
+    this.#thread.addGarbage(countedBytes() - beforeBytes)
   }
 
   /** Counts reserved bytes as garbage. They stay charged to the pool, so the query can reserve them again. */
@@ -222,10 +227,10 @@ export class MemoryAccount {
   settle(liveBytes: number): void {
     if (liveBytes >= this.#reservedBytes) return this.reserve(liveBytes - this.#reservedBytes)
     this.release(this.#reservedBytes - liveBytes)
-    const spare = Math.floor((this.#chargedBytes - liveBytes) / chargeBytes) * chargeBytes
-    if (spare > 0) {
-      this.#thread.pool.discharge(this.#slot, spare)
-      this.#chargedBytes -= spare
+    const spareBytes = Math.floor((this.#chargedBytes - liveBytes) / chargeStepBytes) * chargeStepBytes
+    if (spareBytes > 0) {
+      this.#thread.pool.discharge(this.#slot, spareBytes)
+      this.#chargedBytes -= spareBytes
     }
   }
 
@@ -236,9 +241,10 @@ export class MemoryAccount {
   close(): void {
     this.addGarbage(this.#reservedBytes)
     // Only clients' queries count towards a burst: rules would soon need the same memory again
-    if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot))
-      this.#thread.bursts.add(requestBytes + this.#garbageBytes)
-    this.#reservedBytes = this.#chargedBytes = 0
+    const isClientQuery = this.#slot !== unlimitedSlot && !this.#thread.pool.isOfRule(this.#slot)
+    if (isClientQuery) this.#thread.bursts.add(unreservedGarbageBytes + this.#garbageBytes)
+    this.#reservedBytes = 0
+    this.#chargedBytes = 0
   }
 }
 

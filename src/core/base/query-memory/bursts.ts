@@ -2,9 +2,12 @@
 // memory that it took. Rules do not count: they would take the same memory again at once. Time is counted in checks,
 // which come about once a minute.
 
-/** The memory that the queries between two checks must have used in all. A few dozen panels reach it. */
+/** Queries are a burst if they use this much memory between two checks. A few dozen panels reach it. */
 const burstBytesMin = 4 << 20
-/** A burst is over when queries have fallen to this share, because probes and autoscalers never stop. */
+/**
+ * A burst is over when the memory use has fallen to this share of its peak. It does not fall to zero, because probes
+ * and autoscalers never stop querying.
+ */
 const quietShare = 1 / 10
 /**
  * The minimum number of checks between two reported ends. Giving back memory also discards compiled code, which would
@@ -14,22 +17,25 @@ const checksBetweenMin = 10
 
 export class QueryBursts {
   /** The memory that queries have used since the last check. */
-  #bytes = 0
-  /** The highest `#bytes` since the last burst ended. */
+  #recentBytes = 0
+  /** The highest `#recentBytes` since the last burst ended. */
   #peakBytes = 0
   #checksSinceEnd = Infinity
 
   add(bytes: number): void {
-    this.#bytes += bytes
+    this.#recentBytes += bytes
   }
 
   /** Returns true once after each burst. */
   check(): boolean {
-    const isOver = this.#peakBytes >= burstBytesMin && this.#bytes <= this.#peakBytes * quietShare
-    this.#peakBytes = Math.max(this.#peakBytes, this.#bytes)
-    this.#bytes = 0
-    if (++this.#checksSinceEnd < checksBetweenMin || !isOver) return false
-    this.#peakBytes = this.#checksSinceEnd = 0
+    const isOver = this.#peakBytes >= burstBytesMin && this.#recentBytes <= this.#peakBytes * quietShare
+    this.#peakBytes = Math.max(this.#peakBytes, this.#recentBytes)
+    this.#recentBytes = 0
+    this.#checksSinceEnd++
+    if (this.#checksSinceEnd < checksBetweenMin || !isOver) return false
+
+    this.#peakBytes = 0
+    this.#checksSinceEnd = 0
     return true
   }
 }

@@ -23,14 +23,14 @@ export class CacheLoan {
   readonly #worker: Readonly<{ index: number; count: number }>
   readonly #borrowers: readonly Borrower[]
   /** What all caches together would like to borrow. */
-  readonly #wantedBytes: number
+  readonly #wantedLoanBytes: number
   #loanBytes = 0
 
   constructor(pool: MemoryPool, worker: Readonly<{ index: number; count: number }>, borrowers: readonly Borrower[]) {
     this.#pool = pool
     this.#worker = worker
     this.#borrowers = borrowers.filter(({ ownBytes, wantedBytes }) => wantedBytes > ownBytes)
-    this.#wantedBytes = this.#borrowers.reduce((sum, { ownBytes, wantedBytes }) => sum + wantedBytes - ownBytes, 0)
+    this.#wantedLoanBytes = this.#borrowers.reduce((sum, { ownBytes, wantedBytes }) => sum + wantedBytes - ownBytes, 0)
     this.renew()
   }
 
@@ -54,21 +54,26 @@ export class CacheLoan {
 
   #allowedBytes(): number {
     const spareBytes = this.#pool.spareBytes / this.#worker.count
-    return Math.min(this.#wantedBytes, Math.floor(spareBytes / stepBytes) * stepBytes)
+    return Math.min(this.#wantedLoanBytes, Math.floor(spareBytes / stepBytes) * stepBytes)
   }
 
   /** Returns the part of the loan that the caches have filled, and records it in the pool. */
   #publishUsage(): number {
-    const excess = this.#borrowers.reduce((sum, { cache, ownBytes }) => sum + Math.max(0, cache.bytes - ownBytes), 0)
-    // A cache has a minimum size, which may exceed a tiny share
-    const bytes = Math.min(excess, this.#loanBytes)
+    const excessBytes = this.#borrowers.reduce(
+      (sum, { cache, ownBytes }) => sum + Math.max(0, cache.bytes - ownBytes),
+      0,
+    )
+    // The excess can be larger than the loan, because a cache's minimum size may exceed a tiny `ownBytes`
+    const bytes = Math.min(excessBytes, this.#loanBytes)
     this.#pool.setBorrowedBytes(this.#worker.index, bytes)
     return bytes
   }
 
   #resize(loanBytes: number): void {
     this.#loanBytes = loanBytes
+    // Each cache gets the same fraction of what it would like to borrow
+    const grantedFraction = loanBytes / this.#wantedLoanBytes
     for (const { cache, ownBytes, wantedBytes } of this.#borrowers)
-      cache.resize(ownBytes + (wantedBytes - ownBytes) * (loanBytes / this.#wantedBytes))
+      cache.resize(ownBytes + (wantedBytes - ownBytes) * grantedFraction)
   }
 }

@@ -6,7 +6,8 @@
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
 // A query comes from a rule, or from a client of the HTTP API. Its grant is the memory that the pool has set aside for
-// it. The room is the memory that the process has for queries as measured, or 0 before the first measurement.
+// it. The room is the memory that is available to queries according to a measurement of the process, which may be less
+// than the budget allows.
 //
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it
 // wanted and fails. The main thread then releases all its memory, and runs it again once that much is free
@@ -29,35 +30,38 @@ const waitingCell = 1
 const roomCell = 2
 const firstWorkerCell = 3
 // Offsets within the cells of a worker, and their number
-const head = 0
-const borrowed = 1
+const headOffset = 0
+const borrowedOffset = 1
 const workerCells = 2
 // Offsets within the cells of a slot, and their number
-const granted = 0
-const used = 1
-const wanted = 2
-const priority = 3
+const grantedOffset = 0
+const usedOffset = 1
+const wantedOffset = 2
+const priorityOffset = 3
 const slotCells = 4
 /** Stands for "no limit". It is small enough that the sum of two such sizes fits into a cell. */
 const kibMax = 2 ** 30 - 1
+/** The value of the room's cell before the first measurement. */
+const notMeasured = 0
 
 /**
- * The share of the pool that one query of a client may have. `largeShare` is higher, so that a query of this size need
- * not wait until no other one runs.
+ * The share of the pool that one query of a client may have. `largeQueriesShare` is higher, so that a query of this
+ * size need not wait until no other one runs.
  */
-const singleShare = 0.8
+const singleQueryShare = 0.8
 /** The shares of the pool up to which clients' large and small queries get memory. The rest is kept for rules. */
-const largeShare = 0.85
-const smallShare = 0.9
+const largeQueriesShare = 0.85
+const smallQueriesShare = 0.9
 /** A query of up to this share of the pool is small, and does not queue behind large ones. */
-const smallSize = 1 / 32
+const smallQuerySize = 1 / 32
 
 export function newPoolSetup(
   { queryBytes, headBytes }: Pick<MemoryBudget, 'queryBytes' | 'headBytes'>,
   workers: number,
 ): PoolSetup {
+  const cellCount = firstWorkerCell + workers * workerCells + (slotsMax + 1) * slotCells
   return {
-    buffer: new SharedArrayBuffer((firstWorkerCell + workers * workerCells + (slotsMax + 1) * slotCells) * 4),
+    buffer: new SharedArrayBuffer(cellCount * Int32Array.BYTES_PER_ELEMENT),
     queryBytes,
     headBytes,
     workers,
@@ -83,7 +87,7 @@ export class MemoryPool {
 
   #budgetedBytes(): number {
     const { queryBytes, headBytes } = this.setup
-    return queryBytes + Math.max(0, headBytes - this.#sumOfWorkers(head)) / 2
+    return queryBytes + Math.max(0, headBytes - this.#sumOfWorkers(headOffset)) / 2
   }
 
   /**
@@ -93,14 +97,15 @@ export class MemoryPool {
   get spareBytes(): number {
     const { queryBytes } = this.setup
     if (queryBytes === Infinity) return Infinity
-    const room = this.#bytesAt(roomCell)
-    const availableBytes = room === 0 ? this.#budgetedBytes() : Math.min(this.#budgetedBytes(), room)
+    const roomBytes = this.#bytesAt(roomCell)
+    const availableBytes =
+      roomBytes === notMeasured ? this.#budgetedBytes() : Math.min(this.#budgetedBytes(), roomBytes)
     return Math.max(0, availableBytes - Math.max(queryBytes, this.reservedBytes))
   }
 
   /** The borrowed memory that caches have filled. */
   get borrowedBytes(): number {
-    return this.#sumOfWorkers(borrowed)
+    return this.#sumOfWorkers(borrowedOffset)
   }
 
   /**
@@ -108,27 +113,30 @@ export class MemoryPool {
    * queries' share.
    */
   get clientBytes(): number {
-    const room = this.#bytesAt(roomCell)
-    return room === 0 ? this.limitBytes : Math.min(this.limitBytes, Math.max(room, this.setup.queryBytes / 2))
+    const roomBytes = this.#bytesAt(roomCell)
+    if (roomBytes === notMeasured) return this.limitBytes
+    return Math.min(this.limitBytes, Math.max(roomBytes, this.setup.queryBytes / 2))
   }
 
   /** Whether the process, as measured, has no room for the queries' whole share. */
   get isShort(): boolean {
-    const room = this.#bytesAt(roomCell)
-    return room > 0 && room < Math.min(this.setup.queryBytes, kibMax * 1024)
+    const roomBytes = this.#bytesAt(roomCell)
+    return roomBytes > 0 && roomBytes < Math.min(this.setup.queryBytes, kibMax * 1024)
   }
 
   /**
    * Records the measured memory that the process has for queries, including what they have reserved. Memory that caches
-   * have borrowed is added, because they give it back. The cell is 0 until the first measurement.
+   * have borrowed is added, because they give it back. At least 1 KiB is stored, since 0 is `notMeasured`.
    */
   setRoom(bytes: number): void {
     Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes + this.borrowedBytes)))
   }
 
   /** The most that one query can get. */
-  limitOf(of: Priority): number {
-    return Math.floor((of === priorities.rule ? this.limitBytes : this.clientBytes * singleShare) / 1024) * 1024
+  limitOf(priority: Priority): number {
+    const bytes = priority === priorities.rule ? this.limitBytes : this.clientBytes * singleQueryShare
+    // Rounded down to whole KiB, the unit of the cells
+    return Math.floor(bytes / 1024) * 1024
   }
 
   get reservedBytes(): number {
@@ -136,19 +144,19 @@ export class MemoryPool {
   }
 
   isSmall(bytes: number): boolean {
-    return bytes <= this.limitBytes * smallSize
+    return bytes <= this.limitBytes * smallQuerySize
   }
 
   isOfRule(slot: number): boolean {
-    return slot > 0 && Atomics.load(this.#cells, this.#at(slot) + priority) === priorities.rule
+    return slot > 0 && Atomics.load(this.#cells, this.#firstCell(slot) + priorityOffset) === priorities.rule
   }
 
   setHeadBytes(worker: number, bytes: number): void {
-    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + head, kibOf(bytes))
+    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + headOffset, kibOf(bytes))
   }
 
   setBorrowedBytes(worker: number, bytes: number): void {
-    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + borrowed, kibOf(bytes))
+    Atomics.store(this.#cells, firstWorkerCell + worker * workerCells + borrowedOffset, kibOf(bytes))
   }
 
   /** While queries wait, a client's small query may not grow large, or it would take the memory that they wait for. */
@@ -157,91 +165,97 @@ export class MemoryPool {
   }
 
   /** Starts to use a free slot. Returns false if the pool cannot grant that much now. */
-  open(slot: number, of: Priority, bytes: number): boolean {
-    const at = this.#at(slot)
-    this.#cells.fill(0, at, at + slotCells)
-    Atomics.store(this.#cells, at + priority, of)
+  open(slot: number, priority: Priority, bytes: number): boolean {
+    const firstCell = this.#firstCell(slot)
+    this.#cells.fill(0, firstCell, firstCell + slotCells)
+    Atomics.store(this.#cells, firstCell + priorityOffset, priority)
     return bytes === 0 || this.#grant(slot, kibOf(bytes), kibOf(bytes))
   }
 
   /** Returns the slot's grant to the pool. No thread may use the slot any more. */
   close(slot: number): void {
-    Atomics.sub(this.#cells, totalCell, Atomics.exchange(this.#cells, this.#at(slot) + granted, 0))
+    const grantedKib = Atomics.exchange(this.#cells, this.#firstCell(slot) + grantedOffset, 0)
+    Atomics.sub(this.#cells, totalCell, grantedKib)
   }
 
   /** Counts more memory as used. If the pool lacks it, records the total that the query wanted and returns false. */
   charge(slot: number, bytes: number): boolean {
     const cells = this.#cells
-    const at = this.#at(slot)
+    const firstCell = this.#firstCell(slot)
     const kib = kibOf(bytes)
-    const before = Atomics.load(cells, at + granted)
-    const after = Atomics.add(cells, at + used, kib) + kib
-    if (after <= before) return true
+    const grantedKib = Atomics.load(cells, firstCell + grantedOffset)
+    const usedKib = Atomics.add(cells, firstCell + usedOffset, kib) + kib
+    if (usedKib <= grantedKib) return true
+
     // A client's small query must not become large while others wait: it would take the memory that they wait for
-    const overtakes =
+    const wouldOvertake =
       !this.isOfRule(slot) &&
       Atomics.load(cells, waitingCell) === 1 &&
-      this.isSmall(before * 1024) &&
-      !this.isSmall(after * 1024)
-    if (!overtakes && this.#grant(slot, after - before, after)) return true
-    Atomics.sub(cells, at + used, kib)
-    if (after > Atomics.load(cells, at + wanted)) Atomics.store(cells, at + wanted, after)
+      this.isSmall(grantedKib * 1024) &&
+      !this.isSmall(usedKib * 1024)
+    if (!wouldOvertake && this.#grant(slot, usedKib - grantedKib, usedKib)) return true
+
+    Atomics.sub(cells, firstCell + usedOffset, kib)
+    if (usedKib > Atomics.load(cells, firstCell + wantedOffset)) Atomics.store(cells, firstCell + wantedOffset, usedKib)
     return false
   }
 
   /** Counts memory as unused. It stays granted to the query. */
   discharge(slot: number, bytes: number): void {
-    Atomics.sub(this.#cells, this.#at(slot) + used, kibOf(bytes))
+    Atomics.sub(this.#cells, this.#firstCell(slot) + usedOffset, kibOf(bytes))
   }
 
   /** Returns what is granted but not used to the pool. No other thread may use the slot meanwhile. */
   trim(slot: number): void {
-    const at = this.#at(slot)
-    const spare = Atomics.load(this.#cells, at + granted) - Math.max(0, Atomics.load(this.#cells, at + used))
-    Atomics.sub(this.#cells, at + granted, spare)
-    Atomics.sub(this.#cells, totalCell, spare)
+    const firstCell = this.#firstCell(slot)
+    const grantedKib = Atomics.load(this.#cells, firstCell + grantedOffset)
+    const usedKib = Math.max(0, Atomics.load(this.#cells, firstCell + usedOffset))
+    const spareKib = grantedKib - usedKib
+    Atomics.sub(this.#cells, firstCell + grantedOffset, spareKib)
+    Atomics.sub(this.#cells, totalCell, spareKib)
   }
 
   grantedBytes(slot: number): number {
-    return this.#bytesAt(this.#at(slot) + granted)
+    return this.#bytesAt(this.#firstCell(slot) + grantedOffset)
   }
 
   usedBytes(slot: number): number {
-    return this.#bytesAt(this.#at(slot) + used)
+    return this.#bytesAt(this.#firstCell(slot) + usedOffset)
   }
 
   /** 0 unless a charge has failed. */
   wantedBytes(slot: number): number {
-    return this.#bytesAt(this.#at(slot) + wanted)
+    return this.#bytesAt(this.#firstCell(slot) + wantedOffset)
   }
 
   /** Enlarges a slot's grant by `kib`, to `slotKib` in total, if the limits of the query and of the pool allow it. */
   #grant(slot: number, kib: number, slotKib: number): boolean {
     const cells = this.#cells
-    const limitKib =
-      (this.isOfRule(slot)
-        ? this.limitBytes
-        : this.isSmall(slotKib * 1024)
-          ? this.limitBytes * smallShare
-          : this.clientBytes * largeShare) / 1024
+    const limitKib = this.#totalLimitBytes(slot, slotKib * 1024) / 1024
     if (slotKib * 1024 > this.limitOf(this.isOfRule(slot) ? priorities.rule : priorities.client)) return false
     if (Atomics.add(cells, totalCell, kib) + kib > limitKib) {
       Atomics.sub(cells, totalCell, kib)
       return false
     }
-    Atomics.add(cells, this.#at(slot) + granted, kib)
+    Atomics.add(cells, this.#firstCell(slot) + grantedOffset, kib)
     return true
   }
 
-  /** The index of a slot's first cell. */
-  #at(slot: number): number {
+  /** The limit for the sum of all grants, when the query in this slot asks for a grant of `slotBytes`. */
+  #totalLimitBytes(slot: number, slotBytes: number): number {
+    if (this.isOfRule(slot)) return this.limitBytes
+    if (this.isSmall(slotBytes)) return this.limitBytes * smallQueriesShare
+    return this.clientBytes * largeQueriesShare
+  }
+
+  #firstCell(slot: number): number {
     return firstWorkerCell + this.setup.workers * workerCells + slot * slotCells
   }
 
-  #sumOfWorkers(cell: number): number {
+  #sumOfWorkers(offset: number): number {
     let bytes = 0
     for (let worker = 0; worker < this.setup.workers; worker++)
-      bytes += this.#bytesAt(firstWorkerCell + worker * workerCells + cell)
+      bytes += this.#bytesAt(firstWorkerCell + worker * workerCells + offset)
     return bytes
   }
 

@@ -1,5 +1,6 @@
-// The main thread's handle of the memory of one attempt to run a query. It is also the signal that cancels this
-// attempt, so it reaches every part that works for the query without a parameter of its own.
+// A reservation holds the memory of one attempt to run a query, in the main thread. It is also the attempt's
+// cancellation signal. Every function that works for the query is given that signal, so none needs a further parameter
+// for the reservation.
 import { Cancel, type Cancellation } from '../cancel.ts'
 import type { MemoryAccount, ThreadMemory } from './account.ts'
 import type { Priority } from './pool.ts'
@@ -63,18 +64,19 @@ export class Reservation extends Cancel {
    */
   async handOver<T>(work: () => Promise<T>): Promise<T> {
     const { pool } = this.#thread
-    const before = pool.usedBytes(this.slot)
-    const outer = this.#account
+    const beforeBytes = pool.usedBytes(this.slot)
+    const outerAccount = this.#account
     this.#account = this.#thread.open(this.slot)
     try {
       return await work()
     } finally {
-      const bytes = pool.usedBytes(this.slot) - before
+      const bytes = pool.usedBytes(this.slot) - beforeBytes
       pool.discharge(this.slot, bytes)
-      // The results have been copied to this thread, even if the work has failed since
+      // What other threads have reserved are results that were copied to this thread. These copies are garbage now,
+      // even if the work has failed
       this.#account.addGarbage(bytes - this.#account.usedBytes)
       this.#account.close()
-      this.#account = outer
+      this.#account = outerAccount
     }
   }
 
@@ -85,7 +87,8 @@ export class Reservation extends Cancel {
     return () => {
       if (!isHeld) return
       isHeld = false
-      if (--this.#holders > 0) return
+      this.#holders--
+      if (this.#holders > 0) return
       this.#account.close()
       this.#onFree()
       this.onEnd?.()
@@ -100,13 +103,14 @@ export class Reservation extends Cancel {
     const release = this.retain()
     // Gives back the memory that the pool has set aside for the query, but that it does not use
     this.#thread.pool.trim(this.slot)
-    return (this.hold = {
+    this.hold = {
       onPressure: null,
       release: () => {
         this.cancel()
         release()
       },
-    })
+    }
+    return this.hold
   }
 
   /** Cancels this attempt, and has the query run again later. */

@@ -11,7 +11,9 @@ export const cellCount = 200
 
 // After the build, each bundle that a thread loads has its own copy of this module. All copies must share the cells
 const key = Symbol.for('promhive.progress')
-const thread = ((globalThis as { [key]?: { cells: Int32Array } })[key] ??= { cells: new Int32Array(cellCount) })
+const globals = globalThis as { [key]?: { cells: Int32Array } }
+globals[key] ??= { cells: new Int32Array(cellCount) }
+const thread = globals[key]
 
 /** Replaces this thread's cells by ones that other threads can read. */
 export function shareProgress(cells: Int32Array): void {

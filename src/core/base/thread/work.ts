@@ -17,6 +17,6 @@ export function noteWork(kind: string, detail = ''): void {
 }
 
 /** Sets the one listener that `noteWork` calls; null removes it. */
-export function onWork(heard: ((kind: string, detail: string) => void) | null): void {
-  listener = heard
+export function onWork(newListener: ((kind: string, detail: string) => void) | null): void {
+  listener = newListener
 }

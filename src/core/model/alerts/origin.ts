@@ -10,6 +10,7 @@ export type AlertOrigin = Readonly<{
   rule: string
   /** The labels before external labels and relabelling. */
   labels: Labels
+  /** When the alert became pending: Prometheus' `ActiveAt`. */
   activeAtMs: number
   /** With `labels`, it identifies the incident. Release 0.4 does not set it. */
   beganAtMs?: number

@@ -8,27 +8,31 @@
 export type Address = Readonly<{ host: string; port: number }>
 
 /** Names that may stand for a port. Go also reads /etc/services. */
-const services = new Map(
+const servicePorts = new Map(
   Object.entries({ smtp: 25, http: 80, https: 443, smtps: 465, ssmtp: 465, submissions: 465, submission: 587 }),
 )
 
 /** Splits `host:port`, `[v6]:port`, or a host alone, whose port is ''. Removes the brackets, and checks nothing. */
 export function splitHostPort(text: string): Readonly<{ host: string; port: string }> {
-  const [, host = text, port = ''] = /^\[([^\]]*)\](?::([^:]*))?$/.exec(text) ?? /^([^:]*):([^:]*)$/.exec(text) ?? []
+  const bracketedHost = /^\[([^\]]*)\](?::([^:]*))?$/
+  const hostAndPort = /^([^:]*):([^:]*)$/
+  const [, host = text, port = ''] = bracketedHost.exec(text) ?? hostAndPort.exec(text) ?? []
   return { host, port }
 }
 
 /** Null if the text is not an address, or if it has no port and there is no default. */
 export function parseAddress(text: string, defaultPort = NaN): Address | null {
-  const { host, port: written } = splitHostPort(text)
-  const port =
-    written === ''
-      ? defaultPort
-      : /^\d+$/.test(written)
-        ? Number(written)
-        : (services.get(written.toLowerCase()) ?? NaN)
+  const { host, port: portText } = splitHostPort(text)
+  const port = portText === '' ? defaultPort : parsePort(portText)
   // A missing or unknown port is NaN, which fails this comparison
-  return port < 65_536 && !/[[\]]/.test(host) ? { host, port } : null
+  const isPortValid = port < 65_536
+  const hasStrayBracket = /[[\]]/.test(host)
+  return isPortValid && !hasStrayBracket ? { host, port } : null
+}
+
+function parsePort(text: string): number {
+  if (/^\d+$/.test(text)) return Number(text)
+  return servicePorts.get(text.toLowerCase()) ?? NaN
 }
 
 /** `10.0.0.1:25`, `[::1]:25`. */

@@ -9,6 +9,7 @@ export function fromLegacyIpv4(host: string): string {
   if (!/^\d+(\.\d+){0,3}$/.test(host)) return host
   // The URL parser reads a leading zero as octal, like the system. Without such zeros, it reads decimal numbers
   const asOctal = URL.parse(`http://${host}`)?.hostname
-  const asDecimal = URL.parse(`http://${host.replace(/\b0+\B/g, '')}`)?.hostname
+  const withoutLeadingZeros = host.replace(/\b0+\B/g, '')
+  const asDecimal = URL.parse(`http://${withoutLeadingZeros}`)?.hostname
   return asOctal === asDecimal ? (asDecimal ?? host) : host
 }

@@ -29,7 +29,8 @@ export const directRoute = ({ host, port }: Address): ServerRoute => ({
 /** Null if the text is no URL, or if a template chooses its host. */
 export function routeOfUrl(text: string, options: ProxySettings): ServerRoute | null {
   const url = URL.parse(text)
-  const server = url === null || url.host.includes('{') ? null : parseAddress(url.host, defaultPorts[url.protocol])
+  if (url === null || url.host.includes('{')) return null
+  const server = parseAddress(url.host, defaultPorts[url.protocol])
   if (server === null) return null
 
   // The other options of a client are left out, because they have the credentials for the server
@@ -40,7 +41,7 @@ export function routeOfUrl(text: string, options: ProxySettings): ServerRoute | 
     ...(proxyFromEnvironment !== undefined && { proxyFromEnvironment }),
     ...(proxyConnectHeader !== undefined && { proxyConnectHeader }),
   }
-  return { server, isHttps: url!.protocol === 'https:', proxy }
+  return { server, isHttps: url.protocol === 'https:', proxy }
 }
 
 export function distinctRoutes(routes: readonly ServerRoute[]): ServerRoute[] {

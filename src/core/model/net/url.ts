@@ -10,54 +10,59 @@ export type GoUrl = Readonly<{
   path: string
 }>
 
-const none = { scheme: '', host: '', path: '' }
+const emptyParts = { scheme: '', host: '', path: '' }
 
 /** Returns problems in Go's words, but without the password. @see Go net/url Parse */
 export function parseGoUrl(text: string): GoUrl {
   const url = parse(text)
   if (url.problem === null) return url
+
   const redacted = redactUrl(text)
-  return { ...none, problem: `parse ${quote(redacted)}: ${parse(redacted).problem ?? 'net/url: invalid userinfo'}` }
+  // If the redacted URL is valid, the problem was in the password
+  const reason = parse(redacted).problem ?? 'net/url: invalid userinfo'
+  return { ...emptyParts, problem: `parse ${quote(redacted)}: ${reason}` }
 }
 
+const validUserinfo = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/
+
 function parse(text: string): GoUrl {
-  const fail = (problem: string): GoUrl => ({ ...none, problem })
+  const fail = (problem: string): GoUrl => ({ ...emptyParts, problem })
   // oxlint-disable-next-line no-control-regex
   if (/[\x00-\x1f\x7f]/.test(text)) return fail('net/url: invalid control character in URL')
 
-  const hash = text.indexOf('#')
-  let rest = hash < 0 ? text : text.slice(0, hash)
+  const fragmentStart = text.indexOf('#')
+  let rest = fragmentStart < 0 ? text : text.slice(0, fragmentStart)
   if (rest.startsWith(':')) return fail('missing protocol scheme')
-  const scheme = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(rest)
-  if (scheme !== null) rest = rest.slice(scheme[0].length)
-  const question = rest.indexOf('?')
-  if (question >= 0) rest = rest.slice(0, question)
+  const [schemeWithColon = '', schemeName = ''] = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(rest) ?? []
+  const scheme = schemeName.toLowerCase()
+  rest = rest.slice(schemeWithColon.length)
+  const queryStart = rest.indexOf('?')
+  if (queryStart >= 0) rest = rest.slice(0, queryStart)
 
-  if (scheme !== null && !rest.startsWith('/')) {
-    return { problem: null, scheme: scheme[1]!.toLowerCase(), host: '', path: '' } // an opaque URL, such as mailto:
-  }
-  if (scheme === null && !rest.startsWith('/') && rest.split('/')[0]!.includes(':')) {
-    return fail('first path segment in URL cannot contain colon')
+  if (!rest.startsWith('/')) {
+    // An opaque URL, such as `mailto:a@b`, has neither host nor path
+    if (scheme !== '') return { problem: null, scheme, host: '', path: '' }
+    const [firstSegment] = rest.split('/')
+    if (firstSegment!.includes(':')) return fail('first path segment in URL cannot contain colon')
   }
 
   let host = ''
   let path = rest
   if (rest.startsWith('//')) {
-    const slash = rest.indexOf('/', 2)
-    const authority = slash < 0 ? rest.slice(2) : rest.slice(2, slash)
-    path = slash < 0 ? '' : rest.slice(slash)
-    const at = authority.lastIndexOf('@')
-    if (at >= 0 && !/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(authority.slice(0, at)))
-      return fail('net/url: invalid userinfo')
+    const pathStart = rest.indexOf('/', 2)
+    const authority = pathStart < 0 ? rest.slice(2) : rest.slice(2, pathStart)
+    path = pathStart < 0 ? '' : rest.slice(pathStart)
+    const atSign = authority.lastIndexOf('@')
+    if (atSign >= 0 && !validUserinfo.test(authority.slice(0, atSign))) return fail('net/url: invalid userinfo')
 
-    host = authority.slice(at + 1)
+    host = authority.slice(atSign + 1)
     const problem = hostProblem(host)
     if (problem !== null) return fail(problem)
   }
 
   const escape = badEscape(path)
   if (escape !== null) return fail(`invalid URL escape ${quote(escape)}`)
-  return { problem: null, scheme: scheme === null ? '' : scheme[1]!.toLowerCase(), host, path }
+  return { problem: null, scheme, host, path }
 }
 
 /** Checks a host with its optional port. */
@@ -69,8 +74,8 @@ function hostProblem(host: string): string | null {
   const port = portStart < 0 ? '' : host.slice(portStart)
   if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quote(port)} after host`
 
-  const odd = /[ "<>\\^`{|}]/.exec(host)
-  if (odd !== null) return `invalid character ${quote(odd[0])} in host name`
+  const invalidCharacter = /[ "<>\\^`{|}]/.exec(host)
+  if (invalidCharacter !== null) return `invalid character ${quote(invalidCharacter[0])} in host name`
 
   const escape = badEscape(host)
   return escape === null ? null : `invalid URL escape ${quote(escape)}`
@@ -92,15 +97,19 @@ function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: str
 
   // An unescaped / ? or # in a password ends the authority early, and makes it invalid
   const isValid = parse(`//${authority}`).problem === null && !authority.endsWith(':')
-  const at = (isValid ? authority : rest).lastIndexOf('@')
-  return at < 0 ? null : { before, userinfo: rest.slice(0, at), after: rest.slice(at + 1) }
+  const atSign = (isValid ? authority : rest).lastIndexOf('@')
+  return atSign < 0 ? null : { before, userinfo: rest.slice(0, atSign), after: rest.slice(atSign + 1) }
 }
 
 /** Replaces the password in a URL, and Azure's shared access signature, by `xxxxx`. @see Go net/url URL.Redacted */
 export function redactUrl(text: string): string {
   const url = splitAtUserinfo(text)
-  const shown = url?.userinfo.includes(':') ? `${url.before}${url.userinfo.split(':', 1)[0]}:xxxxx@${url.after}` : text
-  return shown.replace(/(?<=[?&]sig=)[^&#]+/g, 'xxxxx')
+  let withoutPassword = text
+  if (url?.userinfo.includes(':')) {
+    const [user] = url.userinfo.split(':')
+    withoutPassword = `${url.before}${user}:xxxxx@${url.after}`
+  }
+  return withoutPassword.replace(/(?<=[?&]sig=)[^&#]+/g, 'xxxxx')
 }
 
 /** Removes `user:password@` from a URL. Unlike `redactUrl`, it also removes the user, which may be a token. */
@@ -111,6 +120,7 @@ export function withoutCredentials(text: string, replacement = ''): string {
 
 /** Whether an absolute URL leads to the machine that requests it. */
 export function isLoopbackUrl(text: string): boolean {
+  // A scheme, an optional user, a host that is local or empty, an optional port, and the end of the authority
   return /^\w+:\/\/(?:[^/?#]*@)?(?:localhost\.?|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]|)(?::\d+)?(?:[/?#]|$)/i.test(text)
 }
 

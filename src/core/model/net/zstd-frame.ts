@@ -5,6 +5,7 @@ import { PromhiveError } from '../../base/errors.ts'
 const frameMagic = 0xfd2fb528
 /** The magic number of a skippable frame. The lowest four bits may have any value. */
 const skippableMagic = 0x184d2a50
+/** The type of a block that has one byte, which is repeated. */
 const runLengthBlock = 1
 
 /**
@@ -14,24 +15,41 @@ const runLengthBlock = 1
 export function readZstdFrame(reader: ByteReader): Uint8Array {
   const start = reader.position
   const magic = reader.u32()
-  if ((magic & ~15) === skippableMagic) reader.raw(reader.u32())
-  else {
-    if (magic !== frameMagic) throw new PromhiveError('DECODE', 'magic number mismatch')
-    // The bits of the descriptor give the sizes of the optional fields. `reader.raw` is used to skip bytes
-    const descriptor = reader.u8()
-    const windowBytes = descriptor & 32 ? 0 : 1
-    const dictionaryBytes = [0, 1, 2, 4][descriptor & 3]!
-    const sizeBytes = [1 - windowBytes, 2, 4, 8][descriptor >> 6]!
-    const checksumBytes = descriptor & 4 ? 4 : 0
-    reader.raw(windowBytes + dictionaryBytes + sizeBytes)
-    for (let isLast = false; !isLast;) {
-      // A block's header: 1 bit for the last block, 2 bits of type, 21 bits of size. A run-length block has one byte
-      const block = reader.u8() | (reader.u8() << 8) | (reader.u8() << 16)
-      isLast = (block & 1) === 1
-      // The next read checks the bounds
-      reader.position += ((block >> 1) & 3) === runLengthBlock ? 1 : block >> 3
-    }
-    reader.raw(checksumBytes)
-  }
+  if ((magic & ~0xf) === skippableMagic) skip(reader, reader.u32())
+  else if (magic === frameMagic) skipFrameAfterMagic(reader)
+  else throw new PromhiveError('DECODE', 'magic number mismatch')
   return reader.bytes.subarray(start, reader.position)
+}
+
+function skipFrameAfterMagic(reader: ByteReader): void {
+  // The bits of the descriptor say which optional fields the frame has
+  const descriptor = reader.u8()
+  const dictionaryIdFlag = descriptor & 0b11
+  const hasChecksum = (descriptor & 0b100) !== 0
+  const isSingleSegment = (descriptor & 0b10_0000) !== 0
+  const contentSizeFlag = descriptor >> 6
+
+  const windowBytes = isSingleSegment ? 0 : 1
+  const dictionaryIdBytes = [0, 1, 2, 4][dictionaryIdFlag]!
+  const contentSizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][contentSizeFlag]!
+  skip(reader, windowBytes + dictionaryIdBytes + contentSizeBytes)
+
+  let isLastBlock = false
+  while (!isLastBlock) {
+    // A block's header: 1 bit for the last block, 2 bits of type, 21 bits of size
+    const header = reader.u8() | (reader.u8() << 8) | (reader.u8() << 16)
+    isLastBlock = (header & 1) === 1
+    const type = (header >> 1) & 0b11
+    const size = header >> 3
+    // The next read or skip checks the bounds
+    reader.position += type === runLengthBlock ? 1 : size
+  }
+
+  const checksumBytes = hasChecksum ? 4 : 0
+  skip(reader, checksumBytes)
+}
+
+function skip(reader: ByteReader, bytes: number): void {
+  reader.need(bytes)
+  reader.position += bytes
 }

@@ -28,19 +28,20 @@ export function dottedPrefixes(groups: readonly DottedGroup[]): string[] {
 const surrogate = /[\ud800-\udfff]/
 
 export function dottedTest(groups: readonly DottedGroup[]): (value: string) => boolean {
-  const all = groups.map(({ lengths, keys }) => ({
+  const allGroups = groups.map(({ lengths, keys }) => ({
     lengths,
     keys: new Set(keys),
+    // The characters of a key, and one for each dot
     valueLength: keys[0]!.length + lengths.length - 1,
   }))
-  const byLength = Map.groupBy(all, ({ valueLength }) => valueLength)
+  const byLength = Map.groupBy(allGroups, ({ valueLength }) => valueLength)
 
   return (value) => {
     // A dot matches both halves of a surrogate pair, so the length of such a value does not tell its group
-    const candidates = surrogate.test(value) ? all : byLength.get(value.length)
+    const candidates = surrogate.test(value) ? allGroups : byLength.get(value.length)
     if (candidates === undefined) return false
     for (const { lengths, keys } of candidates) {
-      const key = keyOf(value, lengths)
+      const key = removeDotPositions(value, lengths)
       if (key !== null && keys.has(key)) return true
     }
     return false
@@ -48,14 +49,15 @@ export function dottedTest(groups: readonly DottedGroup[]): (value: string) => b
 }
 
 /** The value without the characters that the dots match; null if it is too short or too long. */
-function keyOf(value: string, lengths: readonly number[]): string | null {
-  let at = lengths[0]!
-  let key = value.slice(0, at)
+function removeDotPositions(value: string, lengths: readonly number[]): string | null {
+  let offset = lengths[0]!
+  let key = value.slice(0, offset)
   for (let i = 1; i < lengths.length; i++) {
-    if (at >= value.length) return null
-    const start = at + (value.codePointAt(at)! > 0xffff ? 2 : 1)
-    at = start + lengths[i]!
-    key += value.slice(start, at)
+    if (offset >= value.length) return null
+    const dotLength = value.codePointAt(offset)! > 0xffff ? 2 : 1
+    const start = offset + dotLength
+    offset = start + lengths[i]!
+    key += value.slice(start, offset)
   }
-  return at === value.length ? key : null
+  return offset === value.length ? key : null
 }

@@ -43,28 +43,31 @@ const partsMax = 64
 const depthMax = 20
 /** The text of all alternatives together. Combining groups repeats the text around them. */
 const charactersMax = 2 << 20
+const sourceLengthMax = 1 << 20
 
 /** A concatenation: text and wildcards, in order. The gap `one` is a single dot. */
 type Sequence = readonly (Readonly<{ text: string }> | Readonly<{ gap: 'any' | 'some' | 'one' }>)[]
 
+/** The alternative that matches only the empty text. */
+const emptySequence: Sequence = []
+
 /** @returns the shape of `^(?s:source)$`, or null if the pattern is not simple. */
 export function regexShape(source: string): Shape | null {
-  if (source.length > 1 << 20 || !source.isWellFormed()) return null
+  if (source.length > sourceLengthMax || !source.isWellFormed()) return null
   const shape = plainShape(source) ?? parsedShape(source)
   return shape !== null && shape.dotted.length <= dottedGroupsMax ? shape : null
 }
 
 function parsedShape(source: string): Shape | null {
-  const flags = /^\(\?(s|i|si|is)\)/.exec(source)
-  const foldCase = flags !== null && flags[1]!.includes('i')
-  const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
-  // 0 is the nesting depth: outside of all groups
-  const sequences = reader.alternation(0)
-  if (sequences === null || reader.at !== source.length) return null
+  const [flagsGroup = '', flags = ''] = /^\(\?(s|i|si|is)\)/.exec(source) ?? []
+  const foldCase = flags.includes('i')
+  const reader = new ShapeReader(source, flagsGroup.length)
+  const sequences = reader.alternation()
+  if (sequences === null || reader.offset !== source.length) return null
 
-  const lengthOf = (sequence: Sequence): number =>
+  const textLength = (sequence: Sequence): number =>
     sequence.reduce((sum, part) => sum + ('text' in part ? part.text.length : 0), 0)
-  if (sequences.reduce((sum, sequence) => sum + lengthOf(sequence), 0) > charactersMax) return null
+  if (sequences.reduce((sum, sequence) => sum + textLength(sequence), 0) > charactersMax) return null
 
   const literals: string[] = []
   const globs: Glob[] = []
@@ -75,15 +78,16 @@ function parsedShape(source: string): Shape | null {
       dotted.push(texts)
       continue
     }
-    if (foldCase && !sequence.every((part) => !('text' in part) || ascii.test(part.text))) return null
+    if (foldCase && sequence.some((part) => 'text' in part && !asciiOnly.test(part.text))) return null
+
     const glob = toGlob(sequence, foldCase)
     if (glob === null) return null
     if (glob.gaps.every((gap) => gap === 'none')) literals.push(glob.literals.join(''))
     else globs.push(glob)
   }
-  return globs.filter((glob) => !isPrefix(glob)).length > globsMax
-    ? null
-    : { literals, globs, dotted: groupByDots(dotted), foldCase }
+
+  if (globs.filter((glob) => !isPrefix(glob)).length > globsMax) return null
+  return { literals, globs, dotted: groupByDots(dotted), foldCase }
 }
 
 /** `literal.*` or `literal.+` */
@@ -96,20 +100,20 @@ export const isPrefix = ({ literals, gaps }: Glob): boolean => literals.length =
 export function regexPrefix(source: string): string {
   if (hasTopLevelBar(source)) return ''
   let prefix = ''
-  let last = ''
-  let at = source.startsWith('^') ? 1 : 0
+  let lastCharacter = ''
+  let offset = source.startsWith('^') ? 1 : 0
   for (;;) {
-    const char = literalAt(source, at)
+    const char = literalAt(source, offset)
     if (char === null) break
-    prefix += last
-    last = char.text
-    at = char.to
+    prefix += lastCharacter
+    lastCharacter = char.text
+    offset = char.to
   }
 
   // A repetition may make the last character optional
-  const next = source[at]
-  const optional = next === '*' || next === '?' || next === '{'
-  return optional ? prefix : prefix + last
+  const next = source[offset]
+  const isLastOptional = next === '*' || next === '?' || next === '{'
+  return isLastOptional ? prefix : prefix + lastCharacter
 }
 
 /** The fast path for `a|b.c|d`, with no other special characters. Null for any other pattern. */
@@ -126,31 +130,33 @@ function plainShape(source: string): Shape | null {
 }
 
 // oxlint-disable-next-line no-control-regex
-const ascii = /^[\x00-\x7f]*$/
-const special = '\\.+*?()|[]{}^$'
+const asciiOnly = /^[\x00-\x7f]*$/
+const specialCharacters = '\\.+*?()|[]{}^$'
 
 /** The literal character or escaped punctuation at this offset, or null. */
-function literalAt(source: string, at: number): { text: string; to: number } | null {
-  if (at >= source.length) return null
-  if (source[at] === '\\') {
-    const escaped = source[at + 1]
+function literalAt(source: string, offset: number): { text: string; to: number } | null {
+  if (offset >= source.length) return null
+  if (source[offset] === '\\') {
+    const escaped = source[offset + 1]
     // Only punctuation, because letters and digits after a backslash have other meanings
-    return escaped !== undefined && /[!-/:-@[-`{-~]/.test(escaped) ? { text: escaped, to: at + 2 } : null
+    const isPunctuation = escaped !== undefined && /[!-/:-@[-`{-~]/.test(escaped)
+    return isPunctuation ? { text: escaped, to: offset + 2 } : null
   }
-  if (special.includes(source[at]!)) return null
-  const text = String.fromCodePoint(source.codePointAt(at)!)
-  return { text, to: at + text.length }
+  if (specialCharacters.includes(source[offset]!)) return null
+  const text = String.fromCodePoint(source.codePointAt(offset)!)
+  return { text, to: offset + text.length }
 }
 
 /** Whether there is a `|` outside of all groups. Also true if this is hard to tell. */
 function hasTopLevelBar(source: string): boolean {
   let depth = 0
   for (let i = 0; i < source.length; i++) {
-    const c = source[i]
-    if (c === '\\') {
+    const char = source[i]
+    if (char === '\\') {
+      // `\Q` begins quoted text
       if (source[i + 1] === 'Q') return true
       i++
-    } else if (c === '[') {
+    } else if (char === '[') {
       // Skip the character class. A leading `]` is literal, and `[:alpha:]` does not end the class.
       i++
       if (source[i] === '^') i++
@@ -163,11 +169,12 @@ function hasTopLevelBar(source: string): boolean {
         }
         i++
       }
-    } else if (c === '(') {
-      if (source[i + 1] === '?' && source[i + 2] !== ':' && source[i + 2] !== 'P') return true // flags
+    } else if (char === '(') {
+      const setsFlags = source[i + 1] === '?' && source[i + 2] !== ':' && source[i + 2] !== 'P'
+      if (setsFlags) return true
       depth++
-    } else if (c === ')') depth--
-    else if (c === '|' && depth === 0) return true
+    } else if (char === ')') depth--
+    else if (char === '|' && depth === 0) return true
   }
   return false
 }
@@ -175,43 +182,46 @@ function hasTopLevelBar(source: string): boolean {
 /** Expands a pattern into its alternatives: `a(b|c).*` gives `ab.*` and `ac.*`. Null means that it is not simple. */
 class ShapeReader {
   readonly source: string
-  at: number
-  constructor(source: string, at: number) {
+  offset: number
+  constructor(source: string, offset: number) {
     this.source = source
-    this.at = at
+    this.offset = offset
   }
 
-  /** Parses `a|b|c` up to a closing parenthesis or the end. Null if it is not simple. */
-  alternation(depth: number): Sequence[] | null {
+  /** Parses `a|b|c` up to a closing parenthesis or the end. `depth` counts the open groups. */
+  alternation(depth = 0): Sequence[] | null {
     const out: Sequence[] = []
     for (;;) {
       const branch = this.#concatenation(depth)
       if (branch === null) return null
       appendAll(out, branch)
       if (out.length > alternativesMax) return null
-      if (this.source[this.at] !== '|') return out
-      this.at++
+      if (this.source[this.offset] !== '|') return out
+      this.offset++
     }
   }
 
   #concatenation(depth: number): Sequence[] | null {
     // The whole pattern is anchored anyway, so `^` and `$` have no effect at the ends of an alternative
-    if (depth === 0 && this.source[this.at] === '^') this.at++
-    // Begins with one empty alternative. Each piece then extends every alternative by each of its own
-    let sequences: Sequence[] = [[]]
+    if (depth === 0 && this.source[this.offset] === '^') this.offset++
+    // Each piece has alternatives of its own. Every one of them is appended to every sequence so far
+    let sequences: Sequence[] = [emptySequence]
     for (;;) {
-      const c = this.source[this.at]
-      if (c === undefined || c === '|' || c === ')') return sequences
-      if (c === '$') {
-        this.at++
-        const next = this.source[this.at]
-        return depth === 0 && (next === undefined || next === '|') ? sequences : null
+      const char = this.source[this.offset]
+      if (char === undefined || char === '|' || char === ')') return sequences
+      if (char === '$') {
+        this.offset++
+        const next = this.source[this.offset]
+        const endsAlternative = next === undefined || next === '|'
+        return depth === 0 && endsAlternative ? sequences : null
       }
+
       const piece = this.#piece(depth)
       if (piece === null) return null
       if (sequences.length > 1 && piece.length > 1 && sequences.length * piece.length > productMax) return null
       const joined: Sequence[] = []
-      for (const sequence of sequences) for (const more of piece) joined.push(join(sequence, more))
+      for (const sequence of sequences)
+        for (const continuation of piece) joined.push(concatenate(sequence, continuation))
       if (joined.some(({ length }) => length > partsMax)) return null
       sequences = joined
     }
@@ -219,49 +229,57 @@ class ShapeReader {
 
   /** Parses an atom with its repetition. */
   #piece(depth: number): Sequence[] | null {
-    const c = this.source[this.at]!
-    if (c === '.') {
-      const repeat = this.source[this.at + 1]
+    const char = this.source[this.offset]!
+    if (char === '.') {
+      const repeat = this.source[this.offset + 1]
       if (!isRepeat(repeat)) {
-        this.at++
+        this.offset++
         return [[{ gap: 'one' }]]
       }
       if (repeat !== '*' && repeat !== '+') return null
-      this.at += 2
-      if (this.source[this.at] === '?') this.at++ // a lazy repetition matches the same values
-      return isRepeat(this.source[this.at]) ? null : [[{ gap: repeat === '*' ? 'any' : 'some' }]]
+      this.offset += 2
+      if (this.source[this.offset] === '?') this.offset++ // a lazy repetition matches the same values
+      if (isRepeat(this.source[this.offset])) return null
+      return [[{ gap: repeat === '*' ? 'any' : 'some' }]]
     }
 
-    const atom = c === '(' ? this.#group(depth) : c === '[' ? this.#class() : this.#literal()
+    const atom = this.#atom(depth)
     if (atom === null) return null
-    const repeat = this.source[this.at]
+    const repeat = this.source[this.offset]
     // An optional atom adds the empty alternative. Other repetitions are not expanded.
     if (repeat === '?') {
-      this.at++
-      if (this.source[this.at] === '?') this.at++
-      return isRepeat(this.source[this.at]) ? null : [[], ...atom]
+      this.offset++
+      if (this.source[this.offset] === '?') this.offset++
+      return isRepeat(this.source[this.offset]) ? null : [emptySequence, ...atom]
     }
     return isRepeat(repeat) ? null : atom
   }
 
+  #atom(depth: number): Sequence[] | null {
+    const char = this.source[this.offset]
+    if (char === '(') return this.#group(depth)
+    if (char === '[') return this.#class()
+    return this.#literal()
+  }
+
   #group(depth: number): Sequence[] | null {
     if (depth >= depthMax) return null
-    this.at++
-    if (this.source[this.at] === '?') {
-      if (this.source[this.at + 1] !== ':') return null
-      this.at += 2
+    this.offset++
+    if (this.source[this.offset] === '?') {
+      if (this.source[this.offset + 1] !== ':') return null
+      this.offset += 2
     }
     const inner = this.alternation(depth + 1)
-    if (inner === null || this.source[this.at] !== ')') return null
-    this.at++
+    if (inner === null || this.source[this.offset] !== ')') return null
+    this.offset++
     return inner
   }
 
   /** Parses `[abc]` or `[a-c0-9]`: ASCII letters, digits and a few other characters, not negated. */
   #class(): Sequence[] | null {
-    const found = /\[([A-Za-z0-9_ .:/-]+)\]/y
-    found.lastIndex = this.at
-    const text = found.exec(this.source)?.[1]
+    const classPattern = /\[([A-Za-z0-9_ .:/-]+)\]/y
+    classPattern.lastIndex = this.offset
+    const [, text] = classPattern.exec(this.source) ?? []
     if (text === undefined) return null
     const chars = new Set<string>()
     for (let i = 0; i < text.length; i++) {
@@ -275,7 +293,7 @@ class ShapeReader {
         i += 2
       } else chars.add(text[i]!)
     }
-    this.at = found.lastIndex
+    this.offset = classPattern.lastIndex
     return Array.from(chars, (char) => [{ text: char }])
   }
 
@@ -283,25 +301,25 @@ class ShapeReader {
   #literal(): Sequence[] | null {
     let text = ''
     for (;;) {
-      const char = literalAt(this.source, this.at)
+      const char = literalAt(this.source, this.offset)
       if (char === null || (text !== '' && isRepeat(this.source[char.to]))) break
       text += char.text
-      this.at = char.to
+      this.offset = char.to
     }
     return text === '' ? null : [[{ text }]]
   }
 }
 
 /** Concatenates two sequences, and joins neighbouring texts. */
-function join(first: Sequence, second: Sequence): Sequence {
+function concatenate(first: Sequence, second: Sequence): Sequence {
   const last = first.at(-1)
   const next = second[0]
   if (last === undefined || next === undefined || !('text' in last) || !('text' in next)) return [...first, ...second]
   return [...first.slice(0, -1), { text: last.text + next.text }, ...second.slice(1)]
 }
 
-function isRepeat(c: string | undefined): boolean {
-  return c === '*' || c === '+' || c === '?' || c === '{'
+function isRepeat(char: string | undefined): boolean {
+  return char === '*' || char === '+' || char === '?' || char === '{'
 }
 
 /** Null unless the sequence has single dots, and no other wildcards. */
@@ -323,13 +341,13 @@ function toGlob(sequence: Sequence, foldCase: boolean): Glob | null {
   const literals: string[] = []
   const gaps: Gap[] = ['none']
   for (const part of sequence) {
-    const last = gaps.length - 1
+    const lastGap = gaps.length - 1
     if ('gap' in part) {
-      if (part.gap === 'one' || (gaps[last] === 'some' && part.gap === 'some')) return null
-      if (gaps[last] !== 'some') gaps[last] = part.gap
+      if (part.gap === 'one' || (gaps[lastGap] === 'some' && part.gap === 'some')) return null
+      if (gaps[lastGap] !== 'some') gaps[lastGap] = part.gap
     } else {
       const text = foldCase ? part.text.toLowerCase() : part.text
-      if (gaps[last] === 'none' && literals.length > 0) literals[literals.length - 1] += text
+      if (gaps[lastGap] === 'none' && literals.length > 0) literals[literals.length - 1] += text
       else {
         literals.push(text)
         gaps.push('none')

@@ -25,6 +25,7 @@ export function cutoffFinder(cutoffs: Cutoffs): (labels: Labels) => number {
     let fromMs = Infinity
     for (const { list, find } of lists) {
       const index = find(labels)
+      // The series has no cutoff in this list, so it keeps all samples
       if (index === null) return -Infinity
       fromMs = Math.min(fromMs, list[index]!.fromMs)
     }
@@ -40,6 +41,6 @@ export function latestCutoffMs(cutoffs: Cutoffs): number {
 
 /** A digest that changes only if the cutoffs change within [startMs, endMs). */
 export function cutoffsKey(cutoffs: Cutoffs, startMs: number, endMs: number): string {
-  const within = ({ matchers, fromMs }: Cutoff) => [matchers, Math.min(Math.max(fromMs, startMs), endMs)]
-  return sha256Hex(JSON.stringify(cutoffs.map((list) => list.map(within))))
+  const clamped = ({ matchers, fromMs }: Cutoff) => [matchers, Math.min(Math.max(fromMs, startMs), endMs)]
+  return sha256Hex(JSON.stringify(cutoffs.map((list) => list.map(clamped))))
 }

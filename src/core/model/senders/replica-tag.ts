@@ -13,28 +13,37 @@ import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'
 /** By how many bytes a tag may make label bytes longer. */
 export const replicaTagBytesMax = 64
 
+/** The first byte of a tag: the length of its empty name. */
+const tagMark = 0
+/** The mark and the length, which counts the bytes after it. */
+const headerBytes = 2
+const replicaBytes = 4
+
 const noState = new Uint8Array(0)
 
 export function writeReplicaTag(replica: number, into: ByteWriter, state: Uint8Array = noState): void {
-  into.u8(0)
-  into.u8(4 + state.length)
+  into.u8(tagMark)
+  into.u8(replicaBytes + state.length)
   into.u32(replica)
   into.raw(state)
 }
 
 /** Where the labels of bytes[from, to) begin: behind the tag, if there is one. */
 export function untagged(bytes: Uint8Array, from: number, to: number): number {
-  return from < to && bytes[from] === 0 ? from + 2 + bytes[from + 1]! : from
+  const hasTag = from < to && bytes[from] === tagMark
+  return hasTag ? from + headerBytes + bytes[from + 1]! : from
 }
 
 /** The replica of the tag at `from`. */
 export function taggedReplica(bytes: Uint8Array, from: number): number {
-  return (bytes[from + 2]! | (bytes[from + 3]! << 8) | (bytes[from + 4]! << 16) | (bytes[from + 5]! << 24)) >>> 0
+  const start = from + headerBytes
+  return (bytes[start]! | (bytes[start + 1]! << 8) | (bytes[start + 2]! << 16) | (bytes[start + 3]! << 24)) >>> 0
 }
 
 /** The state in the tag at `from`; empty if it has none. */
 export function taggedState(bytes: Uint8Array, from: number): Uint8Array {
-  return bytes.subarray(from + 6, from + 2 + bytes[from + 1]!)
+  const length = bytes[from + 1]!
+  return bytes.subarray(from + headerBytes + replicaBytes, from + headerBytes + length)
 }
 
 /**
@@ -43,17 +52,17 @@ export function taggedState(bytes: Uint8Array, from: number): Uint8Array {
  */
 export class ReplicaLabels {
   readonly #names: readonly string[]
-  readonly #encoded: readonly Uint8Array[]
+  readonly #encodedNames: readonly Uint8Array[]
 
   constructor(names: readonly string[]) {
     this.#names = names
-    this.#encoded = names.map((name) => labelBytes([name]))
+    this.#encodedNames = names.map((name) => labelBytes([name]))
   }
 
   /** The name of a series' first replica label; null if it has none. */
   find(labels: Uint8Array): string | null {
-    for (let at = 0; at < labels.length; at = labelEnd(labels, at)) {
-      const index = this.indexAt(labels, at)
+    for (let labelStart = 0; labelStart < labels.length; labelStart = labelEnd(labels, labelStart)) {
+      const index = this.indexAt(labels, labelStart)
       if (index >= 0) return this.#names[index]!
     }
     return null
@@ -63,26 +72,27 @@ export class ReplicaLabels {
   replace(labels: Uint8Array, into: ByteWriter): boolean {
     // A hash of all replica labels. 0 means that there is none, so a hash of 0 becomes 1
     let replica = 0
-    for (let at = 0, end = 0; at < labels.length; at = end) {
-      end = labelEnd(labels, at)
-      if (this.indexAt(labels, at) >= 0) replica = hashBytes(labels, at, end, replica) || 1
+    for (let labelStart = 0, end = 0; labelStart < labels.length; labelStart = end) {
+      end = labelEnd(labels, labelStart)
+      if (this.indexAt(labels, labelStart) >= 0) replica = hashBytes(labels, labelStart, end, replica) || 1
     }
     if (replica === 0) return false
+
     writeReplicaTag(replica, into)
-    for (let at = 0, end = 0; at < labels.length; at = end) {
-      end = labelEnd(labels, at)
-      if (this.indexAt(labels, at) < 0) into.part(labels, at, end)
+    for (let labelStart = 0, end = 0; labelStart < labels.length; labelStart = end) {
+      end = labelEnd(labels, labelStart)
+      if (this.indexAt(labels, labelStart) < 0) into.part(labels, labelStart, end)
     }
     return true
   }
 
-  /** Which of the names the label at `at` has; −1 for none. */
-  indexAt(labels: Uint8Array, at: number): number {
-    for (let index = 0; index < this.#encoded.length; index++) {
-      const name = this.#encoded[index]!
-      let same = 0
-      while (same < name.length && labels[at + same] === name[same]) same++
-      if (same === name.length) return index
+  /** The index in `#names` of the label that begins at `labelStart`; −1 if it is no replica label. */
+  indexAt(labels: Uint8Array, labelStart: number): number {
+    for (let index = 0; index < this.#encodedNames.length; index++) {
+      const name = this.#encodedNames[index]!
+      let equalBytes = 0
+      while (equalBytes < name.length && labels[labelStart + equalBytes] === name[equalBytes]) equalBytes++
+      if (equalBytes === name.length) return index
     }
     return -1
   }

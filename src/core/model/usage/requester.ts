@@ -30,7 +30,7 @@ export function cutText(text: string, charsMax: number): string {
 
 export const isCutText = (text: string): boolean => cutEnding.test(text)
 
-/** A name as one short line. */
+/** A name as one short line: control characters become spaces. */
 export const boundedName = (text: string): string => cutText(text, nameCharsMax).replace(/\p{Cc}/gu, ' ')
 
 /**
@@ -52,11 +52,11 @@ export function tenantText(scope: readonly Matcher[] | undefined, label: string)
 export function tenantsWithin(scope: readonly Matcher[], label: string): ((text: string) => boolean) | null {
   const tenants = new Set(tenantNames(scope, label))
   if (tenants.size > 0 && scope.length > 1) return null
-  const ownText = tenantText(scope, label)
-  return (text) => text === ownText || text.split('|').every((tenant) => tenants.has(tenant))
+  const scopeText = tenantText(scope, label)
+  return (text) => text === scopeText || text.split('|').every((tenant) => tenants.has(tenant))
 }
 
-/** Escapes the separator, and the characters that `boundedName` would make equal. */
+/** A scope's tenants, sorted. Escapes the separator `|`, and control characters, which `boundedName` would replace. */
 const tenantNames = (scope: readonly Matcher[], label: string): string[] =>
   tenantsOf(scope, label)
     .map((tenant) => tenant.replace(/[%|\p{Cc}]/gu, encodeURIComponent))

@@ -27,11 +27,13 @@ function after(delayMs: number, task: () => void): Timer {
     timeout.unref()
     return { cancel: () => clearTimeout(timeout) }
   }
-  let piece: Timer
-  const wait = (leftMs: number): void => {
-    const pieceMs = Math.min(leftMs, nodeDelayMsMax)
-    piece = after(pieceMs, () => (leftMs > pieceMs ? wait(leftMs - pieceMs) : task()))
+
+  // A longer delay is a chain of timers
+  let currentTimer: Timer
+  const wait = (remainingMs: number): void => {
+    const pieceMs = Math.min(remainingMs, nodeDelayMsMax)
+    currentTimer = after(pieceMs, () => (remainingMs > pieceMs ? wait(remainingMs - pieceMs) : task()))
   }
   wait(delayMs)
-  return { cancel: () => piece.cancel() }
+  return { cancel: () => currentTimer.cancel() }
 }

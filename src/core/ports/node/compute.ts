@@ -67,36 +67,38 @@ type Thread = {
   readonly progressCells: Int32Array
   /** The requests for a profile that await their answers, by id. */
   readonly profiles: Map<number, PromiseWithResolvers<ProfileResponse>>
-  /** Why the thread has ended; '' while it runs. */
-  why: string
-  ready: boolean
-  exited: boolean
+  /** '' until the thread is ended or fails. */
+  exitReason: string
+  isReady: boolean
+  hasExited: boolean
 }
 
 export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
-  let ids = 0
+  let lastThreadNumber = 0
   /** Threads that `prepare` has started, and that no worker uses yet. */
   const prepared = new Set<Thread>()
   /** The modification time that each worker module had when it was first used. */
-  const changedMs = new Map<string, number>()
+  const modifiedMsByModule = new Map<string, number>()
   /** After an upgrade without a restart, a new worker would run another version than this thread. */
-  const refuseChanged = (module: URL): void => {
+  const throwIfModuleChanged = (module: URL): void => {
     const { mtimeMs } = statSync(module)
-    if (!changedMs.has(module.href)) changedMs.set(module.href, mtimeMs)
-    if (changedMs.get(module.href) !== mtimeMs)
+    if (!modifiedMsByModule.has(module.href)) modifiedMsByModule.set(module.href, mtimeMs)
+    if (modifiedMsByModule.get(module.href) !== mtimeMs)
       throw new Error('the files of the program have changed since its start: restart it')
   }
-  // The directory that was configured. Node adds a subdirectory for its version and flags
-  const caching = module.getCompileCacheDir()
-  const codeCache = caching === undefined ? undefined : dirname(caching)
+
+  // Threads need the cache directory as it was configured. Node reports a subdirectory for its version and flags
+  const versionedCodeCache = module.getCompileCacheDir()
+  const codeCache = versionedCodeCache === undefined ? undefined : dirname(versionedCodeCache)
   const isBuilt = !import.meta.url.endsWith('.ts')
-  const beside = (name: string): URL => new URL(name, import.meta.url)
+  const urlFromHere = (name: string): URL => new URL(name, import.meta.url)
   // Built programs are in dist/cli/‹program›/, and start threads with files of their own
-  const program = beside(isBuilt ? './thread.cjs' : './thread.ts').href
-  const first = beside(isBuilt ? '../../../src/core/ports/node/worker-thread.js' : './worker-thread.js')
-  const started = [...(options.threads ?? [])]
+  const threadProgram = urlFromHere(isBuilt ? './thread.cjs' : './thread.ts').href
+  const entryFile = urlFromHere(isBuilt ? '../../../src/core/ports/node/worker-thread.js' : './worker-thread.js')
+
+  const startedWorkers = [...(options.threads ?? [])]
   const threads = new Set<Thread>()
-  let orders = 0
+  let lastProfileId = 0
   let stalls: StallWatch | null = null
   /** Makes the main thread and this worker each check that the other is not stuck. */
   const watchEachOther = ({ name, worker, progressCells }: Thread): void => {
@@ -104,42 +106,49 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     worker.once('exit', stalls.watch({ name, workerId: worker.threadId, cells: progressCells }))
     worker.postMessage({ kind: 'watch stalls', setup: stalls.setup } satisfies ThreadOrder)
   }
-  const thread = (entry: WorkerEntry): Thread => {
+
+  const startThread = (entry: WorkerEntry): Thread => {
     const { port1, port2 } = new MessageChannel()
     const progressCells = newProgressCells()
-    const start: WorkerStart = { thread: program, module: entry.module.href, port: port2, codeCache, progressCells }
-    const name = `worker-${++ids}`
+    const start: WorkerStart = {
+      thread: threadProgram,
+      module: entry.module.href,
+      port: port2,
+      codeCache,
+      progressCells,
+    }
+    lastThreadNumber++
+    const name = `worker-${lastThreadNumber}`
     const { resourceLimits = threadLimits } = options
-    const worker = started.shift() ?? new Worker(first, { name, resourceLimits })
+    const worker = startedWorkers.shift() ?? new Worker(entryFile, { name, resourceLimits })
     worker.postMessage(start, [port2])
-    const made: Thread = {
+
+    const thread: Thread = {
       name,
       module: start.module,
       worker,
       port: port1,
       progressCells,
       profiles: new Map(),
-      why: '',
-      ready: false,
-      exited: false,
+      exitReason: '',
+      isReady: false,
+      hasExited: false,
     }
-    threads.add(made)
-    worker.on(
-      'error',
-      (thrown) =>
-        (made.why =
-          thrown instanceof Error && errnoOf(thrown) === '' ? (thrown.stack ?? thrown.message) : messageOf(thrown)),
-    )
+    threads.add(thread)
+    worker.on('error', (thrown) => {
+      thread.exitReason = describeFailure(thrown)
+    })
     worker.on('exit', (code) => {
-      made.exited = true
-      made.why ||= `exit code ${code}`
-      threads.delete(made)
-      for (const { reject } of made.profiles.values())
-        reject(new PromhiveError('UNAVAILABLE', `${name} ended: ${made.why}`))
+      thread.hasExited = true
+      thread.exitReason ||= `exit code ${code}`
+      threads.delete(thread)
+      for (const { reject } of thread.profiles.values())
+        reject(new PromhiveError('UNAVAILABLE', `${name} ended: ${thread.exitReason}`))
       port1.close()
     })
-    return made
+    return thread
   }
+
   return {
     get cores() {
       return availableParallelism()
@@ -150,11 +159,11 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     },
     threads: () =>
       [...threads]
-        .filter(({ ready }) => ready)
+        .filter(({ isReady }) => isReady)
         .map(({ name, worker, profiles }) => ({
           name,
           async profile(order) {
-            const id = ++orders
+            const id = ++lastProfileId
             const response = Promise.withResolvers<ProfileResponse>()
             profiles.set(id, response)
             worker.postMessage({ kind: 'profile', id, order } satisfies ThreadOrder)
@@ -163,26 +172,32 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
         })),
     watchStalls(options) {
       stalls = StallWatch.ofMainThread(options)
-      for (const one of threads) if (one.ready) watchEachOther(one)
+      for (const thread of threads) if (thread.isReady) watchEachOther(thread)
     },
     async startWatcher() {
-      // The thread's own program serves as the worker's module, with no setup
-      await this.start({ module: new URL(program), inline: () => {} }, null, () => {})
+      // The thread's own program serves as the worker's module
+      const entry: WorkerEntry = { module: new URL(threadProgram), inline: () => {} }
+      const noSetup = null
+      const ignoreExit = (): void => {}
+      await this.start(entry, noSetup, ignoreExit)
     },
     async prepare(entry, count) {
-      const made: Thread[] = []
+      const newThreads: Thread[] = []
       const discard = (): void => {
-        for (const one of made) if (prepared.delete(one)) void one.worker.terminate()
+        for (const thread of newThreads) {
+          const wasUnused = prepared.delete(thread)
+          if (wasUnused) void thread.worker.terminate()
+        }
       }
       try {
-        refuseChanged(entry.module)
-        while (made.length < count) {
-          const one = thread(entry)
-          one.worker.unref()
-          made.push(one)
-          prepared.add(one)
+        throwIfModuleChanged(entry.module)
+        while (newThreads.length < count) {
+          const thread = startThread(entry)
+          thread.worker.unref()
+          newThreads.push(thread)
+          prepared.add(thread)
         }
-        await Promise.all(made.map(loaded))
+        await Promise.all(newThreads.map(untilLoaded))
         return discard
       } catch (thrown) {
         discard()
@@ -190,27 +205,32 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       }
     },
     start(entry, setup, onExit) {
-      const made =
-        prepared.values().find(({ module, exited }) => module === entry.module.href && !exited) ?? thread(entry)
-      prepared.delete(made)
-      const { worker } = made
+      const fitsEntry = ({ module, hasExited }: Thread): boolean => module === entry.module.href && !hasExited
+      const thread = prepared.values().find(fitsEntry) ?? startThread(entry)
+      prepared.delete(thread)
+      const { worker } = thread
       const id = worker.threadId
       worker.ref()
-      const port = portOf(made.port)
+      const port = portOf(thread.port)
+      const end = async (): Promise<void> => {
+        thread.exitReason ||= 'ended'
+        await worker.terminate()
+      }
+
       return new Promise<RunningWorker>((resolve, reject) => {
         worker.on('message', (notice: WorkerNotice) => {
-          if (notice.kind === 'profile') made.profiles.get(notice.id)?.resolve(notice.answer)
+          if (notice.kind === 'profile') thread.profiles.get(notice.id)?.resolve(notice.answer)
           else if (notice.kind === 'no profile')
-            made.profiles.get(notice.id)?.reject(new PromhiveError('UNAVAILABLE', notice.why))
+            thread.profiles.get(notice.id)?.reject(new PromhiveError('UNAVAILABLE', notice.why))
           if (notice.kind !== 'ready') return
-          made.ready = true
-          watchEachOther(made)
-          resolve({ id, ...port, end: async () => void ((made.why ||= 'ended'), await worker.terminate()) })
+          thread.isReady = true
+          watchEachOther(thread)
+          resolve({ id, ...port, end })
         })
         worker.on('exit', () => {
-          if (!made.ready)
-            reject(new PromhiveError('INTERNAL', `cannot start worker ${id}: ${made.why}`, { worker: id }))
-          onExit(made.why)
+          if (!thread.isReady)
+            reject(new PromhiveError('INTERNAL', `cannot start worker ${id}: ${thread.exitReason}`, { worker: id }))
+          onExit(thread.exitReason)
         })
         worker.postMessage(setup)
       })
@@ -218,7 +238,14 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   }
 }
 
-function loaded({ worker, name }: Thread): Promise<void> {
+/** An error of the system needs only its message. Any other may be a bug, so its stack is included. */
+function describeFailure(thrown: unknown): string {
+  const isSystemError = errnoOf(thrown) !== ''
+  if (thrown instanceof Error && !isSystemError) return thrown.stack ?? thrown.message
+  return messageOf(thrown)
+}
+
+function untilLoaded({ worker, name }: Thread): Promise<void> {
   return new Promise((resolve, reject) => {
     worker.once('message', () => resolve())
     worker.once('error', reject)

@@ -8,27 +8,29 @@ import type { DiskSpace } from '../disk.ts'
 const usualUnitBytes = 4096
 const statTimeoutMs = 5_000
 
-/** By device: the result of `unitFromStat`. */
-const knownUnits = new Map<number, number>()
+/** Caches the results of `unitFromStat`. */
+const unitBytesByDevice = new Map<number, number>()
 
 /** If the path does not exist, measures its nearest existing parent. Throws Node's errors. */
 export function measureSpace(path: string): DiskSpace | null {
-  for (let at = path; ; at = dirname(at)) {
+  for (let candidate = path; ; candidate = dirname(candidate)) {
     try {
-      return spaceAt(at)
+      return spaceAt(candidate)
     } catch (thrown) {
-      if (errnoOf(thrown) !== 'ENOENT' || dirname(at) === at) throw thrown
+      if (errnoOf(thrown) !== 'ENOENT' || dirname(candidate) === candidate) throw thrown
     }
   }
 }
 
 function spaceAt(path: string): DiskSpace | null {
   const counts = statfsSync(path)
-  const { bavail, bfree, blocks } = counts
+  // Root may use all free blocks, and other users only the available ones
+  const { bavail: availableBlocks, bfree: freeBlocks, blocks } = counts
   if (blocks === 0) return null
 
   const unit = unitBytes(path, counts)
-  return { freeBytes: bavail * unit, totalBytes: blocks * unit, rootBytes: Math.max(0, bfree - bavail) * unit }
+  const rootBlocks = Math.max(0, freeBlocks - availableBlocks)
+  return { freeBytes: availableBlocks * unit, totalBytes: blocks * unit, rootBytes: rootBlocks * unit }
 }
 
 /**
@@ -42,12 +44,12 @@ function unitBytes(path: string, { bsize, frsize = 0 }: Pick<StatsFs, 'bsize'> &
 
   const { dev } = statSync(path)
   try {
-    if (!knownUnits.has(dev)) knownUnits.set(dev, unitFromStat(path) ?? bsize)
+    if (!unitBytesByDevice.has(dev)) unitBytesByDevice.set(dev, unitFromStat(path) ?? bsize)
   } catch (thrown) {
     // Without the `stat` program, use `bsize` as Prometheus does. A temporary failure is not cached
-    if (!isShortage(thrown)) knownUnits.set(dev, bsize)
+    if (!isShortage(thrown)) unitBytesByDevice.set(dev, bsize)
   }
-  return knownUnits.get(dev) ?? bsize
+  return unitBytesByDevice.get(dev) ?? bsize
 }
 
 /** Runs `stat` with options that both coreutils and BusyBox have. Null if it prints no size. */

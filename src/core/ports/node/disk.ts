@@ -1,7 +1,7 @@
 // The file system of the machine, with node:fs.
 // Reads and writes block the thread, except for those of the log, which use libuv's thread pool.
 import * as fs from 'node:fs'
-import { PromhiveError } from '../../base/errors.ts'
+import { PromhiveError, type ErrorCode } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
 import { beginDiskCall, endDiskCall } from '../../base/thread/progress.ts'
@@ -13,22 +13,30 @@ import { linkOrCopy } from './link.ts'
 import { lockFile } from './lock.ts'
 import { makeDirectory } from './make-directory.ts'
 
+/** Read and write for everybody, less the umask. */
+const newFileMode = 0o666
+const groupAndOthersBits = 0o077
+const ownerAndSpecialBits = 0o7700
+/** The unit of `blocks` in the result of `stat`. */
+const statBlockBytes = 512
+
 export function nodeDisk(): Disk {
   return {
-    open: (path, mode) => attempt('open', path, () => new NodeFile(path, fs.openSync(path, openFlags[mode], 0o666))),
-    read: (path) => attempt('read', path, () => asBytes(fs.readFileSync(path))),
-    write: (path, bytes) => attempt('write', path, () => fs.writeFileSync(path, bytes)),
-    exists: (path) => attempt('stat', path, () => pathExists(path)),
+    open: (path, mode) =>
+      diskCall('open', path, () => new NodeFile(path, fs.openSync(path, openFlags[mode], newFileMode))),
+    read: (path) => diskCall('read', path, () => asBytes(fs.readFileSync(path))),
+    write: (path, bytes) => diskCall('write', path, () => fs.writeFileSync(path, bytes)),
+    exists: (path) => diskCall('stat', path, () => pathExists(path)),
     stat(path) {
-      const stat = attempt('stat', path, () => fs.statSync(path))
+      const stat = diskCall('stat', path, () => fs.statSync(path))
       return { sizeBytes: stat.size, modifiedMs: stat.mtimeMs, isDirectory: stat.isDirectory(), links: stat.nlink }
     },
     allocation(path) {
       // Inode numbers can exceed 2^53
-      const stat = attempt('stat', path, () => fs.lstatSync(path, { bigint: true }))
+      const stat = diskCall('stat', path, () => fs.lstatSync(path, { bigint: true }))
       const isDirectory = stat.isDirectory()
       const sharedId = !isDirectory && stat.nlink > 1n ? `${stat.dev}:${stat.ino}` : null
-      return { bytes: Number(stat.blocks) * 512, isDirectory, sharedId }
+      return { bytes: Number(stat.blocks) * statBlockBytes, isDirectory, sharedId }
     },
     list(path) {
       beginDiskCall()
@@ -44,17 +52,17 @@ export function nodeDisk(): Disk {
         endDiskCall()
       }
     },
-    makeDirectory: (path) => attempt('create directory', path, () => makeDirectory(path)),
+    makeDirectory: (path) => diskCall('create directory', path, () => makeDirectory(path)),
     makePrivate,
-    rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
+    rename: (from, to) => diskCall('rename', from, () => fs.renameSync(from, to)),
     link(from, to) {
       // Without hard links the file is copied, and the copy must leave room for new samples
       const checkCopy = (bytes: number): void => checkRoom({ space: measureSpace }, to, { kind: 'addition', bytes })
-      attempt('link', from, () => linkOrCopy(from, to, checkCopy))
+      diskCall('link', from, () => linkOrCopy(from, to, checkCopy))
     },
-    remove: (path) => attempt('remove', path, () => fs.rmSync(path, { recursive: true, force: true })),
+    remove: (path) => diskCall('remove', path, () => fs.rmSync(path, { recursive: true, force: true })),
     syncDirectory(path) {
-      attempt('sync directory', path, () => {
+      diskCall('sync directory', path, () => {
         const fd = fs.openSync(path, 'r')
         try {
           fs.fsyncSync(fd)
@@ -66,14 +74,16 @@ export function nodeDisk(): Disk {
     syncNames: (path) =>
       new Promise((resolve, reject) => {
         const fail = (error: Error): void => reject(diskError('sync directory', path, error))
-        fs.open(path, 'r', (missing, fd) => {
-          if (missing !== null) return fail(missing)
-          fs.fsync(fd, (error) => fs.close(fd, () => (error === null ? resolve() : fail(error))))
+        fs.open(path, 'r', (openError, fd) => {
+          if (openError !== null) return fail(openError)
+          fs.fsync(fd, (syncError) => {
+            fs.close(fd, () => (syncError === null ? resolve() : fail(syncError)))
+          })
         })
       }),
     lock: lockFile,
     isOnNfs,
-    space: (path) => attempt('measure the space of', path, () => measureSpace(path)),
+    space: (path) => diskCall('measure the space of', path, () => measureSpace(path)),
   }
 }
 
@@ -92,9 +102,11 @@ function isOnNfs(path: string): boolean {
 function makePrivate(path: string): boolean {
   try {
     const stat = fs.statSync(path)
-    if ((stat.mode & 0o077) !== 0) fs.chmodSync(path, stat.mode & 0o7700)
+    if ((stat.mode & groupAndOthersBits) !== 0) fs.chmodSync(path, stat.mode & ownerAndSpecialBits)
     const entries = stat.isDirectory() ? fs.readdirSync(path, { withFileTypes: true }) : []
-    return entries.map((entry) => entry.isSymbolicLink() || makePrivate(`${path}/${entry.name}`)).every(Boolean)
+    // A failure does not stop the remaining entries from being changed
+    const results = entries.map((entry) => entry.isSymbolicLink() || makePrivate(`${path}/${entry.name}`))
+    return results.every(Boolean)
   } catch (thrown) {
     return errnoOf(thrown) === 'ENOENT'
   }
@@ -118,16 +130,16 @@ class NodeFile implements DiskFile {
     this.#fd = fd
   }
   size(): number {
-    return attempt('stat', this.path, () => fs.fstatSync(this.#fd).size)
+    return diskCall('stat', this.path, () => fs.fstatSync(this.#fd).size)
   }
   read(into: Uint8Array, position: number): number {
     let filled = 0
     beginDiskCall()
     try {
       while (filled < into.length) {
-        const got = fs.readSync(this.#fd, into, filled, into.length - filled, position + filled)
-        if (got === 0) break
-        filled += got
+        const readBytes = fs.readSync(this.#fd, into, filled, into.length - filled, position + filled)
+        if (readBytes === 0) break
+        filled += readBytes
       }
     } catch (thrown) {
       throw diskError('read', this.path, thrown)
@@ -162,9 +174,10 @@ class NodeFile implements DiskFile {
     let mayWorkLater = false
     try {
       fd = fs.openSync(this.path, O_WRONLY | O_DSYNC)
-      const mine = fs.fstatSync(this.#fd)
-      const other = fs.fstatSync(fd)
-      if (mine.ino === other.ino && mine.dev === other.dev) return fd
+      // The path may meanwhile name another file
+      const original = fs.fstatSync(this.#fd)
+      const reopened = fs.fstatSync(fd)
+      if (original.ino === reopened.ino && original.dev === reopened.dev) return fd
     } catch (thrown) {
       // A shortage may pass. Any other error means that the file was renamed or deleted meanwhile
       mayWorkLater = isShortage(thrown)
@@ -173,16 +186,20 @@ class NodeFile implements DiskFile {
     return mayWorkLater ? null : 'none'
   }
   async #writeAll(fd: number, parts: readonly Uint8Array[], position: number): Promise<void> {
-    let rest = parts.filter((part) => part.length > 0)
-    let at = position
-    while (rest.length > 0) {
-      let written = await this.#writeSome(fd, rest, at)
-      at += written
-      // A write may be incomplete because of a signal or a nearly full disk. Then the rest is written
-      let whole = 0
-      while (whole < rest.length && written >= rest[whole]!.length) written -= rest[whole++]!.length
-      if (whole > 0) rest = rest.slice(whole)
-      if (written > 0) rest[0] = rest[0]!.subarray(written)
+    let remainingParts = parts.filter((part) => part.length > 0)
+    let writePosition = position
+    while (remainingParts.length > 0) {
+      let written = await this.#writeSome(fd, remainingParts, writePosition)
+      writePosition += written
+
+      // A write may be incomplete because of a signal or a nearly full disk. Drops what has been written
+      let completeParts = 0
+      while (completeParts < remainingParts.length && written >= remainingParts[completeParts]!.length) {
+        written -= remainingParts[completeParts]!.length
+        completeParts++
+      }
+      if (completeParts > 0) remainingParts = remainingParts.slice(completeParts)
+      if (written > 0) remainingParts[0] = remainingParts[0]!.subarray(written)
     }
   }
   #writeSome(fd: number, parts: readonly Uint8Array[], position: number): Promise<number> {
@@ -199,19 +216,19 @@ class NodeFile implements DiskFile {
     )
   }
   syncNow(): void {
-    attempt('sync', this.path, () => fs.fdatasyncSync(this.#fd))
+    diskCall('sync', this.path, () => fs.fdatasyncSync(this.#fd))
   }
   truncate(sizeBytes: number): void {
-    attempt('truncate', this.path, () => fs.ftruncateSync(this.#fd, sizeBytes))
+    diskCall('truncate', this.path, () => fs.ftruncateSync(this.#fd, sizeBytes))
   }
   close(): void {
     if (this.#fd < 0) return
     const fd = this.#fd
-    const synced = this.#syncedFd
+    const syncedFd = this.#syncedFd
     this.#fd = -1
     this.#syncedFd = 'none'
-    attempt('close', this.path, () => {
-      if (typeof synced === 'number') fs.closeSync(synced)
+    diskCall('close', this.path, () => {
+      if (typeof syncedFd === 'number') fs.closeSync(syncedFd)
       fs.closeSync(fd)
     })
   }
@@ -223,7 +240,7 @@ function asBytes(buffer: Buffer): Uint8Array {
 }
 
 /** Runs a blocking call and converts its error. Marks the call, so that the watch for stuck threads knows the cause. */
-function attempt<T>(verb: string, path: string, action: () => T): T {
+function diskCall<T>(verb: string, path: string, action: () => T): T {
   beginDiskCall()
   try {
     return action()
@@ -242,7 +259,12 @@ export function diskError(verb: string, path: string, thrown: unknown): Promhive
   if (thrown instanceof PromhiveError) return thrown
   const errno = errnoOf(thrown)
   const message = thrown instanceof Error ? thrown.message : String(thrown)
-  const why = /^E[A-Z0-9]+: ([^,]+)/.exec(message)?.[1] ?? message
-  const code = errno === 'ENOENT' ? 'NOT_FOUND' : errno === 'ENOSPC' || errno === 'EDQUOT' ? 'STORAGE_FULL' : 'INTERNAL'
-  return new PromhiveError(code, `cannot ${verb} ${path}: ${why}`, { path, errno }, thrown)
+  const [, why = message] = /^E[A-Z0-9]+: ([^,]+)/.exec(message) ?? []
+  return new PromhiveError(errorCodeOf(errno), `cannot ${verb} ${path}: ${why}`, { path, errno }, thrown)
+}
+
+function errorCodeOf(errno: string): ErrorCode {
+  if (errno === 'ENOENT') return 'NOT_FOUND'
+  if (errno === 'ENOSPC' || errno === 'EDQUOT') return 'STORAGE_FULL'
+  return 'INTERNAL'
 }

@@ -12,7 +12,7 @@ export const growthPercent = 50
 
 // V8 flags for a process that moves and keeps much data. Each pair is the flag to set, and the flag that restores V8's
 // default
-const flags = /** @type {const} */ ([
+const dataFlags = /** @type {const} */ ([
   // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every
   // 64 MiB of them. The older V8 of Node 22 lacks it
   ...(v8Major >= 13
@@ -27,19 +27,23 @@ const flags = /** @type {const} */ ([
 /** For a process that should stay small: the space for young objects does not grow any more. */
 const smallFlags = /** @type {const} */ ([['--semi-space-growth-factor=1', '--semi-space-growth-factor=2']])
 /**
- * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for
- * each run. The smaller compiler takes a few megabytes for each function that is being optimized, and there are many of
- * them when the first work arrives. With these flags, only functions that are called very often are optimized.
+ * For a light process: one that should stay small, and does little work. V8's larger optimizing compiler, TurboFan,
+ * takes 4 MB of code, and up to 10 MB for each run. The smaller one, Maglev, takes a few megabytes for each function
+ * that is being optimized, and there are many of them when the first work arrives. With these flags, only functions
+ * that are called very often are optimized.
  */
 const lightFlags = /** @type {const} */ ([
   ['--no-turbofan', '--turbofan'],
   ['--invocation-count-for-maglev=5000', '--invocation-count-for-maglev=400'],
 ])
 let isLight = false
-// Loaded only by threads that need it
+
+// These modules are loaded only by threads that need them
 const v8 = () => process.getBuiltinModule('node:v8')
 const threads = () => process.getBuiltinModule('node:worker_threads')
-/** @param {number} percent 0 leaves it to V8. */
+/** The growth percentage that lets V8 choose, which is its default. */
+const automaticGrowth = 0
+/** @param {number} percent */
 const setGrowth = (percent) => v8().setFlagsFromString(`--heap-growing-percent=${percent}`)
 
 /**
@@ -63,7 +67,7 @@ export const threadLimits = { maxYoungGenerationSizeMb: 24 }
  * the flags with which it was compiled. A thread that starts with other flags takes three times as long.
  */
 export function setHeapFlags() {
-  for (const [flag] of flags) v8().setFlagsFromString(flag)
+  for (const [flag] of dataFlags) v8().setFlagsFromString(flag)
   setGrowth(growthPercent)
   threads().setEnvironmentData('hasHeapFlags', true)
 }
@@ -103,21 +107,24 @@ export function withoutLightFlags(task) {
  * @returns {T}
  */
 export function withoutHeapFlags(task) {
-  const before = v8().cachedDataVersionTag()
-  setGrowth(0)
+  const originalTag = v8().cachedDataVersionTag()
+  setGrowth(automaticGrowth)
+
   // Resets each group. V8's tag is a hash of all flags, so it changes only if the group was set
-  const wereSet = [flags, smallFlags, lightFlags].filter((group) => {
+  const groupsToRestore = []
+  for (const group of [dataFlags, smallFlags, lightFlags]) {
     const tag = v8().cachedDataVersionTag()
-    for (const [, flag] of group) v8().setFlagsFromString(flag)
-    return v8().cachedDataVersionTag() !== tag
-  })
+    for (const [, defaultFlag] of group) v8().setFlagsFromString(defaultFlag)
+    if (v8().cachedDataVersionTag() !== tag) groupsToRestore.push(group)
+  }
+
   try {
     return task()
   } finally {
-    for (const group of wereSet) for (const [flag] of group) v8().setFlagsFromString(flag)
+    for (const group of groupsToRestore) for (const [flag] of group) v8().setFlagsFromString(flag)
     // V8 cannot report a flag's value, and garbage-limit.ts may have set any percentage. So try each until the tag,
     // which depends on all flags, is as before
-    for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== before; percent++)
+    for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== originalTag; percent++)
       setGrowth(percent)
   }
 }

@@ -13,13 +13,15 @@ import { handshakeOptions } from './net/handshake.ts'
 import { TlsSource } from './net/tls.ts'
 
 // Naming the exports lets the bundler leave out the library's consumer and schema registry
-const load = async () => {
+const loadLibrary = async () => {
   const { Producer, compatibilityPartitioner } = await import('@platformatic/kafka')
   return { Producer, compatibilityPartitioner }
 }
 type Client = Producer<Buffer, Buffer, Buffer, Buffer>
 
 const defaultPort = 9092
+/** The numbers by which Kafka's protocol names the settings of `acks`. */
+const acksCodes = { none: 0, leader: 1, all: -1 }
 /** Without acks, only fresh metadata shows that a partition has a new leader. */
 const metadataAgeMsMax = 5_000
 
@@ -39,11 +41,11 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
   let abort = (): void => {}
 
   async function connect(): Promise<Client> {
-    const { Producer, compatibilityPartitioner } = await load()
+    const { Producer, compatibilityPartitioner } = await loadLibrary()
     if (isClosed) throw closedError()
     // Certificate files are read again for each client, so renewed ones are used after a failure
-    const settings = tls?.current().options
-    const secure = { ...settings }
+    const tlsSettings = tls?.current().options
+    const libraryTlsOptions = { ...tlsSettings }
     client = new Producer({
       clientId: options.clientId,
       bootstrapBrokers: addressesOf(options.brokers),
@@ -56,18 +58,18 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       retries: 0,
       repeatOnStaleMetadata: false,
       metadataMaxAge: Number.MAX_SAFE_INTEGER,
-      ...(settings !== undefined && { tls: secure, tlsServerName: false }),
+      ...(tlsSettings !== undefined && { tls: libraryTlsOptions, tlsServerName: false }),
     })
     // The library opens its own sockets, with one TLS options object for all brokers. It reads that object right after
     // this event, so the broker's name is set here
-    if (settings !== undefined)
+    if (tlsSettings !== undefined)
       client.connections.on('connecting', ({ broker }) =>
-        Object.assign(secure, handshakeOptions(settings, [broker.host])),
+        Object.assign(libraryTlsOptions, handshakeOptions(tlsSettings, [broker.host])),
       )
     return client
   }
 
-  async function attempt(key: Uint8Array, records: readonly KafkaRecord[]): Promise<KafkaFailure | null> {
+  async function trySend(key: Uint8Array, records: readonly KafkaRecord[]): Promise<KafkaFailure | null> {
     let isProducing = false
     try {
       const producer = client ?? (await connect())
@@ -75,12 +77,13 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       const { topics } = await producer.metadata({ topics: [topic], metadataMaxAge: metadataAgeMsMax })
       if (!topics.get(topic)?.partitionsCount)
         return { kind: 'broker', message: `topic ${topic} has no partitions`, isPermanent: false }
+
       isProducing = true
-      const shared = { topic, key: bufferOf(key) }
+      const topicAndKey = { topic, key: bufferOf(key) }
       await producer.send({
-        acks: { none: 0, leader: 1, all: -1 }[options.acks],
+        acks: acksCodes[options.acks],
         messages: records.map(({ timeMs, value }) => ({
-          ...shared,
+          ...topicAndKey,
           value: bufferOf(value),
           timestamp: BigInt(Math.floor(timeMs)),
         })),
@@ -102,10 +105,10 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
 
   return {
     async send(key, records) {
-      const aborted = new Promise<KafkaFailure>(
-        (resolve) => (abort = () => resolve(failureOf(closedError(), { isProducing: false }))),
-      )
-      const failure = await Promise.race([attempt(key, records), aborted])
+      const aborted = new Promise<KafkaFailure>((resolve) => {
+        abort = () => resolve(failureOf(closedError(), { isProducing: false }))
+      })
+      const failure = await Promise.race([trySend(key, records), aborted])
       if (failure !== null) disconnect()
       return failure
     },
@@ -131,12 +134,20 @@ function addressesOf(brokers: readonly string[]): Broker[] {
 function failureOf(thrown: unknown, { isProducing }: Readonly<{ isProducing: boolean }>): KafkaFailure {
   const causes = rootCauses(thrown)
   const message = [...new Set(causes.map(messageOf))].join('; ')
-  const refusals = causes.flatMap((cause) => (cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : []))
-  if (refusals.length > 0)
-    return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
-  // The library has no error codes for unknown topics and timeouts, so their messages are matched
-  const kind = message.startsWith('Unknown topic ') ? 'broker' : /\btimed out\b/.test(message) ? 'timeout' : 'network'
-  return { kind, message: message + certificateRemedy(message), isPermanent: false }
+
+  // Errors that come from a broker have an `apiId`, such as MESSAGE_TOO_LARGE
+  const brokerErrorIds = causes.flatMap((cause) =>
+    cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : [],
+  )
+  if (brokerErrorIds.length > 0)
+    return { kind: 'broker', message, isPermanent: isProducing && brokerErrorIds.some((id) => permanentErrors.has(id)) }
+  return { kind: kindFromMessage(message), message: message + certificateRemedy(message), isPermanent: false }
+}
+
+/** The library has no error codes for unknown topics and timeouts, so their messages are matched. */
+function kindFromMessage(message: string): KafkaFailure['kind'] {
+  if (message.startsWith('Unknown topic ')) return 'broker'
+  return /\btimed out\b/.test(message) ? 'timeout' : 'network'
 }
 
 /** The library wraps errors several times, and only the innermost ones name the cause. */

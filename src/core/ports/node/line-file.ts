@@ -8,9 +8,10 @@ import { diskError } from './disk.ts'
 /** Limit of bytes that wait for the disk. Further lines are dropped. */
 const waitingBytesMax = 4 << 20
 /** If a pipe is full, writing is tried again after this time. */
-const fullPipeMs = 50
+const fullPipeRetryMs = 50
 /** How often a full pipe is tried again once the file is being closed. Then the lines are dropped. */
 const fullPipeTries = 20
+const lineFeed = 10
 
 const { O_WRONLY, O_CREAT, O_APPEND, O_NONBLOCK } = constants
 
@@ -28,7 +29,7 @@ class NodeLineFile implements LineFile {
   readonly #path: string
   readonly #fd: number
   readonly #onLost: LinesLost
-  readonly #ended = Promise.withResolvers<void>()
+  readonly #closed = Promise.withResolvers<void>()
   #waiting: Buffer[] = []
   #waitingBytes = 0
   #isWriting = false
@@ -53,61 +54,65 @@ class NodeLineFile implements LineFile {
     }
     this.#waiting.push(bytes)
     this.#waitingBytes += bytes.length
-    if (!this.#isWriting) this.#next()
+    if (!this.#isWriting) this.#writeWaiting()
   }
 
   close(): Promise<void> {
     if (!this.#isClosing) {
       this.#isClosing = true
-      if (!this.#isWriting) this.#next()
+      if (!this.#isWriting) this.#writeWaiting()
     }
-    return this.#ended.promise
+    return this.#closed.promise
   }
 
   /** Writes all waiting lines. If there are none and the file is being closed, closes it. */
-  #next(): void {
+  #writeWaiting(): void {
     const lines = this.#waiting
     if (lines.length === 0) {
       this.#isWriting = false
-      if (this.#isClosing) this.#end()
+      if (this.#isClosing) this.#closeFile()
       return
     }
     this.#isWriting = true
     this.#waiting = []
     this.#waitingBytes = 0
-    this.#put(lines.length === 1 ? lines[0]! : Buffer.concat(lines))
+    this.#writeAll(lines.length === 1 ? lines[0]! : Buffer.concat(lines))
   }
 
   /** Writes all bytes, in several pieces if necessary. */
-  #put(bytes: Buffer): void {
-    write(this.#fd, bytes, 0, bytes.length, null, (thrown, written) => {
-      if (thrown !== null) {
-        if (thrown.code === 'EAGAIN' && !(this.#isClosing && this.#triesLeft-- <= 0)) {
-          setTimeout(() => this.#put(bytes), fullPipeMs)
-          return
-        }
-        this.#onLost(linesIn(bytes), messageOf(diskError('write', this.#path, thrown)))
-      } else if (written < bytes.length) {
-        this.#put(bytes.subarray(written))
+  #writeAll(bytes: Buffer): void {
+    const atEndOfFile = null
+    write(this.#fd, bytes, 0, bytes.length, atEndOfFile, (thrown, written) => {
+      if (thrown === null) {
+        if (written < bytes.length) this.#writeAll(bytes.subarray(written))
+        else this.#writeWaiting()
         return
       }
-      this.#next()
+
+      const isPipeFull = thrown.code === 'EAGAIN'
+      if (isPipeFull && (!this.#isClosing || this.#triesLeft > 0)) {
+        if (this.#isClosing) this.#triesLeft--
+        setTimeout(() => this.#writeAll(bytes), fullPipeRetryMs)
+        return
+      }
+      this.#onLost(countLines(bytes), messageOf(diskError('write', this.#path, thrown)))
+      this.#writeWaiting()
     })
   }
 
-  #end(): void {
+  #closeFile(): void {
     try {
       closeSync(this.#fd)
     } catch (thrown) {
       // Reports the error, although no line is known to be lost
       this.#onLost(0, messageOf(diskError('close', this.#path, thrown)))
     }
-    this.#ended.resolve()
+    this.#closed.resolve()
   }
 }
 
-function linesIn(bytes: Buffer): number {
+function countLines(bytes: Buffer): number {
   let lines = 0
-  for (const byte of bytes) if (byte === 10) lines++
+  for (const byte of bytes) if (byte === lineFeed) lines++
   return lines
 }

@@ -19,15 +19,20 @@ const { crc32 } = process.getBuiltinModule('node:zlib')
  * The build sets this to the path of a file whose appearance makes threads store their code; the main thread stores
  * its own at its end. `never` turns storing off, as in the Debian package.
  */
-const keepWhen = process.env['PROMHIVE_KEEP_CODE_WHEN']
-/** Without `keepWhen`, the main thread stores its code after this time, and other threads after twice as long. */
-const keepAfterMs = 15_000
-const headBytes = 8
+const storeTrigger = process.env['PROMHIVE_KEEP_CODE_WHEN']
+/** Without `storeTrigger`, the main thread stores its code after this time, and other threads after twice as long. */
+const storeAfterMs = 15_000
+const triggerPollMs = 50
+
+// The header of a `.code` file
+const sourceCrcOffset = 0
+const codeCrcOffset = 4
+const headerBytes = 8
 
 /** @type {Map<string, { exports: Record<string, any> }>} by URL */
-const loaded = new Map()
-/** @type {Map<string, { script: import('node:vm').Script, sourceCrc: number }>} scripts by path whose code has to be stored */
-const unkept = new Map()
+const modules = new Map()
+/** @type {Map<string, { script: import('node:vm').Script, sourceCrc: number }>} by path */
+const scriptsToStore = new Map()
 
 /**
  * The exports of a built file.
@@ -35,15 +40,16 @@ const unkept = new Map()
  * @returns {Record<string, any>}
  */
 function load(url) {
-  const known = loaded.get(url)
-  if (known !== undefined) return known.exports
+  const existing = modules.get(url)
+  if (existing !== undefined) return existing.exports
+
   const path = fileURLToPath(url)
   const source = readWhole(path)
   const sourceCrc = crc32(source)
-  const cachedData = codeOf(path, sourceCrc)
+  const cachedData = readStoredCode(path, sourceCrc)
   // The file is ASCII, and its content is a function expression: see bundle.ts
   const text = source.toString('latin1')
-  release(source)
+  freeBuffer(source)
   const script = withoutLightFlags(
     () =>
       new Script(text, {
@@ -52,24 +58,26 @@ function load(url) {
         importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
       }),
   )
-  if (cachedData === undefined || script.cachedDataRejected === true) keepLater(path, script, sourceCrc)
-  if (cachedData !== undefined) release(cachedData)
-  const made = { exports: {} }
-  const loadedBefore = loaded.size
-  loaded.set(url, made)
+  if (cachedData === undefined || script.cachedDataRejected === true) storeCodeLater(path, script, sourceCrc)
+  if (cachedData !== undefined) freeBuffer(cachedData)
+
+  const builtModule = { exports: {} }
+  const modulesBefore = modules.size
+  modules.set(url, builtModule)
   try {
-    script.runInThisContext()(made.exports, requireFrom(url), made, path)
+    const runModule = script.runInThisContext()
+    runModule(builtModule.exports, requireFrom(url), builtModule, path)
   } catch (thrown) {
     // Loading has failed, for example because a required file could not be read. Forget this file's unfinished exports,
     // and all files loaded since, which may refer to them. The next attempt then starts afresh
-    for (const unfinished of [...loaded.keys()].slice(loadedBefore)) loaded.delete(unfinished)
+    for (const unfinished of [...modules.keys()].slice(modulesBefore)) modules.delete(unfinished)
     throw thrown
   }
   // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks
   // them up for every call, even in a loop over samples. An object that has been used as a prototype gets a fixed shape
   // again, so that V8 can inline the calls
-  Object.create(made.exports)
-  return made.exports
+  Object.create(builtModule.exports)
+  return builtModule.exports
 }
 
 /**
@@ -78,14 +86,18 @@ function load(url) {
  * @param {string} path
  */
 function readWhole(path) {
-  const file = openSync(path, 'r')
+  const fd = openSync(path, 'r')
   try {
-    const bytes = Buffer.from(new ArrayBuffer(fstatSync(file).size))
-    for (let at = 0, read = -1; at < bytes.length && read !== 0; at += read)
-      read = readSync(file, bytes, at, bytes.length - at, null)
+    const bytes = Buffer.from(new ArrayBuffer(fstatSync(fd).size))
+    let filled = 0
+    while (filled < bytes.length) {
+      const readBytes = readSync(fd, bytes, filled, bytes.length - filled, null)
+      if (readBytes === 0) break
+      filled += readBytes
+    }
     return bytes
   } finally {
-    closeSync(file)
+    closeSync(fd)
   }
 }
 
@@ -94,7 +106,7 @@ function readWhole(path) {
  * is over.
  * @param {Buffer} bytes
  */
-function release({ buffer }) {
+function freeBuffer({ buffer }) {
   ;/** @type {ArrayBuffer} */ (buffer).transfer(0)
 }
 
@@ -110,31 +122,32 @@ export async function loadProgram(url) {
 /** @param {string} url */
 const requireFrom = (url) => (/** @type {string} */ name) => {
   if (name.startsWith('.')) return load(new URL(name, url).href)
-  if (lateModules.has(name)) return onceUsed(name)
+  if (lazyModules.has(name)) return lazyModule(name)
   const builtin = process.getBuiltinModule(name)
   if (builtin === undefined) throw new Error(`Cannot find module '${name}'`)
   return builtin
 }
 
 /** Modules of Node that take many milliseconds to load, and that a start does not need. */
-const lateModules = new Set(['node:crypto', 'node:tls', 'node:https', 'node:http2'])
+const lazyModules = new Set(['node:crypto', 'node:tls', 'node:https', 'node:http2'])
 
 /**
  * A proxy for one of Node's modules, which loads the module when one of its members is first used.
  * @param {string} name
  * @returns {object}
  */
-function onceUsed(name) {
-  const whole = () => /** @type {object} */ (process.getBuiltinModule(name))
+function lazyModule(name) {
+  const loadModule = () => /** @type {object} */ (process.getBuiltinModule(name))
   return new Proxy(
     {},
     {
-      get: (_, key) => Reflect.get(whole(), key),
-      has: (_, key) => Reflect.has(whole(), key),
-      ownKeys: () => Reflect.ownKeys(whole()),
+      get: (_, key) => Reflect.get(loadModule(), key),
+      has: (_, key) => Reflect.has(loadModule(), key),
+      ownKeys: () => Reflect.ownKeys(loadModule()),
       getOwnPropertyDescriptor: (_, key) => {
-        const found = Reflect.getOwnPropertyDescriptor(whole(), key)
-        return found && { ...found, configurable: true } // otherwise the placeholder would need the property, too
+        const descriptor = Reflect.getOwnPropertyDescriptor(loadModule(), key)
+        // A proxy may report a property that its empty target lacks only as configurable
+        return descriptor && { ...descriptor, configurable: true }
       },
     },
   )
@@ -144,11 +157,12 @@ function onceUsed(name) {
  * The stored code of a file. Checks the checksum of the source, because V8 itself only checks its length.
  * @param {string} path @param {number} sourceCrc
  */
-function codeOf(path, sourceCrc) {
+function readStoredCode(path, sourceCrc) {
   try {
     const bytes = readWhole(`${path}.code`)
-    const code = bytes.subarray(headBytes)
-    return bytes.readUInt32LE(0) === sourceCrc && bytes.readUInt32LE(4) === crc32(code) ? code : undefined
+    const code = bytes.subarray(headerBytes)
+    if (bytes.readUInt32LE(sourceCrcOffset) !== sourceCrc) return undefined
+    return bytes.readUInt32LE(codeCrcOffset) === crc32(code) ? code : undefined
   } catch {
     return undefined
   }
@@ -159,58 +173,59 @@ function codeOf(path, sourceCrc) {
  * V8's flags were changed (`isLateThread`) stores nothing, because its code would be refused at a start.
  * @param {string} path @param {import('node:vm').Script} script @param {number} sourceCrc
  */
-function keepLater(path, script, sourceCrc) {
-  if (keepWhen === 'never' || isLateThread()) return
-  if (unkept.size === 0) {
+function storeCodeLater(path, script, sourceCrc) {
+  if (storeTrigger === 'never' || isLateThread()) return
+  if (scriptsToStore.size === 0) {
     const { setFlagsFromString } = process.getBuiltinModule('node:v8')
     // V8 discards code that was not used during some collections, such as code that only runs at a start
     setFlagsFromString('--no-flush-bytecode')
     // Compiled code is accepted only with the flags with which it was compiled, and at a start there are none
-    const keepAll = () => {
+    const storeWithStartFlags = () => {
       setFlagsFromString('--flush-bytecode')
-      withoutHeapFlags(keep)
+      withoutHeapFlags(storeCode)
     }
     // Flags apply to all threads, so threads store their code one after the other: in the build the main thread last,
     // otherwise first
     const { isMainThread } = process.getBuiltinModule('node:worker_threads')
-    if (keepWhen === undefined) setTimeout(keepAll, isMainThread ? keepAfterMs : keepAfterMs * 2).unref()
-    else if (!isMainThread) whenThere(keepWhen, keepAll)
-    process.once('exit', keepAll)
+    if (storeTrigger === undefined)
+      setTimeout(storeWithStartFlags, isMainThread ? storeAfterMs : storeAfterMs * 2).unref()
+    else if (!isMainThread) whenFileExists(storeTrigger, storeWithStartFlags)
+    process.once('exit', storeWithStartFlags)
   }
-  unkept.set(path, { script, sourceCrc })
+  scriptsToStore.set(path, { script, sourceCrc })
 }
 
 /** @param {string} path @param {() => void} task */
-function whenThere(path, task) {
+function whenFileExists(path, task) {
   const timer = setInterval(() => {
     if (!existsSync(path)) return
     clearInterval(timer)
     task()
-  }, 50)
+  }, triggerPollMs)
   timer.unref()
 }
 
-/** Writes the `.code` file of each script in `unkept`. */
-function keep() {
-  for (const [path, { script, sourceCrc }] of unkept) {
+/** Writes the `.code` file of each script in `scriptsToStore`. */
+function storeCode() {
+  for (const [path, { script, sourceCrc }] of scriptsToStore) {
     const code = script.createCachedData()
-    const head = Buffer.alloc(headBytes)
-    head.writeUInt32LE(sourceCrc, 0)
-    head.writeUInt32LE(crc32(code), 4)
+    const header = Buffer.alloc(headerBytes)
+    header.writeUInt32LE(sourceCrc, sourceCrcOffset)
+    header.writeUInt32LE(crc32(code), codeCrcOffset)
     const draft = `${path}.code-${process.pid}`
     try {
       // Not synced, because a slow disk would block the thread. The checksum reveals a file that a crash has damaged
-      const file = openSync(draft, 'w')
+      const fd = openSync(draft, 'w')
       try {
-        writeSync(file, head)
-        writeSync(file, code)
+        writeSync(fd, header)
+        writeSync(fd, code)
       } finally {
-        closeSync(file)
+        closeSync(fd)
       }
       renameSync(draft, `${path}.code`)
     } catch {
       // If nothing can be written here, starts take longer
     }
   }
-  unkept.clear()
+  scriptsToStore.clear()
 }

@@ -39,29 +39,36 @@ export function lockFile(path: string): DiskLock {
   if (sqlite === undefined)
     throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const before = identity(path, { create: true })
+    const identityBefore = fileIdentity(path, { create: true })
     let database: Sqlite.DatabaseSync
     try {
       database = takePosixLock(sqlite, path)
     } catch (thrown) {
       const code = (thrown as { errcode?: unknown }).errcode
       if (code === sqliteNotDatabase || code === sqliteCorrupt) {
-        fs.truncateSync(path) // older versions of Prometheus write their process id into the file, which has no meaning here
+        // Older versions of Prometheus write their process id into the file, which has no meaning here
+        fs.truncateSync(path)
         continue
       }
-      if (code === sqliteBusy) throw heldBy(path, holder(path, 'POSIX'))
+      if (code === sqliteBusy) throw heldByError(path, holderPid(path, 'POSIX'))
       throw new PromhiveError('INTERNAL', `cannot lock ${path}: ${messageOf(thrown)}`, { path }, thrown)
     }
-    if (identity(path, { create: false }) !== before) {
-      database.close() // its owner has released and removed it meanwhile
+
+    if (fileIdentity(path, { create: false }) !== identityBefore) {
+      // The previous owner has released and removed the file meanwhile
+      database.close()
       continue
     }
+
     const file = fs.openSync(path, 'r')
-    const lock: Held = { database, file, isForeign: false }
-    held.add(lock)
+    const lock: HeldLock = { database, file, isForeign: false }
+    heldLocks.add(lock)
     // Takes the BSD lock in the background. If that fails, the file may belong to a Prometheus
     const settled = lockAsPrometheus(sqlite, path, file)
-    settled.catch(() => void (lock.isForeign = true)) // callers that wait for it handle the error
+    // The error itself is handled by the callers that await `settled`
+    settled.catch(() => {
+      lock.isForeign = true
+    })
     return { settled, release: () => release(path, lock) }
   }
   throw new PromhiveError('INTERNAL', `cannot lock ${path}: it kept changing`, { path })
@@ -91,21 +98,24 @@ function loadSqlite(): typeof Sqlite | undefined {
 }
 
 /** The locks of this process. An unreferenced handle would be collected, and its lock released. */
-const held = new Set<Held>()
-type Held = Readonly<{ database: Sqlite.DatabaseSync; file: number }> & {
+const heldLocks = new Set<HeldLock>()
+type HeldLock = Readonly<{ database: Sqlite.DatabaseSync; file: number }> & {
   /** True if a Prometheus also uses the file, so that it must not be removed. */
   isForeign: boolean
 }
 
-function release(path: string, lock: Held): void {
-  if (!held.delete(lock)) return
-  if (!lock.isForeign) fs.rmSync(path, { force: true }) // the file is removed before the lock is released: see above
+function release(path: string, lock: HeldLock): void {
+  if (!heldLocks.delete(lock)) return
+  // The file is removed while it is still locked, so that no other process can have taken it over
+  if (!lock.isForeign) fs.rmSync(path, { force: true })
   lock.database.close()
   fs.closeSync(lock.file)
 }
 
 /** Time limit for `flock`, which usually takes some milliseconds. */
-const settleMs = 10_000
+const flockTimeoutMs = 10_000
+/** The exit code of `flock` if another holder has the lock. */
+const flockConflictCode = 1
 
 /**
  * Rejects if a Prometheus has the lock. If `flock` is not installed, or on other systems, no lock is taken,
@@ -116,11 +126,11 @@ async function lockAsPrometheus(sqlite: typeof Sqlite, path: string, file: numbe
   const outcome = await takeBsdLock(path, file)
   if (outcome === 'taken') return
 
-  const foreign = holder(path, 'FLOCK')
-  if (foreign !== null) throw heldBy(path, foreign)
+  const prometheusPid = holderPid(path, 'FLOCK')
+  if (prometheusPid !== null) throw heldByError(path, prometheusPid)
   // /proc/locks omits holders in other containers. So `busy` means either such a holder, or a conflict with this
   // process' own POSIX lock, as on NFS. A test with a temporary file tells which
-  if (outcome === 'busy' && !(await doLockKindsConflict(sqlite, `${path}.test`))) throw heldBy(path, null)
+  if (outcome === 'busy' && !(await doLockKindsConflict(sqlite, `${path}.test`))) throw heldByError(path, null)
 }
 
 /** `unknown`: `flock` is not installed, or has failed for another reason than a conflict. */
@@ -128,13 +138,20 @@ function takeBsdLock(path: string, file: number): Promise<'taken' | 'busy' | 'un
   // Loaded only if a lock is needed, because storage workers have disks too, and never need it
   const { spawn } = process.getBuiltinModule('node:child_process')
   return new Promise((resolve, reject) => {
-    const child = spawn('flock', ['-x', '-n', '3'], { stdio: ['ignore', 'ignore', 'ignore', file], timeout: settleMs })
+    // Takes an exclusive lock, without waiting, on the child's descriptor 3, which is `file`
+    const child = spawn('flock', ['-x', '-n', '3'], {
+      stdio: ['ignore', 'ignore', 'ignore', file],
+      timeout: flockTimeoutMs,
+    })
     child.on('error', (error) =>
       isShortage(error)
         ? reject(new PromhiveError('UNAVAILABLE', `cannot lock ${path}: ${error.message}`, { path }, error))
         : resolve('unknown'),
     )
-    child.on('exit', (code) => resolve(code === 0 ? 'taken' : code === 1 ? 'busy' : 'unknown'))
+    child.on('exit', (code) => {
+      if (code === 0) resolve('taken')
+      else resolve(code === flockConflictCode ? 'busy' : 'unknown')
+    })
   })
 }
 
@@ -158,7 +175,7 @@ async function doLockKindsConflict(sqlite: typeof Sqlite, path: string): Promise
 }
 
 /** Device, number and creation time of the file; '' if there is none. */
-function identity(path: string, { create }: Readonly<{ create: boolean }>): string {
+function fileIdentity(path: string, { create }: Readonly<{ create: boolean }>): string {
   try {
     if (create) fs.closeSync(fs.openSync(path, 'wx'))
   } catch (thrown) {
@@ -175,7 +192,7 @@ function identity(path: string, { create }: Readonly<{ create: boolean }>): stri
  * does not show it. Reading /proc/locks blocks all locking on the machine for some 10 ms.
  * Its lines look like `1: POSIX  ADVISORY  WRITE 4711 fe:00:10339050 1073741824 1073742335`.
  */
-function holder(path: string, kind: 'FLOCK' | 'POSIX'): number | null {
+function holderPid(path: string, kind: 'FLOCK' | 'POSIX'): number | null {
   let table: string
   let inode: bigint
   try {
@@ -186,13 +203,14 @@ function holder(path: string, kind: 'FLOCK' | 'POSIX'): number | null {
   }
   for (const line of table.split('\n')) {
     const [, lockKind, , access, pid, file] = line.split(/\s+/)
-    if (file === undefined || access !== 'WRITE' || BigInt(file.slice(file.lastIndexOf(':') + 1)) !== inode) continue
-    if (lockKind === kind) return Number(pid)
+    if (file === undefined || access !== 'WRITE') continue
+    const lockedInode = BigInt(file.slice(file.lastIndexOf(':') + 1))
+    if (lockedInode === inode && lockKind === kind) return Number(pid)
   }
   return null
 }
 
-function heldBy(path: string, pid: number | null): PromhiveError {
-  const who = pid === null || pid <= 0 ? 'another process' : `process ${pid}`
-  return new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by ${who}`, { path, pid })
+function heldByError(path: string, pid: number | null): PromhiveError {
+  const holder = pid === null || pid <= 0 ? 'another process' : `process ${pid}`
+  return new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by ${holder}`, { path, pid })
 }

@@ -12,6 +12,11 @@ const logLevels = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof logLevels)[number]
 export type LogFormat = 'logfmt' | 'json'
 
+// The indexes of levels in `logLevels`
+const debugIndex = 0
+const infoIndex = 1
+const warnIndex = 2
+
 /** The destination of lines. Each ends with a newline. */
 export interface LogDestination {
   write(lines: string): void
@@ -38,6 +43,7 @@ export function nodeLogger(
     logger.error({ lines }, 'Dropped log lines, because standard error was not read'),
   )
   const destination = options.destination ?? standardError
+
   let pending = ''
   const flush = (): void => {
     const lines = pending
@@ -51,12 +57,11 @@ export function nodeLogger(
     pending += line
     if (level === 'error' || pending.length > pendingCharsMax) flush()
   }
+
   const print = options.format === 'json' ? printJson : printLogfmt
-  const logger: RootLogger = new LineLogger(
-    { level: logLevels.indexOf(options.level) },
-    [],
-    (level, source, message, fields) => write(print(new Date(), level.toUpperCase(), source, message, fields), level),
-  )
+  const emit: Emit = (level, source, message, fields) =>
+    write(print(new Date(), level.toUpperCase(), source, message, fields), level)
+  const logger: RootLogger = new LineLogger({ level: logLevels.indexOf(options.level) }, emit)
   return logger
 }
 
@@ -69,82 +74,85 @@ type Threshold = { level: number }
 class LineLogger implements RootLogger {
   readonly #threshold: Threshold
   /** The fields that `child` has added to every line. */
-  readonly #bound: readonly Field[]
+  readonly #childFields: readonly Field[]
   readonly #emit: Emit
-  constructor(threshold: Threshold, bound: readonly Field[], emit: Emit) {
+  constructor(threshold: Threshold, emit: Emit, childFields: readonly Field[] = []) {
     this.#threshold = threshold
-    this.#bound = bound
+    this.#childFields = childFields
     this.#emit = emit
   }
   debug(fields: Readonly<Record<string, unknown>>, message: string): void {
-    if (this.#threshold.level <= 0) this.#line('debug', fields, message)
+    if (this.#threshold.level <= debugIndex) this.#log('debug', fields, message)
   }
   info(fields: Readonly<Record<string, unknown>>, message: string): void {
-    if (this.#threshold.level <= 1) this.#line('info', fields, message)
+    if (this.#threshold.level <= infoIndex) this.#log('info', fields, message)
   }
   warn(fields: Readonly<Record<string, unknown>>, message: string): void {
-    if (this.#threshold.level <= 2) this.#line('warn', fields, message)
+    if (this.#threshold.level <= warnIndex) this.#log('warn', fields, message)
   }
   error(fields: Readonly<Record<string, unknown>>, message: string): void {
-    this.#line('error', fields, message)
+    this.#log('error', fields, message)
   }
   setLevel(level: LogLevel): void {
     this.#threshold.level = logLevels.indexOf(level)
   }
   child(fields: Readonly<Record<string, unknown>>, options?: Readonly<{ ignoresLevel: boolean }>): Logger {
-    return new LineLogger(
-      options?.ignoresLevel === true ? { level: 0 } : this.#threshold,
-      [...this.#bound, ...namedFields(fields)],
-      this.#emit,
-    )
+    const threshold = options?.ignoresLevel === true ? { level: debugIndex } : this.#threshold
+    return new LineLogger(threshold, this.#emit, [...this.#childFields, ...namedFields(fields)])
   }
-  #line(level: LogLevel, fields: Readonly<Record<string, unknown>>, message: string): void {
-    this.#emit(level, callSite(this[level]), message, [...this.#bound, ...namedFields(fields)])
+  #log(level: LogLevel, fields: Readonly<Record<string, unknown>>, message: string): void {
+    this.#emit(level, callSite(this[level]), message, [...this.#childFields, ...namedFields(fields)])
   }
 }
 
 /** Names that every line has. A caller's field of such a name gets the prefix `logged_`. */
-const reserved: ReadonlySet<string> = new Set(['time', 'level', 'source'])
+const reservedNames: ReadonlySet<string> = new Set(['time', 'level', 'source'])
 
 function namedFields(fields: Readonly<Record<string, unknown>>): Field[] {
   const named: Field[] = []
   for (const [name, value] of Object.entries(fields)) {
-    if (value !== undefined) named.push([reserved.has(name) ? `logged_${name}` : name, value])
+    if (value !== undefined) named.push([reservedNames.has(name) ? `logged_${name}` : name, value])
   }
   return named
 }
 
 /** The position of the code that has called `method`, as `file.ts:12`. Takes a few microseconds. */
 function callSite(method: (...args: never[]) => void): string {
-  const depth = Error.stackTraceLimit
-  const place: { stack?: string } = {}
+  const originalLimit = Error.stackTraceLimit
+  const trace: { stack?: string } = {}
   Error.stackTraceLimit = 1
-  Error.captureStackTrace(place, method)
-  Error.stackTraceLimit = depth
-  return /([^/\\(]+:\d+):\d+\)?$/.exec(place.stack ?? '')?.[1] ?? 'unknown:0'
+  Error.captureStackTrace(trace, method)
+  Error.stackTraceLimit = originalLimit
+
+  // The stack ends in `/path/file.ts:12:34`, which may be in parentheses
+  const [, fileAndLine = 'unknown:0'] = /([^/\\(]+:\d+):\d+\)?$/.exec(trace.stack ?? '') ?? []
+  return fileAndLine
 }
 
-function printLogfmt(at: Date, level: string, source: string, message: string, fields: readonly Field[]): string {
-  let line = `time=${localTime(at, 'always')} level=${level} source=${logfmtText(source)} msg=${logfmtText(message)}`
+function printLogfmt(date: Date, level: string, source: string, message: string, fields: readonly Field[]): string {
+  let line = `time=${localTime(date, 'always')} level=${level} source=${logfmtText(source)} msg=${logfmtText(message)}`
   for (const [name, value] of fields) line += ` ${logfmtText(name)}=${logfmtText(plainText(value))}`
   return line + '\n'
 }
 
-function printJson(at: Date, level: string, source: string, message: string, fields: readonly Field[]): string {
-  let line = `{"time":"${localTime(at, 'where not zero')}","level":"${level}","source":${JSON.stringify(source)},"msg":${JSON.stringify(message)}`
+function printJson(date: Date, level: string, source: string, message: string, fields: readonly Field[]): string {
+  const time = localTime(date, 'where not zero')
+  let line = `{"time":"${time}","level":"${level}","source":${JSON.stringify(source)},"msg":${JSON.stringify(message)}`
   for (const [name, value] of fields) line += `,${JSON.stringify(name)}:${jsonText(value)}`
   return line + '}\n'
 }
 
 /** A time in RFC 3339 in the local time zone, as Go prints it. */
-function localTime(at: Date, milliseconds: 'always' | 'where not zero'): string {
-  const offsetMinutes = localOffsetMinutes(at.getTime())
-  const local = new Date(at.getTime() + offsetMinutes * 60_000).toISOString()
-  const time = milliseconds === 'always' ? local.slice(0, 23) : local.slice(0, 23).replace(/\.?0+$/, '')
+function localTime(date: Date, milliseconds: 'always' | 'where not zero'): string {
+  const offsetMinutes = localOffsetMinutes(date.getTime())
+  const local = new Date(date.getTime() + offsetMinutes * 60_000).toISOString()
+  const withoutZone = local.slice(0, 'YYYY-MM-DDThh:mm:ss.sss'.length)
+  const time = milliseconds === 'always' ? withoutZone : withoutZone.replace(/\.?0+$/, '')
   if (offsetMinutes === 0) return time + 'Z'
-  const size = Math.abs(offsetMinutes)
-  const two = (n: number): string => String(Math.floor(n)).padStart(2, '0')
-  return `${time}${offsetMinutes < 0 ? '-' : '+'}${two(size / 60)}:${two(size % 60)}`
+
+  const absoluteMinutes = Math.abs(offsetMinutes)
+  const twoDigits = (n: number): string => String(Math.floor(n)).padStart(2, '0')
+  return `${time}${offsetMinutes < 0 ? '-' : '+'}${twoDigits(absoluteMinutes / 60)}:${twoDigits(absoluteMinutes % 60)}`
 }
 
 function plainText(value: unknown): string {
@@ -167,11 +175,13 @@ function jsonText(value: unknown): string {
 
 // Values that slog does not quote: printable, without spaces, quotes and equals signs. All others are quoted like Go's
 // strconv.Quote
-const bare = /^[^\s"=\p{C}\p{Z}]+$/u
+const needsNoQuotes = /^[^\s"=\p{C}\p{Z}]+$/u
+/** Quotes, backslashes, unprintable characters, and all kinds of spaces but the plain one. */
+const needsEscape = /["\\\p{C}]|[^\P{Z} ]/gu
 
 function logfmtText(text: string): string {
-  if (bare.test(text)) return text
-  return `"${text.replace(/["\\\p{C}]|[^\P{Z} ]/gu, escapeCharacter)}"`
+  if (needsNoQuotes.test(text)) return text
+  return `"${text.replace(needsEscape, escapeCharacter)}"`
 }
 
 const shortEscapes: Readonly<Record<string, string>> = {

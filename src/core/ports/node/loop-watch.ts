@@ -1,8 +1,8 @@
 // Detects work that blocks the event loop of the main thread, and for how long.
 // Queries in URLs are not logged, because they may have secrets.
 //
-//   turn of the loop:  note('request', '/api/v1/query') ── 2 ms ── note('scrape', 'http://a:9100') ── 300 ms ── end of the turn
-//                                                                    └▶ counted under 'scrape', and logged with the target
+//   noteWork('request', '/api/v1/query') ── 2 ms ── noteWork('scrape', 'http://a:9100') ── 300 ms ── end of the turn
+//                                                     └▶ counted under 'scrape', and logged with the target
 //
 // Code that begins work names it (src/core/base/thread/work.ts). The first name in a turn of the event loop
 // schedules a call at the end of the turn, before the loop waits again, so that an idle process does not wake up for
@@ -12,14 +12,16 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import { onWork } from '../../base/thread/work.ts'
 
 /** Work is counted if it takes at least this long. */
-const heldMsMin = 10
+const countedMsMin = 10
 /** Work is logged if it takes at least this long. */
 const loggedMsMin = 200
 /**
  * If the thread used little CPU time, because it waited for a disk or the machine was busy,
  * work is logged only if it takes at least this long.
  */
-const idleMsMin = 1_000
+const loggedWaitMsMin = 1_000
+/** Work has used little CPU time if that time is less than its duration divided by this. */
+const littleCpuDivisor = 3
 /** The same kind of work is logged at most this often. */
 const logEveryMs = 10_000
 /**
@@ -29,25 +31,28 @@ const logEveryMs = 10_000
 const cpuEveryMs = 50
 
 /** The totals for one kind of work, over the times that it held up the loop. `loggedAtMs` is its last log line. */
-type Held = { times: number; ms: number; cpuMs: number; longestMs: number; longestCpuMs: number; loggedAtMs: number }
+type Totals = { times: number; ms: number; cpuMs: number; longestMs: number; longestCpuMs: number; loggedAtMs: number }
+
+/** The value of `#kind` until work is named in this turn. */
+const noWork = ''
 
 export class LoopWatch {
   readonly #logger: Logger
   readonly #nowMs: () => number
   readonly #cpuMs: () => number
   readonly #atEndOfTurn: (task: () => void) => void
-  readonly #held = new Map<string, Held>()
-  /** The kind of the work that has been running since `#sinceMs`; '' until work is named in this turn. */
-  #kind = ''
+  readonly #totalsByKind = new Map<string, Totals>()
+  /** The kind of the work that has been running since `#sinceMs`. */
+  #kind = noWork
   #detail = ''
   #sinceMs = 0
   /**
    * CPU time of the thread at the last measurement. Measuring it is the most expensive part of this class, but it
    * distinguishes long work from an overloaded machine.
    */
-  #cpuSinceMs = 0
+  #lastCpuMs = 0
   /** When that measurement was taken. */
-  #cpuAskedMs = -Infinity
+  #cpuMeasuredAtMs = -Infinity
 
   constructor(
     logger: Logger,
@@ -62,55 +67,60 @@ export class LoopWatch {
   }
 
   start(): void {
-    onWork((kind, detail) => this.#note(kind, detail))
+    onWork((kind, detail) => this.#beginWork(kind, detail))
   }
 
   stop(): void {
     onWork(null)
   }
 
-  #note(kind: string, detail: string): void {
+  #beginWork(kind: string, detail: string): void {
     const nowMs = this.#nowMs()
-    if (this.#kind === '') {
-      this.#atEndOfTurn(this.#ended)
-      if (nowMs - this.#cpuAskedMs >= cpuEveryMs) {
-        this.#cpuSinceMs = this.#cpuMs()
-        this.#cpuAskedMs = nowMs
+    if (this.#kind === noWork) {
+      this.#atEndOfTurn(this.#onEndOfTurn)
+      if (nowMs - this.#cpuMeasuredAtMs >= cpuEveryMs) {
+        this.#lastCpuMs = this.#cpuMs()
+        this.#cpuMeasuredAtMs = nowMs
       }
-    } else if (nowMs - this.#sinceMs >= heldMsMin) this.#count(nowMs)
+    } else if (nowMs - this.#sinceMs >= countedMsMin) this.#recordWork(nowMs)
     this.#kind = kind
     this.#detail = detail
     this.#sinceMs = nowMs
   }
 
-  readonly #ended = (): void => {
+  readonly #onEndOfTurn = (): void => {
     const nowMs = this.#nowMs()
-    if (nowMs - this.#sinceMs >= heldMsMin) this.#count(nowMs)
-    this.#kind = ''
+    if (nowMs - this.#sinceMs >= countedMsMin) this.#recordWork(nowMs)
+    this.#kind = noWork
   }
 
   /** Adds the work that has just ended to the totals, and logs it if it took long. */
-  #count(nowMs: number): void {
+  #recordWork(nowMs: number): void {
     const ms = nowMs - this.#sinceMs
-    let held = this.#held.get(this.#kind)
-    if (held === undefined)
-      this.#held.set(
-        this.#kind,
-        (held = { times: 0, ms: 0, cpuMs: 0, longestMs: 0, longestCpuMs: 0, loggedAtMs: -Infinity }),
-      )
-    held.times++
-    held.ms += ms
+    let totals = this.#totalsByKind.get(this.#kind)
+    if (totals === undefined) {
+      totals = { times: 0, ms: 0, cpuMs: 0, longestMs: 0, longestCpuMs: 0, loggedAtMs: -Infinity }
+      this.#totalsByKind.set(this.#kind, totals)
+    }
+
     const cpuMs = this.#cpuMs()
-    const usedMs = Math.min(ms, cpuMs - this.#cpuSinceMs)
-    this.#cpuSinceMs = cpuMs
-    this.#cpuAskedMs = nowMs
-    held.cpuMs += usedMs
-    held.longestCpuMs = Math.max(held.longestCpuMs, usedMs)
-    held.longestMs = Math.max(held.longestMs, ms)
-    if (ms < loggedMsMin || (ms < idleMsMin && usedMs < ms / 3) || nowMs - held.loggedAtMs < logEveryMs) return
-    held.loggedAtMs = nowMs
+    const usedCpuMs = Math.min(ms, cpuMs - this.#lastCpuMs)
+    this.#lastCpuMs = cpuMs
+    this.#cpuMeasuredAtMs = nowMs
+
+    totals.times++
+    totals.ms += ms
+    totals.cpuMs += usedCpuMs
+    totals.longestCpuMs = Math.max(totals.longestCpuMs, usedCpuMs)
+    totals.longestMs = Math.max(totals.longestMs, ms)
+
+    const hasMostlyWaited = usedCpuMs < ms / littleCpuDivisor
+    if (ms < (hasMostlyWaited ? loggedWaitMsMin : loggedMsMin)) return
+    if (nowMs - totals.loggedAtMs < logEveryMs) return
+    totals.loggedAtMs = nowMs
+    const [detailWithoutQuery] = this.#detail.split('?', 1)
     this.#logger.warn(
-      { work: this.#kind, of: this.#detail.split('?', 1)[0], duration_ms: Math.round(ms), cpu_ms: Math.round(usedMs) },
+      { work: this.#kind, of: detailWithoutQuery, duration_ms: Math.round(ms), cpu_ms: Math.round(usedCpuMs) },
       'Main thread was held up',
     )
   }
@@ -121,46 +131,50 @@ export class LoopWatch {
       kind: 'counter' | 'gauge',
       name: string,
       help: string,
-      value: (held: Held) => number,
+      value: (held: Totals) => number,
     ): MetricFamily => ({
       name,
       help,
       kind,
-      samples: Array.from(this.#held, ([work, held]) => ({ suffix: '', labels: ['work', work], value: value(held) })),
+      samples: Array.from(this.#totalsByKind, ([work, totals]) => ({
+        suffix: '',
+        labels: ['work', work],
+        value: value(totals),
+      })),
     })
     const families = [
       family(
         'counter',
         'promhive_loop_held_total',
         'Times that work held up the main thread for 10 ms or more.',
-        (held) => held.times,
+        (totals) => totals.times,
       ),
       family(
         'counter',
         'promhive_loop_held_seconds_total',
         'Time for which work held up the main thread, in pieces of 10 ms or more.',
-        (held) => held.ms / 1000,
+        (totals) => totals.ms / 1000,
       ),
       family(
         'counter',
         'promhive_loop_held_cpu_seconds_total',
         'CPU time of work that held up the main thread.',
-        (held) => held.cpuMs / 1000,
+        (totals) => totals.cpuMs / 1000,
       ),
       family(
         'gauge',
         'promhive_loop_held_longest_seconds',
         'Longest time for which one piece of work has held up the main thread since the start.',
-        (held) => held.longestMs / 1000,
+        (totals) => totals.longestMs / 1000,
       ),
       family(
         'gauge',
         'promhive_loop_held_longest_cpu_seconds',
         'Most CPU time for which one piece of work has held up the main thread since the start.',
-        (held) => held.longestCpuMs / 1000,
+        (totals) => totals.longestCpuMs / 1000,
       ),
     ]
-    return this.#held.size === 0 ? [] : families
+    return this.#totalsByKind.size === 0 ? [] : families
   }
 }
 

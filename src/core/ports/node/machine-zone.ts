@@ -12,13 +12,17 @@ const systemDirectories = ['/usr/share/zoneinfo', '/usr/share/lib/zoneinfo', '/u
 
 /** To be called at the start of a program. */
 export function loadMachineZones(): void {
-  const chosen = process.env['ZONEINFO']
-  setZoneFiles(zoneFilesIn(chosen ? [chosen, ...systemDirectories] : systemDirectories))
+  const zoneinfoPath = process.env['ZONEINFO']
+  setZoneFiles(zoneFilesIn(zoneinfoPath ? [zoneinfoPath, ...systemDirectories] : systemDirectories))
 
   // The local zone is read from the file's content. The runtime would go by the name that /etc/localtime links to,
   // which is still UTC after a container has mounted another zone there. Without a file, the runtime's database applies
   const name = (process.env['TZ'] ?? '/etc/localtime').replace(/^:/, '')
-  if (!isUtc(name)) ifUsable(() => setLocalZone(decodeZoneFile(readFileSync(resolve('/usr/share/zoneinfo', name)))))
+  if (isUtc(name)) return
+  ifUsable(() => {
+    const file = readFileSync(resolve('/usr/share/zoneinfo', name))
+    setLocalZone(decodeZoneFile(file))
+  })
 }
 
 /**
@@ -31,14 +35,14 @@ const isUtc = (name: string): boolean => /^(Etc\/)?(UTC|UCT|Universal|Zulu)$/.te
 export function zoneFilesIn(paths: readonly string[]): ZoneFiles {
   const databases = paths.map(zoneDatabaseAt)
   /** The first database that can be read and is not empty. */
-  const first = (): ZoneDatabase | undefined => databases.find((one) => ifUsable(one.isEmpty) === false)
+  const firstUsable = (): ZoneDatabase | undefined => databases.find((database) => ifUsable(database.isEmpty) === false)
   return {
     // UTC is looked up in no database; see `isUtc`
     read: (name) => readZoneFile(isUtc(name) ? [] : databases, name),
     runtimeVersion: process.versions['tz'] ?? null,
-    names: () => ifUsable(() => first()?.names()) ?? [],
+    names: () => ifUsable(() => firstUsable()?.names()) ?? [],
     source() {
-      const database = first()
+      const database = firstUsable()
       return database === undefined ? null : { path: database.path, version: versionOf(database) }
     },
   }
@@ -60,6 +64,8 @@ function readZoneFile(databases: readonly ZoneDatabase[], name: string): ZoneFil
 
 function versionOf(database: ZoneDatabase): string | null {
   const read = (name: string): string | null => ifUsable(() => database.read(name))?.toString('latin1') ?? null
-  // macOS and the BSDs have the second file
-  return /^(?:# version )?(\d{4}[a-z]+)/.exec(read('tzdata.zi') ?? read('+VERSION') ?? '')?.[1] ?? null
+  // tzdata.zi begins with `# version 2026f`. macOS and the BSDs have only the version, in +VERSION
+  const text = read('tzdata.zi') ?? read('+VERSION') ?? ''
+  const [, version = null] = /^(?:# version )?(\d{4}[a-z]+)/.exec(text) ?? []
+  return version
 }

@@ -13,7 +13,7 @@ import { CredentialFiles } from './net/files.ts'
 import { handshakeOptions } from './net/handshake.ts'
 import { TlsSource, rootsOf } from './net/tls.ts'
 
-const load = async () => {
+const loadLibrary = async () => {
   const [smtp, mime, addresses, { encodeWord }] = await Promise.all([
     import('nodemailer/lib/smtp-connection'),
     import('nodemailer/lib/mime-node'),
@@ -22,7 +22,7 @@ const load = async () => {
   ])
   return { SmtpConnection: smtp.default, MimeNode: mime.default, parseAddresses: addresses.default, encodeWord }
 }
-type Library = Awaited<ReturnType<typeof load>>
+type Library = Awaited<ReturnType<typeof loadLibrary>>
 type Connection = InstanceType<Library['SmtpConnection']>
 
 /**
@@ -34,25 +34,25 @@ const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 
 
 export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mail {
   const files = new CredentialFiles()
-  const library = onFirstUse(load)
+  const getLibrary = onFirstUse(loadLibrary)
   return {
     async send(mail, server, signal) {
-      const loaded = await library()
-      const from = addressesOf(mail.from, 'from', loaded)
-      const to = addressesOf(mail.to, 'to', loaded)
+      const library = await getLibrary()
+      const from = addressesOf(mail.from, 'from', library)
+      const to = addressesOf(mail.to, 'to', library)
       if (from.length !== 1)
         throw new PromhiveError('BAD_REQUEST', `must be exactly one 'from' address (got: ${from.length})`)
-      const message = await formatMail(mail, loaded)
+      const message = await formatMail(mail, library)
 
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
       const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
       // The socket is opened here, because the library would ask DNS before /etc/hosts, and cache the address
       const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>
-        Promise.reject(failure(thrown, server, signal)),
+        Promise.reject(toMailError(thrown, server, signal)),
       )
 
-      const connection = new loaded.SmtpConnection({
+      const connection = new library.SmtpConnection({
         connection: socket,
         host: server.host,
         port: server.port,
@@ -74,14 +74,13 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
   }
 }
 
-function addressesOf(list: string, what: string, { parseAddresses }: Library): string[] {
+function addressesOf(list: string, field: string, { parseAddresses }: Library): string[] {
   const addresses = parseAddresses(list, { flatten: true }).map(({ address }) => address ?? '')
-  const bad = addresses.find((address) => !/^[^\s@<>]+@[^\s@<>]+$/.test(address))
-  if (addresses.length > 0 && bad === undefined) return addresses
-  throw new PromhiveError(
-    'BAD_REQUEST',
-    `cannot send mail: '${what}' is no address: ${JSON.stringify(bad === undefined || bad === '' ? list : bad)}`,
-  )
+  const invalid = addresses.find((address) => !/^[^\s@<>]+@[^\s@<>]+$/.test(address))
+  if (addresses.length > 0 && invalid === undefined) return addresses
+
+  const quoted = JSON.stringify(invalid === undefined || invalid === '' ? list : invalid)
+  throw new PromhiveError('BAD_REQUEST', `cannot send mail: '${field}' is no address: ${quoted}`)
 }
 
 /** Formats a mail: headers, and the text and HTML forms. The preferred form comes last. */
@@ -92,10 +91,12 @@ async function formatMail(mail: OutgoingMail, library: Library): Promise<Buffer>
     root.addHeader(name, prepared === null ? value : { prepared: true, foldLines: true, value: prepared })
   }
   root.setHeader('Date', new Date(mail.sentAtMs).toUTCString().replace('GMT', '+0000'))
-  for (const [type, content] of [
-    ['text/plain', mail.text],
-    ['text/html', mail.html],
-  ] as const) {
+
+  const forms = [
+    { type: 'text/plain', content: mail.text },
+    { type: 'text/html', content: mail.html },
+  ]
+  for (const { type, content } of forms) {
     if (content === '') continue
     const part = root.createChild(`${type}; charset=UTF-8`)
     part.setHeader('Content-Transfer-Encoding', 'quoted-printable')
@@ -130,18 +131,18 @@ async function deliver(
   signal: Cancellation,
 ): Promise<UnreachedRecipients> {
   const abort = (): void => connection.close()
-  const broken = once(connection, 'error').then(([error]) => Promise.reject(error as Error))
-  const ended = once(connection, 'end').then(() => Promise.reject(new Error('the server closed the connection')))
+  const onError = once(connection, 'error').then(([error]) => Promise.reject(error as Error))
+  const onEnd = once(connection, 'end').then(() => Promise.reject(new Error('the server closed the connection')))
   // Prevents unhandled rejections while no step is waiting
-  broken.catch(() => {})
-  ended.catch(() => {})
+  onError.catch(() => {})
+  onEnd.catch(() => {})
 
   /** A step of the conversation. Rejects if the connection ends. */
   const step = <T>(start: (done: (error?: Error | null, value?: T) => void) => void): Promise<T> =>
     Promise.race([
       new Promise<T>((resolve, reject) => start((error, value) => (error ? reject(error) : resolve(value as T)))),
-      broken,
-      ended,
+      onError,
+      onEnd,
     ])
 
   if (signal.aborted) throw canceledError()
@@ -152,10 +153,10 @@ async function deliver(
     if (login !== null) await step<boolean>((done) => connection.login(login, done))
     const info = await step<SMTPConnectionSendInfo>((done) => connection.send(envelope, message, done))
     connection.quit()
-    return unreached(info.rejectedErrors ?? [])
+    return unreachedRecipients(info.rejectedErrors ?? [])
   } catch (thrown) {
     connection.close()
-    throw failure(thrown, server, signal)
+    throw toMailError(thrown, server, signal)
   } finally {
     signal.removeEventListener('abort', abort)
   }
@@ -171,22 +172,22 @@ type SmtpError = Readonly<{
 
 const isPermanent = ({ responseCode = 0 }: SmtpError): boolean => responseCode >= 500
 
-function unreached(errors: readonly SmtpError[]): UnreachedRecipients {
-  const addresses = (some: readonly SmtpError[]): string[] => some.map(({ recipient = '' }) => recipient)
+function unreachedRecipients(errors: readonly SmtpError[]): UnreachedRecipients {
+  const addresses = (selected: readonly SmtpError[]): string[] => selected.map(({ recipient = '' }) => recipient)
   return {
     refused: addresses(errors.filter(isPermanent)),
     deferred: addresses(errors.filter((error) => !isPermanent(error))),
   }
 }
 
-function failure(thrown: unknown, server: MailServer, signal: Cancellation): PromhiveError {
+function toMailError(thrown: unknown, server: MailServer, signal: Cancellation): PromhiveError {
   if (signal.aborted) return canceledError()
   if (thrown instanceof PromhiveError) return thrown
   const error = thrown as SmtpError
   const detail: MailFailure = {
     // The server has read the mail and refused it for good, so sending the same content again is pointless
     isContent: error.code === 'EMESSAGE' && isPermanent(error),
-    ...(error.rejectedErrors !== undefined && { recipients: unreached(error.rejectedErrors) }),
+    ...(error.rejectedErrors !== undefined && { recipients: unreachedRecipients(error.rejectedErrors) }),
   }
   return new PromhiveError(
     'UNAVAILABLE',
@@ -199,17 +200,21 @@ function failure(thrown: unknown, server: MailServer, signal: Cancellation): Pro
 /** The first mechanism that the server offers and for which there is a password or secret. */
 function loginFor(connection: Connection, { login }: MailServer): Parameters<Connection['login']>[0] | null {
   // The answer to EHLO is the last message of the server
-  const offered = /^250[- ]AUTH[ =](.*)$/im.exec(String(connection.lastServerResponse))
-  if (login === null || offered === null) return null
-  for (const method of offered[1]!.toUpperCase().trim().split(/\s+/)) {
-    const pass = method === 'CRAM-MD5' ? login.secret : method === 'PLAIN' || method === 'LOGIN' ? login.password : ''
+  const [, offered] = /^250[- ]AUTH[ =](.*)$/im.exec(String(connection.lastServerResponse)) ?? []
+  if (login === null || offered === undefined) return null
+
+  for (const method of offered.toUpperCase().trim().split(/\s+/)) {
+    if (!['CRAM-MD5', 'PLAIN', 'LOGIN'].includes(method)) continue
+    const pass = method === 'CRAM-MD5' ? login.secret : login.password
     if (pass === '') continue
-    if (method === 'PLAIN' && !connection.secure && !['localhost', '127.0.0.1', '::1'].includes(connection.host)) {
+
+    const isLocal = ['localhost', '127.0.0.1', '::1'].includes(connection.host)
+    if (method === 'PLAIN' && !connection.secure && !isLocal) {
       throw new Error(`will not send a password over an unencrypted connection`)
     }
     return { method, user: login.user, pass }
   }
-  throw new Error(`no password or secret for what the server offers: ${offered[1]!.trim()}`)
+  throw new Error(`no password or secret for what the server offers: ${offered.trim()}`)
 }
 
 /**

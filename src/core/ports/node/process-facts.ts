@@ -1,42 +1,54 @@
 // Figures of this process from the operating system; NaN if they are not available.
 import { readdirSync, readFileSync } from 'node:fs'
 
-function read<T>(get: () => T): T | number {
+/** Null if `read` throws. */
+function tryRead<T>(read: () => T): T | null {
   try {
-    return get()
+    return read()
   } catch {
-    return NaN
+    return null
   }
 }
 
 /** All figures are NaN without a free file descriptor, because Node reads a file for the resident memory. */
 export function memoryUsage(): Pick<NodeJS.MemoryUsage, 'rss' | 'arrayBuffers'> {
-  const usage = read(() => process.memoryUsage())
-  return typeof usage === 'number' ? { rss: NaN, arrayBuffers: NaN } : usage
+  return tryRead(() => process.memoryUsage()) ?? { rss: NaN, arrayBuffers: NaN }
 }
-/** Size of the address space. statm counts pages, which are taken to have 4,096 bytes. */
-export const virtualBytes = (): number =>
-  read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[0]) * 4096)
-/** Size of data and heap in bytes. */
-export const dataBytes = (): number => read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[5]) * 4096)
-export const openFiles = (): number => read(() => readdirSync('/proc/self/fd').length)
+
+/** The positions of fields in /proc/self/statm. The fields count pages, which are taken to have `pageBytes`. */
+const statmFields = { size: 0, data: 5 }
+const pageBytes = 4096
+
+function statmBytes(field: number): number {
+  const text = tryRead(() => readFileSync('/proc/self/statm', 'utf8'))
+  return text === null ? NaN : Number(text.split(' ')[field]) * pageBytes
+}
+
+/** Size of the address space. */
+export const virtualBytes = (): number => statmBytes(statmFields.size)
+/** Size of data and heap. */
+export const dataBytes = (): number => statmBytes(statmFields.data)
+export const openFiles = (): number => tryRead(() => readdirSync('/proc/self/fd').length) ?? NaN
+
 /** A limit of the operating system; a limit that is not set counts as the largest number that Go can hold. */
-const limitOf = (name: string): number =>
-  read(() => {
-    const found = new RegExp(`${name} +(\\d+|unlimited)`).exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
-    return found === 'unlimited' ? 2 ** 64 : Number(found ?? NaN)
-  })
-export const openFilesMax = (): number => limitOf('Max open files')
-export const virtualBytesMax = (): number => limitOf('Max address space')
+function readLimit(name: string): number {
+  const text = tryRead(() => readFileSync('/proc/self/limits', 'utf8'))
+  if (text === null) return NaN
+  const [, softLimit] = new RegExp(`${name} +(\\d+|unlimited)`).exec(text) ?? []
+  return softLimit === 'unlimited' ? 2 ** 64 : Number(softLimit ?? NaN)
+}
+
+export const openFilesMax = (): number => readLimit('Max open files')
+export const virtualBytesMax = (): number => readLimit('Max address space')
 
 /** Bytes received and sent in this process' network namespace, which may be that of the whole machine. */
 export function networkBytes(): readonly [received: number, sent: number] {
-  const none = [NaN, NaN] as const
-  const found = read(() => readFileSync('/proc/self/net/netstat', 'utf8'))
-  if (typeof found === 'number') return none
-  const [names = [], values = []] = found
-    .split('\n')
-    .filter((line) => line.startsWith('IpExt:'))
-    .map((line) => line.split(' '))
-  return [Number(values[names.indexOf('InOctets')]), Number(values[names.indexOf('OutOctets')])]
+  const text = tryRead(() => readFileSync('/proc/self/net/netstat', 'utf8'))
+  if (text === null) return [NaN, NaN]
+
+  // Two lines begin with this prefix: the first has the names of the counters, and the second their values
+  const lines = text.split('\n').filter((line) => line.startsWith('IpExt:'))
+  const [names = [], values = []] = lines.map((line) => line.split(' '))
+  const counter = (name: string): number => Number(values[names.indexOf(name)])
+  return [counter('InOctets'), counter('OutOctets')]
 }

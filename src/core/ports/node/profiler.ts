@@ -11,57 +11,69 @@ const responseWaitMs = 10_000
 /** Profiles the main thread and the threads of storage workers. */
 export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logger): Profiler {
   // The inspector is loaded with the first profile
-  const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
-  const own = async (order: ProfileOrder): Promise<ProfileResponse> => (await profiler()).do(order)
-  /** The kind of profile that is running; '' if none is. */
-  let busy = ''
+  const profiler = onFirstUse(async () => {
+    const { ThreadProfiler } = await import('./thread-profiler.ts')
+    return new ThreadProfiler()
+  })
+  const profileMainThread = async (order: ProfileOrder): Promise<ProfileResponse> => (await profiler()).do(order)
+  /** The description of the profile that is running, if any. */
+  let runningProfile: string | null = null
+
   /** One thread's profile as a list; empty if the thread fails or answers too late. */
-  const one = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
-    let late: NodeJS.Timeout | undefined
-    const wait = new Promise<never>((_, reject) => {
-      late = setTimeout(() => reject(new Error(`no answer within ${responseWaitMs / 1000} s`)), responseWaitMs)
+  const awaitProfile = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
+    let timer: NodeJS.Timeout | undefined
+    const timeout = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(new Error(`no answer within ${responseWaitMs / 1000} s`)), responseWaitMs)
     })
     try {
-      return [{ thread, ...(await Promise.race([response, wait])) }]
+      return [{ thread, ...(await Promise.race([response, timeout])) }]
     } catch (thrown) {
       logger.warn({ thread, err: messageOf(thrown) }, 'A thread is not in the profile')
       return []
     } finally {
-      clearTimeout(late)
+      clearTimeout(timer)
     }
   }
-  const all = async (order: ProfileOrder): Promise<ThreadProfile[]> => {
-    const threads = compute.threads().map(({ name, profile }) => one(name, profile(order)))
-    return (await Promise.all([one('main', own(order)), ...threads])).flat()
+
+  const orderAllThreads = async (order: ProfileOrder): Promise<ThreadProfile[]> => {
+    const workerProfiles = compute.threads().map(({ name, profile }) => awaitProfile(name, profile(order)))
+    const mainProfile = awaitProfile('main', profileMainThread(order))
+    const profiles = await Promise.all([mainProfile, ...workerProfiles])
+    return profiles.flat()
   }
+
   /** Sends all threads the order `start`, and after `ms` the order `end`, which returns their profiles. */
-  const within = async (
-    what: string,
+  const profileFor = async (
+    description: string,
     start: ProfileOrder,
     end: ProfileOrder,
     ms: number,
     signal: AbortSignal,
   ): Promise<ThreadProfile[]> => {
-    if (busy !== '') throw new PromhiveError('UNAVAILABLE', `${busy} already in use`)
-    busy = what
+    if (runningProfile !== null) throw new PromhiveError('UNAVAILABLE', `${runningProfile} already in use`)
+    runningProfile = description
     try {
-      await all(start)
+      await orderAllThreads(start)
       await sleep(ms, signal)
-      return await all(end)
+      return await orderAllThreads(end)
     } finally {
-      busy = ''
+      runningProfile = null
     }
   }
+
   return {
     // Starts the sampling of allocations that `heap` reports
-    watch: async () => void (await all('watch')),
-    cpu: (ms, signal) => within('cpu profiling', 'cpu', 'cpu end', ms, signal),
-    allocations: (ms, signal) => within('allocation profiling', 'allocations', 'allocations end', ms, signal),
-    heap: (collect) => all(collect ? 'heap collected' : 'heap'),
+    watch: async () => {
+      await orderAllThreads('watch')
+    },
+    cpu: (ms, signal) => profileFor('cpu profiling', 'cpu', 'cpu end', ms, signal),
+    allocations: (ms, signal) => profileFor('allocation profiling', 'allocations', 'allocations end', ms, signal),
+    heap: (collect) => orderAllThreads(collect ? 'heap collected' : 'heap'),
     threads: () => ['main', ...compute.threads().map(({ name }) => name)],
   }
 }
 
+/** Resolves early if the signal fires. */
 function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

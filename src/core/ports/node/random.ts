@@ -7,7 +7,10 @@ export function nodeRandom(): Random {
   // node:crypto takes many milliseconds to load, and a start does not need it
   const bytes = (count: number): Buffer => process.getBuiltinModule('node:crypto').randomBytes(count)
   let seeded: Rng | null = null
-  const rng = (): Rng => (seeded ??= seededRng(Math.floor(Math.random() * 2 ** 53)))
+  const rng = (): Rng => {
+    seeded ??= seededRng(Math.floor(Math.random() * 2 ** 53))
+    return seeded
+  }
   return {
     next: () => rng().next(),
     below: (n) => rng().below(n),

@@ -19,37 +19,41 @@ export type ResolverOptions = Readonly<{
 }>
 
 /** The settings from resolv.conf. `version` changes whenever the file does. */
-type System = Readonly<{ servers: NameServers; search: readonly string[]; ndots: number; version: string }>
+type ResolvSettings = Readonly<{ servers: NameServers; search: readonly string[]; ndots: number; version: string }>
+
+const dnsPort = 53
+/** resolv.conf(5) caps `ndots` at this value. */
+const ndotsMax = 15
 
 export function nodeResolver({
   servers,
   resolvConf = '/etc/resolv.conf',
   timeoutMs = 2_000,
 }: ResolverOptions = {}): Resolver {
-  let system: System | null = null
-  const current = (): System => {
+  let settings: ResolvSettings | null = null
+  const currentSettings = (): ResolvSettings => {
     const version = versionOf(resolvConf)
-    if (system === null || system.version !== version) {
-      const { listed, isTcpOnly, ...domains } = readResolvConf(resolvConf)
+    if (settings === null || settings.version !== version) {
+      const { fileServers, isTcpOnly, ...domains } = readResolvConf(resolvConf)
       // The servers of the options, or else those of the file, or else Node's
-      const addresses = (servers ?? (listed.length > 0 ? listed : getServers())).flatMap(
-        (server) => parseAddress(server, 53) ?? [],
-      )
-      system = { servers: new NameServers(addresses, timeoutMs, isTcpOnly), ...domains, version }
+      const chosenServers = servers ?? (fileServers.length > 0 ? fileServers : getServers())
+      const addresses = chosenServers.flatMap((server) => parseAddress(server, dnsPort) ?? [])
+      settings = { servers: new NameServers(addresses, timeoutMs, isTcpOnly), ...domains, version }
     }
-    return system
+    return settings
   }
   return {
     async resolve<T extends RecordType>(name: string, type: T): Promise<readonly RecordOf[T][]> {
-      const { servers, search, ndots } = current()
+      const { servers, search, ndots } = currentSettings()
       let failure: unknown = null
       for (const candidate of namesToTry(name, search, ndots)) {
         try {
-          const found = await servers.query(candidate, type)
+          const records = await servers.query(candidate, type)
           // The name exists, possibly without such records, so no other names are tried
-          if (found !== null) return found as unknown as readonly RecordOf[T][]
+          if (records !== null) return records as unknown as readonly RecordOf[T][]
         } catch (thrown) {
-          failure ??= thrown // another name may exist
+          // The error is reported only if none of the remaining names exists
+          failure ??= thrown
         }
       }
       if (failure === null) return []
@@ -78,23 +82,28 @@ function versionOf(path: string): string {
   return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
 }
 
-function readResolvConf(path: string): { listed: string[]; isTcpOnly: boolean; search: string[]; ndots: number } {
-  const listed: string[] = []
+function readResolvConf(path: string): { fileServers: string[]; isTcpOnly: boolean; search: string[]; ndots: number } {
+  const fileServers: string[] = []
   let isTcpOnly = false
   let search: string[] = []
   let ndots = 1
-  for (const line of (ifUsable(() => readFileSync(path, 'utf8')) ?? '').split('\n')) {
-    const [word, ...rest] = line
-      .replace(/[#;].*/, '')
-      .trim()
-      .split(/\s+/)
-    if (word === 'nameserver' && isIP(splitHostPort(rest[0] ?? '').host) !== 0) listed.push(rest[0]!)
-    if (word === 'domain') search = rest.slice(0, 1)
-    if (word === 'search') search = rest
-    if (word !== 'options') continue
-    isTcpOnly ||= rest.some((option) => /^(use-?vc|tcp)$/.test(option))
-    const given = rest.findLast((option) => /^ndots:\d+$/.test(option))
-    if (given !== undefined) ndots = Math.min(15, Number(given.slice('ndots:'.length)))
+
+  const text = ifUsable(() => readFileSync(path, 'utf8')) ?? ''
+  for (const line of text.split('\n')) {
+    const withoutComment = line.replace(/[#;].*/, '')
+    const [keyword, ...args] = withoutComment.trim().split(/\s+/)
+    if (keyword === 'nameserver') {
+      const [server = ''] = args
+      const isIpAddress = isIP(splitHostPort(server).host) !== 0
+      if (isIpAddress) fileServers.push(server)
+    }
+    if (keyword === 'domain') search = args.slice(0, 1)
+    if (keyword === 'search') search = args
+    if (keyword !== 'options') continue
+
+    isTcpOnly ||= args.some((option) => /^(use-?vc|tcp)$/.test(option))
+    const ndotsOption = args.findLast((option) => /^ndots:\d+$/.test(option))
+    if (ndotsOption !== undefined) ndots = Math.min(ndotsMax, Number(ndotsOption.slice('ndots:'.length)))
   }
-  return { listed, isTcpOnly, search: search.map((domain) => domain.replace(/\.$/, '')), ndots }
+  return { fileServers, isTcpOnly, search: search.map((domain) => domain.replace(/\.$/, '')), ndots }
 }

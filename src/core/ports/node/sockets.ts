@@ -27,37 +27,39 @@ import { addressesOf } from './net/lookup.ts'
 import { TlsSource } from './net/tls.ts'
 import { nextTurn } from './turn.ts'
 
+const linkLocal = /^(fe80:|169\.254\.)/i
+
 export function nodeSockets(): Sockets {
   const files = new CredentialFiles()
   return {
     connect: (options) => connect(options, files),
-    listen: (at, accept, serving) => listen(at, accept, serving, files),
+    listen: (localAddress, accept, serving) => listen(localAddress, accept, serving, files),
     datagrams,
     lookUp: (host) => addressesOf(host).catch(() => []),
     ownAddresses: () =>
       Object.values(networkInterfaces())
         .flatMap((list) => list ?? [])
-        .filter(({ internal, address }) => !internal && !/^(fe80:|169\.254\.)/i.test(address))
+        .filter(({ internal, address }) => !internal && !linkLocal.test(address))
         .map(({ address }) => address),
   }
 }
 
-function unavailable(thrown: unknown): PromhiveError {
+function toUnavailableError(thrown: unknown): PromhiveError {
   return thrown instanceof PromhiveError ? thrown : new PromhiveError('UNAVAILABLE', failureReason(thrown), {}, thrown)
 }
 
 async function connect(options: ConnectOptions, files: CredentialFiles): Promise<Stream> {
   const { host, port, timeoutMs } = options
   const tls = options.tls === undefined ? null : new TlsSource(options.tls, files).current().options
-  const late = new AbortController()
-  const timer = setTimeout(() => late.abort(), timeoutMs)
+  const deadline = new AbortController()
+  const timer = setTimeout(() => deadline.abort(), timeoutMs)
   try {
     // The dialer gets an extra second, so that the timer above, which also covers TLS, always fires first
-    const socket = await openSocket({ host, port }, timeoutMs + 1_000, late.signal)
+    const socket = await openSocket({ host, port }, timeoutMs + 1_000, deadline.signal)
     return new NodeStream(tls === null ? socket : await handshake(socket, tls, [host]), files)
   } catch (thrown) {
-    if (late.signal.aborted) throw dialTimeout(options, timeoutMs)
-    throw unavailable(thrown)
+    if (deadline.signal.aborted) throw dialTimeout(options, timeoutMs)
+    throw toUnavailableError(thrown)
   } finally {
     clearTimeout(timer)
   }
@@ -71,30 +73,30 @@ class NodeStream implements Stream {
   #failure: PromhiveError | null = null
   /** Resumes the `read` that is waiting for data. */
   #wake: (() => void) | null = null
-  #ended = false
+  #hasEnded = false
 
   constructor(socket: net.Socket, files: CredentialFiles) {
     this.#socket = socket
     this.#files = files
     this.secure = socket instanceof TLSSocket
     this.remote = { host: unmapped(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 }
-    socket.on('error', this.#onError).on('readable', this.#onChange).on('end', this.#onEnd).on('close', this.#onClose)
+    socket.on('error', this.#onError).on('readable', this.#wakeReader).on('end', this.#onEnd).on('close', this.#onClose)
   }
   readonly #onError = (thrown: Error): void => {
-    this.#failure ??= unavailable(thrown)
+    this.#failure ??= toUnavailableError(thrown)
   }
-  readonly #onChange = (): void => {
+  readonly #wakeReader = (): void => {
     const wake = this.#wake
     this.#wake = null
     wake?.()
   }
   readonly #onEnd = (): void => {
-    this.#ended = true
-    this.#onChange()
+    this.#hasEnded = true
+    this.#wakeReader()
   }
   readonly #onClose = (): void => {
-    if (!this.#ended) this.#failure ??= new PromhiveError('UNAVAILABLE', 'use of closed network connection')
-    this.#onChange()
+    if (!this.#hasEnded) this.#failure ??= new PromhiveError('UNAVAILABLE', 'use of closed network connection')
+    this.#wakeReader()
   }
 
   async read(): Promise<Uint8Array | null> {
@@ -102,14 +104,16 @@ class NodeStream implements Stream {
       const bytes = this.#socket.read() as Buffer | null
       if (bytes !== null) return bytes
       if (this.#failure !== null) throw this.#failure
-      if (this.#ended) return null
-      await new Promise<void>((resolve) => (this.#wake = resolve))
+      if (this.#hasEnded) return null
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
     }
   }
   write(bytes: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#socket.write(bytes, (thrown) =>
-        thrown === undefined || thrown === null ? resolve() : reject(this.#failure ?? unavailable(thrown)),
+        thrown === undefined || thrown === null ? resolve() : reject(this.#failure ?? toUnavailableError(thrown)),
       )
     })
   }
@@ -120,56 +124,58 @@ class NodeStream implements Stream {
     const tls = new TlsSource(options, this.#files).current().options
     this.#socket
       .off('error', this.#onError)
-      .off('readable', this.#onChange)
+      .off('readable', this.#wakeReader)
       .off('end', this.#onEnd)
       .off('close', this.#onClose)
     const socket = await handshake(this.#socket, tls, [serverName]).catch((thrown: unknown) =>
-      Promise.reject(unavailable(thrown)),
+      Promise.reject(toUnavailableError(thrown)),
     )
     return new NodeStream(socket, this.#files)
   }
   close(): void {
     this.#failure ??= new PromhiveError('UNAVAILABLE', 'use of closed network connection')
     this.#socket.destroy()
-    this.#onChange()
+    this.#wakeReader()
   }
 }
 
 async function listen(
-  at: Address,
+  localAddress: Address,
   accept: (stream: Stream) => void,
-  serving: (() => TlsServing) | undefined,
+  getTlsServing: (() => TlsServing) | undefined,
   files: CredentialFiles,
 ): Promise<Listener> {
   const options = { noDelay: true, allowHalfOpen: true, pauseOnConnect: false }
-  const take = (socket: net.Socket): void => accept(new NodeStream(socket, files))
+  const acceptSocket = (socket: net.Socket): void => accept(new NodeStream(socket, files))
   let server: net.Server
-  if (serving === undefined) server = net.createServer(options, take)
+  if (getTlsServing === undefined) server = net.createServer(options, acceptSocket)
   else {
-    let current = serving()
-    const secure = createTlsServer({ ...options, ...nodeServing(current) }, (socket) => {
+    let current = getTlsServing()
+    const tlsServer = createTlsServer({ ...options, ...toNodeTlsOptions(current) }, (socket) => {
+      const problem = current.clientProblem?.(socket) ?? null
       // Data of refused clients is ignored
-      if ((current.clientProblem?.(socket) ?? null) === null) take(socket)
+      if (problem === null) acceptSocket(socket)
       else socket.on('error', () => {}).destroy()
     })
     // As in Go, any certificate in `ca` may sign a client's certificate, also that of an intermediate authority
-    trustAnyOf(current.ca, secure)
+    trustAnyOf(current.ca, tlsServer)
     // Errors of refused clients are not reported
-    secure.on('tlsClientError', () => {})
+    tlsServer.on('tlsClientError', () => {})
     // Checks for renewed certificates before the handshake of each connection
-    secure.prependListener('connection', () => {
-      const now = serving()
-      if (now === current) return
-      secure.setSecureContext(nodeServing(now))
-      trustAnyOf(now.ca, secure)
-      current = now
+    tlsServer.prependListener('connection', () => {
+      const latest = getTlsServing()
+      if (latest === current) return
+      tlsServer.setSecureContext(toNodeTlsOptions(latest))
+      trustAnyOf(latest.ca, tlsServer)
+      current = latest
     })
-    server = secure
+    server = tlsServer
   }
-  const address = await listenTcp(server, at).catch((thrown: unknown) => {
-    throw new PromhiveError('UNAVAILABLE', `listen tcp ${printAddress(at)}: ${messageOf(thrown)}`, {}, thrown)
+
+  const address = await listenTcp(server, localAddress).catch((thrown: unknown) => {
+    throw new PromhiveError('UNAVAILABLE', `listen tcp ${printAddress(localAddress)}: ${messageOf(thrown)}`, {}, thrown)
   })
-  // For example too many open files: clients then wait until there are fewer
+  // Errors of accepting, such as too many open files, are ignored. Clients wait until the cause has passed
   server.on('error', () => {})
   server.unref()
   return {
@@ -182,22 +188,25 @@ async function listen(
   }
 }
 
-function nodeServing(serving: TlsServing): TlsServerOptions {
+function toNodeTlsOptions(serving: TlsServing): TlsServerOptions {
   const pem = (text: string | Uint8Array): string | Buffer => (typeof text === 'string' ? text : Buffer.from(text))
-  const { cert, key, ca, clientProblem: _, ...rest } = serving
+  const { cert, key, ca, clientProblem: _, ...otherOptions } = serving
   return {
     requestCert: false,
     rejectUnauthorized: false,
-    ...rest,
+    ...otherOptions,
     cert: pem(cert),
     key: pem(key),
     ...(ca !== undefined && { ca: pem(ca) }),
   }
 }
 
-async function datagrams(at: Address, receive: (packet: Uint8Array, from: Address) => void): Promise<Datagrams> {
-  const socket = await listenUdp(at).catch((thrown: unknown) => {
-    throw new PromhiveError('UNAVAILABLE', `listen udp ${printAddress(at)}: ${messageOf(thrown)}`, {}, thrown)
+async function datagrams(
+  localAddress: Address,
+  receive: (packet: Uint8Array, from: Address) => void,
+): Promise<Datagrams> {
+  const socket = await listenUdp(localAddress).catch((thrown: unknown) => {
+    throw new PromhiveError('UNAVAILABLE', `listen udp ${printAddress(localAddress)}: ${messageOf(thrown)}`, {}, thrown)
   })
   socket.on('message', (packet, { address, port }) => receive(packet, { host: unmapped(address), port }))
   // Packets may be lost, so errors of sending are ignored
@@ -205,18 +214,21 @@ async function datagrams(at: Address, receive: (packet: Uint8Array, from: Addres
   socket.unref()
   const { address, port } = socket.address()
   const isV6 = net.isIPv6(address)
-  let open = true
+  let isOpen = true
   return {
     address: { host: address, port },
     send(packet, to) {
       // Peers announce their ports, and Node throws for an invalid one
-      if (!open || !(to.port > 0 && to.port < 65_536)) return
-      socket.send(packet, to.port, isV6 && net.isIPv4(to.host) ? `::ffff:${to.host}` : to.host, () => {})
+      const isPortValid = to.port > 0 && to.port < 65_536
+      if (!isOpen || !isPortValid) return
+      // An IPv6 socket reaches an IPv4 peer by its mapped address
+      const host = isV6 && net.isIPv4(to.host) ? `::ffff:${to.host}` : to.host
+      socket.send(packet, to.port, host, () => {})
     },
     close: () =>
       new Promise((resolve) => {
-        if (!open) return resolve()
-        open = false
+        if (!isOpen) return resolve()
+        isOpen = false
         socket.close(() => resolve())
       }),
   }

@@ -5,6 +5,7 @@ import { writeSync } from 'node:fs'
 /** Limit of bytes that wait for the reader. Further lines are dropped. */
 const waitingBytesMax = 4 << 20
 const retryMs = 10
+const standardErrorFd = 2
 /** How long the end of the process waits for a reader that takes nothing. */
 const exitWaitMs = 2_000
 
@@ -14,7 +15,7 @@ export class StandardError {
   readonly #onDropped: (lines: number) => void
   readonly #waiting: Buffer[] = []
   #waitingBytes = 0
-  #dropped = 0
+  #droppedLines = 0
   #timer: NodeJS.Timeout | undefined
 
   /** @param onDropped is called with the number of dropped lines, once the reader has caught up. */
@@ -23,7 +24,7 @@ export class StandardError {
   }
 
   write(lines: string): void {
-    if (this.#waitingBytes > waitingBytesMax) this.#dropped += lines.split('\n').length - 1
+    if (this.#waitingBytes > waitingBytesMax) this.#droppedLines += lines.split('\n').length - 1
     else {
       // A slice of Node's shared pool would keep much more memory than is counted
       const bytes = Buffer.alloc(Buffer.byteLength(lines), lines)
@@ -36,27 +37,33 @@ export class StandardError {
   /** Writes the waiting lines while blocking the thread. For the end of the process, when timers no longer run. */
   finish(): void {
     // Nothing ever changes this cell, so waiting on it is a blocking sleep
-    const pause = new Int32Array(new SharedArrayBuffer(4))
-    for (let idleMs = 0; this.#waitingBytes > 0 && idleMs < exitWaitMs;) {
-      const before = this.#waitingBytes
-      Atomics.wait(pause, 0, 0, retryMs)
+    const sleepCell = new Int32Array(new SharedArrayBuffer(4))
+    let idleMs = 0
+    while (this.#waitingBytes > 0 && idleMs < exitWaitMs) {
+      const waitingBefore = this.#waitingBytes
+      Atomics.wait(sleepCell, 0, 0, retryMs)
       this.#drain()
-      idleMs = this.#waitingBytes < before ? 0 : idleMs + retryMs
+      idleMs = this.#waitingBytes < waitingBefore ? 0 : idleMs + retryMs
     }
   }
 
   #drain(): void {
     clearTimeout(this.#timer)
-    for (let bytes = this.#waiting[0]; bytes !== undefined; bytes = this.#waiting[0]) {
+    while (this.#waiting.length > 0) {
+      const bytes = this.#waiting[0]!
       const written = writeSome(bytes)
-      if (written === 0) return void (this.#timer = setTimeout(() => this.#drain(), retryMs).unref())
+      if (written === 0) {
+        this.#timer = setTimeout(() => this.#drain(), retryMs).unref()
+        return
+      }
       this.#waitingBytes -= written
       if (written === bytes.length) this.#waiting.shift()
       else this.#waiting[0] = bytes.subarray(written)
     }
-    const dropped = this.#dropped
-    this.#dropped = 0
-    if (dropped > 0) this.#onDropped(dropped)
+
+    const droppedLines = this.#droppedLines
+    this.#droppedLines = 0
+    if (droppedLines > 0) this.#onDropped(droppedLines)
   }
 }
 
@@ -66,10 +73,11 @@ export class StandardError {
  */
 function writeSome(bytes: Buffer): number {
   const { isTTY, _handle: handle } = process.stderr as WithHandle
-  // Set each time, because other processes that share a pipe can change its mode. Node itself needs terminals to block
+  // The mode is set for each write, because other processes that share a pipe can change it. A terminal is set back
+  // afterwards, because Node needs it to block
   handle?.setBlocking?.(false)
   try {
-    return writeSync(2, bytes)
+    return writeSync(standardErrorFd, bytes)
   } catch (thrown) {
     return (thrown as NodeJS.ErrnoException).code === 'EAGAIN' ? 0 : bytes.length
   } finally {

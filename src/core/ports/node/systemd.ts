@@ -11,9 +11,11 @@ const stopMsMax = 10 * 60_000
 const pollMs = 250
 
 export function nodeSystemd(run: Host['run']): Systemd {
-  const systemctl = async (words: readonly string[]): Promise<string> => (await run(['systemctl', ...words])).stdout
-  const properties: Systemd['properties'] = async (unit) =>
-    readAssignments((await systemctl(['show', '--', unit])).split('\n'))
+  const systemctl = async (args: readonly string[]): Promise<string> => (await run(['systemctl', ...args])).stdout
+  const properties: Systemd['properties'] = async (unit) => {
+    const listing = await systemctl(['show', '--', unit])
+    return readAssignments(listing.split('\n'))
+  }
 
   return {
     isBooted: () => pathExists('/run/systemd/system'),
@@ -33,7 +35,8 @@ export function nodeSystemd(run: Host['run']): Systemd {
       // A value with special characters is printed as $'…', with backslashes as escapes
       const unquoted = (line: string): string =>
         line.replace(/=\$'(.*)'$/, (_, value: string) => `=${value.replace(/\\(.)/g, '$1')}`)
-      return readAssignments((await systemctl(['show-environment'])).split('\n').map(unquoted))
+      const listing = await systemctl(['show-environment'])
+      return readAssignments(listing.split('\n').map(unquoted))
     },
 
     log: (unit, lines) =>
@@ -44,8 +47,10 @@ export function nodeSystemd(run: Host['run']): Systemd {
 
     async start(units) {
       // After several failures, systemd refuses further starts
-      for (const unit of units)
-        if ((await properties(unit))['ActiveState'] === 'failed') await systemctl(['reset-failed', unit])
+      for (const unit of units) {
+        const { ActiveState } = await properties(unit)
+        if (ActiveState === 'failed') await systemctl(['reset-failed', unit])
+      }
       await systemctl(['start', ...units])
     },
 
@@ -78,6 +83,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
 export function readAssignments(assignments: readonly string[]): Record<string, string> {
   const values: Record<string, string> = {}
   for (const assignment of assignments) {
+    // Splits at the first `=` only
     const [name = '', value] = assignment.split(/=(.*)/s)
     if (value !== undefined) values[name] = Object.hasOwn(values, name) ? `${values[name]}\n${value}` : value
   }
@@ -87,13 +93,17 @@ export function readAssignments(assignments: readonly string[]): Record<string, 
 function readProcess(unit: string, pid: string): MainProcess {
   const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
   const status = read('status').split('\n')
-  const ids = (key: string): number[] =>
-    (status.find((line) => line.startsWith(`${key}:`))?.match(/\d+/g) ?? []).map(Number)
+  /** The numbers in a line such as `Uid: 998 998 998 998`. The first of a user or group is the real id. */
+  const ids = (key: string): number[] => {
+    const keyLine = status.find((line) => line.startsWith(`${key}:`))
+    return (keyLine?.match(/\d+/g) ?? []).map(Number)
+  }
 
   return {
     unit,
     // Linux adds this suffix if an upgrade has replaced the file
     executable: readlinkSync(`/proc/${pid}/exe`).replace(/ \(deleted\)$/, ''),
+    // Leaves out the program's name, and the empty text after the last terminator
     argv: read('cmdline').split('\0').slice(1, -1),
     workingDirectory: readlinkSync(`/proc/${pid}/cwd`),
     environment: readAssignments(read('environ').split('\0')),

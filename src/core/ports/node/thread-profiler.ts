@@ -17,23 +17,28 @@ import { cpuSampleUs, heapSampleBytes, type ProfileNode } from '../profiler.ts'
 export type ProfileOrder = 'watch' | 'cpu' | 'cpu end' | 'heap' | 'heap collected' | 'allocations' | 'allocations end'
 export type ProfileResponse = Readonly<{ nodes: readonly ProfileNode[]; durationMs: number }>
 
-const nothing: ProfileResponse = { nodes: [], durationMs: 0 }
+const emptyResponse: ProfileResponse = { nodes: [], durationMs: 0 }
+
+/** The `parent` of the root of a call tree. */
+const noParent = -1
+/** A profile of allocations lasts only a short time, so it takes samples more often than `watch`. */
+const allocationSampleBytes = heapSampleBytes / 16
 
 export class ThreadProfiler {
   #session: Session | null = null
-  #watching = false
+  #isSamplingHeap = false
 
   async do(order: ProfileOrder): Promise<ProfileResponse> {
-    const session = this.#connected()
+    const session = this.#getSession()
     switch (order) {
       case 'watch':
-        await this.#watch(session)
-        return nothing
+        await this.#startHeapSampling(session)
+        return emptyResponse
       case 'cpu':
         await session.post('Profiler.enable')
         await session.post('Profiler.setSamplingInterval', { interval: cpuSampleUs })
         await session.post('Profiler.start')
-        return nothing
+        return emptyResponse
       case 'cpu end': {
         const { profile } = await session.post('Profiler.stop')
         // While the profiler is enabled, V8 records all code that it compiles
@@ -41,37 +46,37 @@ export class ThreadProfiler {
         return cpuResponse(profile)
       }
       case 'heap collected':
-        await this.#watch(session)
+        await this.#startHeapSampling(session)
         await session.post('HeapProfiler.collectGarbage')
         return heapResponse((await session.post('HeapProfiler.getSamplingProfile')).profile)
       case 'heap':
-        await this.#watch(session)
+        await this.#startHeapSampling(session)
         return heapResponse((await session.post('HeapProfiler.getSamplingProfile')).profile)
       case 'allocations':
-        if (this.#watching) await session.post('HeapProfiler.stopSampling')
-        this.#watching = true
+        if (this.#isSamplingHeap) await session.post('HeapProfiler.stopSampling')
+        this.#isSamplingHeap = true
         await session.post('HeapProfiler.startSampling', {
-          samplingInterval: heapSampleBytes / 16,
+          samplingInterval: allocationSampleBytes,
           includeObjectsCollectedByMajorGC: true,
           includeObjectsCollectedByMinorGC: true,
         })
-        return nothing
+        return emptyResponse
       case 'allocations end': {
         const { profile } = await session.post('HeapProfiler.stopSampling')
-        this.#watching = false
-        await this.#watch(session)
+        this.#isSamplingHeap = false
+        await this.#startHeapSampling(session)
         return heapResponse(profile)
       }
     }
   }
 
-  async #watch(session: Session): Promise<void> {
-    if (this.#watching) return
-    this.#watching = true
+  async #startHeapSampling(session: Session): Promise<void> {
+    if (this.#isSamplingHeap) return
+    this.#isSamplingHeap = true
     await session.post('HeapProfiler.startSampling', { samplingInterval: heapSampleBytes })
   }
 
-  #connected(): Session {
+  #getSession(): Session {
     if (this.#session === null) {
       this.#session = new Session()
       this.#session.connect()
@@ -87,19 +92,21 @@ function cpuResponse({
   startTime,
   endTime,
 }: V8Profiler.Profile): ProfileResponse {
-  const indices = new Map(nodes.map(({ id }, index) => [id, index]))
-  const parents = new Int32Array(nodes.length).fill(-1)
+  const indexById = new Map(nodes.map(({ id }, index) => [id, index]))
+  const parents = new Int32Array(nodes.length).fill(noParent)
   nodes.forEach(({ children }, index) => {
-    for (const child of children ?? []) parents[indices.get(child)!] = index
+    for (const child of children ?? []) parents[indexById.get(child)!] = index
   })
+
   const counts = new Float64Array(nodes.length)
   const nanoseconds = new Float64Array(nodes.length)
   samples.forEach((id, i) => {
-    const index = indices.get(id)!
+    const index = indexById.get(id)!
     counts[index]!++
     // A sample stands for the time until the next one
     nanoseconds[index]! += Math.max(0, timeDeltas[i + 1] ?? cpuSampleUs) * 1000
   })
+
   return {
     durationMs: (endTime - startTime) / 1000,
     nodes: nodes.map(({ callFrame }, i) => ({
@@ -117,6 +124,7 @@ function functionOf({
   lineNumber,
   columnNumber,
 }: Runtime.CallFrame): Pick<ProfileNode, 'name' | 'url' | 'line'> {
+  // The inspector counts lines and columns from 0
   const place = sourcePlace(url, lineNumber + 1, columnNumber + 1)
   return { name: functionName, url: place?.path ?? url, line: place?.line ?? lineNumber + 1 }
 }
@@ -133,13 +141,14 @@ function heapResponse(profile: V8Heap.SamplingHeapProfile): ProfileResponse {
   const { head, samples } = profile as unknown as HeapProfile
   const counts = new Map<number, number>()
   for (const { nodeId } of samples) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1)
+
   const nodes: ProfileNode[] = []
-  const waiting: { node: HeapNode; parent: number }[] = [{ node: head, parent: -1 }]
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+  const stack: { node: HeapNode; parent: number }[] = [{ node: head, parent: noParent }]
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { callFrame, selfSize, id, children } = next.node
     nodes.push({ parent: next.parent, ...functionOf(callFrame), count: counts.get(id) ?? 0, amount: selfSize })
     const parent = nodes.length - 1
-    for (const node of children) waiting.push({ node, parent })
+    for (const node of children) stack.push({ node, parent })
   }
   return { nodes, durationMs: 0 }
 }

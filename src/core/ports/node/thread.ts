@@ -32,12 +32,15 @@ export async function run(
   await program.worker(portOf(start.port), await setup)
 
   // The inspector is loaded with the first profile
-  const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
+  const profiler = onFirstUse(async () => {
+    const { ThreadProfiler } = await import('./thread-profiler.ts')
+    return new ThreadProfiler()
+  })
   parentPort!.on('message', (message: ThreadOrder) => {
     if (message.kind === 'watch stalls') return StallWatch.watchMainThread(message.setup)
     const { id, order } = message
     profiler()
-      .then((mine) => mine.do(order))
+      .then((threadProfiler) => threadProfiler.do(order))
       .then(
         (response) => notify({ kind: 'profile', id, answer: response }),
         (thrown: unknown) => notify({ kind: 'no profile', id, why: messageOf(thrown) }),

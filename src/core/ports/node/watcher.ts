@@ -8,12 +8,12 @@ export function nodeWatcher(): Watcher {
   return {
     watch(directory, changed, failed) {
       try {
-        const watching = watch(directory, { persistent: false }, () => changed())
-        watching.on('error', (error) => {
-          watching.close()
+        const watcher = watch(directory, { persistent: false }, () => changed())
+        watcher.on('error', (error) => {
+          watcher.close()
           failed(error.message, isShortage(error))
         })
-        return { close: () => watching.close() }
+        return { close: () => watcher.close() }
       } catch (thrown) {
         failed(messageOf(thrown), isShortage(thrown))
         return { close: () => {} }

@@ -11,10 +11,13 @@ detachFirstBuffer()
 const port = /** @type {import('node:worker_threads').MessagePort} */ (
   process.getBuiltinModule('node:worker_threads').parentPort
 )
-const message = () => new Promise((resolve) => port.once('message', resolve))
+const nextMessage = () => new Promise((resolve) => port.once('message', resolve))
 
 // Listens for the second message at once, because a message without a listener would be lost
-const [start, setup] = await new Promise((resolve) => port.once('message', (first) => resolve([first, message()])))
+const { start, setup } = await new Promise((resolve) => {
+  port.once('message', (first) => resolve({ start: first, setup: nextMessage() }))
+})
+
 // As on the main thread, compiled sources without types are cached between starts
 if (start.codeCache !== undefined) process.getBuiltinModule('node:module').enableCompileCache(start.codeCache)
 const { run } = await loadProgram(start.thread)

@@ -20,8 +20,9 @@ export const bufferBytes = (): number => getHeapStatistics().external_memory
  */
 export function collectGarbage(mode?: 'shrink'): void {
   if (collect === undefined) {
-    // The flag is reset at once, because V8 accepts compiled code only with the flags that it was compiled with. Flags
-    // apply to all threads, so another thread may reset it too early. Then the next call tries again.
+    // A context that is created while the flag is set has the function `gc`. The flag is reset at once, because V8
+    // accepts cached code only with the flags that it was compiled with. Flags apply to all threads, so another thread
+    // may reset this one too early. `collect` then stays undefined, and the next call tries again.
     setFlagsFromString('--expose-gc')
     collect = runInNewContext('globalThis.gc') as (() => void) | undefined
     setFlagsFromString('--no-expose-gc')

@@ -16,7 +16,7 @@ const percentMin = 10
  * Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes
  * longer.
  */
-const shrinkFrom = 0.95
+const shrinkAboveShare = 0.95
 
 /**
  * To be called after the flags of heap-flags.js are set.
@@ -24,12 +24,18 @@ const shrinkFrom = 0.95
  */
 export function limitGarbage(limitBytes: number, usualPercent: number): void {
   if (limitBytes === Infinity) return
-  // The flags in force now: those for a process that uses next to no memory
-  let current = garbageFlags(limitBytes, 1, usualPercent)
+
+  // The flags that heap-flags.js has set equal those for a process that uses almost no memory
+  const initialUsedBytes = 1
+  let currentFlags = garbageFlags(limitBytes, initialUsedBytes, usualPercent)
   const check = (): void => {
     const usedBytes = residentBytes()
     const flags = garbageFlags(limitBytes, usedBytes, usualPercent)
-    if (flags !== current) setFlagsFromString((current = flags))
+    if (flags !== currentFlags) {
+      currentFlags = flags
+      setFlagsFromString(flags)
+    }
+
     const safeMs = Math.floor((limitBytes - usedBytes) / 4 / growthBytesPerMs)
     setTimeout(check, Math.min(checkMs.max, Math.max(checkMs.min, safeMs))).unref()
   }
@@ -38,7 +44,8 @@ export function limitGarbage(limitBytes: number, usualPercent: number): void {
 
 /** Garbage may take a third of the free memory. The rest is for series, scrapes and queries. */
 export function garbageFlags(limitBytes: number, usedBytes: number, usualPercent: number): string {
-  const affordable = Math.floor((100 * (limitBytes - usedBytes)) / 3 / usedBytes)
-  const percent = Math.min(usualPercent, Math.max(percentMin, affordable))
-  return `--heap-growing-percent=${percent} --${usedBytes > limitBytes * shrinkFrom ? '' : 'no-'}optimize-for-size`
+  const affordablePercent = Math.floor((100 * (limitBytes - usedBytes)) / 3 / usedBytes)
+  const percent = Math.min(usualPercent, Math.max(percentMin, affordablePercent))
+  const sizeFlag = usedBytes > limitBytes * shrinkAboveShare ? '--optimize-for-size' : '--no-optimize-for-size'
+  return `--heap-growing-percent=${percent} ${sizeFlag}`
 }

@@ -1,9 +1,11 @@
 // Keeps V8 from discarding compiled code in a forced garbage collection.
 //
-// When a class has no living instance, V8 forgets the shape of its instances, and discards all code that was compiled
-// for that shape. Between two queries this is true of most classes of the engine, so a collection would cost a worker
-// over a hundred optimized functions. V8 spares a shape whose class it has already marked, and in a forced collection
-// it decides this right after it has marked the stack. So the classes must be on the stack during the collection.
+// When a class has no living instance, V8 forgets the shape (hidden class) of its instances, and discards all code that
+// was compiled for that shape. Between two queries, most classes of the query engine have no instance, so a collection
+// would cost a worker over a hundred optimized functions.
+//
+// V8 keeps a shape if it has already marked the class as reachable. In a forced collection, it checks this right after
+// it has marked the objects on the stack. So the classes must be on the stack during the collection.
 //
 // That order is internal to V8. If it changes, queries get slower, but nothing fails except this file's test.
 
@@ -17,8 +19,9 @@ const bundledClasses = (): readonly Class[] => (typeof BUNDLED_CLASSES === 'unde
 
 /** Calls `collect`, and keeps the code that was compiled for instances of `classes`. */
 export function keepingCompiledCode(collect: () => void, classes = bundledClasses()): void {
-  const kept = [Object, Array, ...classes]
+  const keptClasses = [Object, Array, ...classes]
+  // The arguments are unused. Passing them only puts them on the stack
   const collectWithArguments: (...onStack: object[]) => void = () => collect()
-  // Without its prototype, a shape would age with each collection, and be dropped after a few
-  collectWithArguments(...kept, ...kept.map(({ prototype }) => prototype))
+  // The prototypes are passed too, because V8 drops a shape after a few collections in which its prototype is unmarked
+  collectWithArguments(...keptClasses, ...keptClasses.map(({ prototype }) => prototype))
 }
