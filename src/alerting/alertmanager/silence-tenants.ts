@@ -40,7 +40,7 @@ export function tenantsKey(matcherSets: readonly (readonly Matcher[])[], label: 
   if (label === '') return noTenants
   try {
     const lists = matcherSets.map((set) => listedValues(set, label))
-    if (lists.includes(null)) return noTenants
+    if (!lists.every((list) => list !== null)) return noTenants
     const tenants = [...new Set(lists.flat())].sort()
     return JSON.stringify(tenants)
   } catch {
