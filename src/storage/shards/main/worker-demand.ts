@@ -22,10 +22,14 @@ const saturatedShare = 0.8
 const slowMs = { query: 1_000, records: 200 }
 /**
  * How long slow queries must have kept all workers busy before workers are added. A change costs some seconds, because
- * queries start again and the new workers' code is cold. A second core saves only about a quarter of the wait, so on
- * two cores only a lasting load makes up for that.
+ * queries start again and the new workers' code is cold.
  */
-const slowQueriesMs = { twoCores: 30_000, moreCores: 4_500 }
+const slowQueriesMs = 4_500
+/**
+ * With fewer cores, queries add no workers. On two cores, a second worker saves only about a quarter of the wait, and
+ * the allocator keeps 50 to 100 MiB after the worker has been removed again.
+ */
+const coresForQueriesMin = 3
 /** Workers that apply records for this share of a window are overloaded by these, even if queries take longer. */
 const ingestingShare = 1 / 3
 /** Workers stay while they have at least this share of the work or the series that would add them. */
@@ -123,7 +127,7 @@ export class WorkerDemand {
     if (isOverloaded && hasIdleCore) {
       // Records need no merging, so more workers always apply them sooner. That also helps the queries between them
       const isIngesting = isBacklog || applying >= workers * ingestingShare
-      const needsMore = isIngesting || this.#countSlowQueries(window, limits, nowMs)
+      const needsMore = isIngesting || this.#countSlowQueries(limits, nowMs)
       if (needsMore && cause.raise(most, nowMs)) this.reason = 'load'
     }
     for (const need of [this.#ingestion, this.#bursts])
@@ -131,14 +135,12 @@ export class WorkerDemand {
   }
 
   /** Counts a window of slow queries. Returns true, and starts counting anew, once they call for more workers. */
-  #countSlowQueries({ queries }: LoadWindow, { cores }: WorkerLimits, nowMs: number): boolean {
-    // On two cores, a second worker adds as much to the CPU time of a single query as it takes from its wait
-    if (cores <= 2 && queries < 2) return false
+  #countSlowQueries({ cores }: WorkerLimits, nowMs: number): boolean {
+    if (cores < coresForQueriesMin) return false
 
     // Added workers would not be kept between queries that are further apart
     this.#slowWindowsMs = [...this.#slowWindowsMs.filter((atMs) => nowMs - atMs <= idleMs.bursts.max), nowMs]
-    const neededMs = cores <= 2 ? slowQueriesMs.twoCores : slowQueriesMs.moreCores
-    if (this.#slowWindowsMs.length * loadWindowMs < neededMs) return false
+    if (this.#slowWindowsMs.length * loadWindowMs < slowQueriesMs) return false
     this.#slowWindowsMs = []
     return true
   }

@@ -14,8 +14,6 @@ export type LoadWindow = Readonly<{
   cores: number
   /** The mean number of workers that were applying records. */
   applying: number
-  /** The number of queries' tasks that were unfinished at the end of the window. */
-  queries: number
   /** For each kind of task, the longest time that one has taken, or has been waiting so far. */
   slowestMs: Readonly<Record<TaskKind, number>>
 }>
@@ -103,7 +101,6 @@ export class WorkerLoad {
       busy: window.busyMs / lengthMs,
       cores: (this.#window.cpuMs - window.cpuMs) / lengthMs,
       applying: window.applyingMs / lengthMs,
-      queries: Array.from(this.#tasks).filter(({ kind }) => kind === 'query').length,
       slowestMs,
     })
     return nowMs

@@ -10,7 +10,7 @@ import {
 import { loadWindowMs, WorkerLoad } from '../../../../src/storage/shards/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
-const heavyQuery = { busy: 1, cores: 1.1, applying: 0, queries: 1, slowestMs: { query: 1_500, records: 0 } }
+const heavyQuery = { busy: 1, cores: 1.1, applying: 0, slowestMs: { query: 1_500, records: 0 } }
 const backlog = { ...heavyQuery, applying: 1, slowestMs: { query: 0, records: 250 } }
 
 function warmDemand() {
@@ -94,8 +94,7 @@ it.each([
   ['slow queries on 3 cores', usualQueries, { cores: 3 }, 4.5],
   ['slow queries on 2 cores', usualQueries, { cores: 2 }, Infinity],
   ['slow queries that leave one of 2 cores idle', { ...heavyQuery, cores: 1 }, { cores: 2 }, Infinity],
-  ['two slow queries at once on 2 cores', { ...usualQueries, queries: 2 }, { cores: 2 }, 30],
-  ['two slow queries that already use both cores', { ...usualQueries, queries: 2, cores: 1.5 }, { cores: 2 }, Infinity],
+  ['slow queries that already use all 3 cores', { ...usualQueries, cores: 2.5 }, { cores: 3 }, Infinity],
   ['slow queries that keep 4 workers busy on 8 cores', { ...heavyQuery, busy: 4, cores: 4.5 }, { cores: 8, workers: 4 }, 4.5],
   ['a query of two seconds every minute', usualQueries, { cores: 8, everyMs: 60_000 }, 180],
   ['a query of two seconds every ten minutes', usualQueries, { cores: 8, everyMs: 600_000 }, Infinity],
@@ -208,7 +207,7 @@ it('the load counts each busy worker once, and a task that is still running', as
   for (const end of endShort) end()
   await clock.advance(loadWindowMs / 2)
   expect(windows).toEqual([
-    { busy: 1.5, cores: 2, applying: 0.25, queries: 1, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
+    { busy: 1.5, cores: 2, applying: 0.25, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } },
   ])
   endLong()
   expect(await clock.step(), 'a timer is left').toBe(false)
