@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { SMTPServer } from 'smtp-server'
 import { expect, it, onTestFinished } from 'vitest'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig } from '../../src/config/alertmanager/alertmanager-config.ts'
-import { destinationsOf, services } from '../../src/cli/init/destinations.ts'
+import { destinationsOf, notificationServices } from '../../src/cli/init/destinations.ts'
 import { alertmanagerFile } from '../../src/cli/init/alertmanager-file.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
@@ -124,7 +124,7 @@ it('writes nothing if a file exists, if the test notification fails, or if nobod
 it('writes a valid receiver for each kind of destination, and for none', () => {
   const flags = {
     email: 'a@example.org',
-    ...Object.fromEntries(services.map(({ flag }) => [flag, 'http://127.0.0.1:9/a#b'])),
+    ...Object.fromEntries(notificationServices.map(({ flag }) => [flag, 'http://127.0.0.1:9/a#b'])),
   }
   const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf(flags)), 'a.yml')
   expect(config.yaml.match(/\w+(?=_configs)/g).sort()).toEqual([

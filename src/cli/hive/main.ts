@@ -6,10 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { Child } from '../../simulation/chaos/children.ts'
-import { hasSeparateNats, startSeparateNats, urlOf } from './older-nats-server.ts'
+import { hasSeparateNats, startSeparateNats, waitForUrl } from './older-nats-server.ts'
 import { allAddresses, defaultPeerPort } from '../../../cluster/generations/addresses.ts'
 
-const nodes = 3
+const nodeCount = 3
 const firstPort = 9090
 /** The distance between the nodes' cluster ports. Each node also uses the two ports after its own. */
 const peerPortStep = 10
@@ -29,14 +29,13 @@ const duplicateSignalMs = 1_000
 
 /** Resolves at the first signal. */
 const stopRequested = new Promise<void>((resolve) => {
-  // Infinity until the first signal, which therefore never counts as a second one
-  let firstSignalMs = Infinity
-  const end = (): void => {
+  let firstSignalMs: number | null = null
+  const onSignal = (): void => {
+    firstSignalMs ??= performance.now()
     if (performance.now() - firstSignalMs > duplicateSignalMs) process.exit(1)
-    firstSignalMs = Math.min(firstSignalMs, performance.now())
     resolve()
   }
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, end)
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal)
 })
 
 async function main(flags: readonly string[]): Promise<number> {
@@ -46,20 +45,25 @@ async function main(flags: readonly string[]): Promise<number> {
   const isNatsGiven = flags.some((flag) => /^--cluster\.nats(=|$)/.test(flag))
   const nats = !isNatsGiven && hasSeparateNats(directory) ? startSeparateNats(directory) : null
   if (nats !== null) children.push(nats)
-  const hiveFlags = isNatsGiven ? [] : await (nats === null ? managedNatsFlags() : separateNatsFlags(nats))
+  const natsFlagsByNode = isNatsGiven ? [] : await (nats === null ? managedNatsFlags() : separateNatsFlags(nats))
 
   // The web port of each node is the first free one after that of the previous node
   const ports: number[] = []
-  for (let number = 0; number < nodes; number++) ports.push(await freePort((ports.at(-1) ?? firstPort - 1) + 1))
+  let nextPort = firstPort
+  while (ports.length < nodeCount) {
+    const port = await findFreePort(nextPort)
+    ports.push(port)
+    nextPort = port + 1
+  }
 
   const isConfigGiven = flags.some((flag) => flag.startsWith('--config.file'))
-  const config = join(directory, 'prometheus.yml')
-  if (!isConfigGiven) writeFileSync(config, configuration(ports))
+  const configFile = join(directory, 'prometheus.yml')
+  if (!isConfigGiven) writeFileSync(configFile, configuration(ports))
 
   for (const [i, port] of ports.entries()) {
     const name = `node-${i + 1}`
-    const home = join(directory, name)
-    mkdirSync(home, { recursive: true })
+    const nodeDirectory = join(directory, name)
+    mkdirSync(nodeDirectory, { recursive: true })
     const node = new Child(
       name,
       process.execPath,
@@ -67,16 +71,16 @@ async function main(flags: readonly string[]): Promise<number> {
         launcher,
         'serve',
         `--cluster.name=${name}`,
-        `--storage.tsdb.path=${home}`,
+        `--storage.tsdb.path=${nodeDirectory}`,
         `--web.listen-address=127.0.0.1:${port}`,
-        ...(isConfigGiven ? [] : [`--config.file=${config}`]),
-        ...(hiveFlags[i] ?? []),
+        ...(isConfigGiven ? [] : [`--config.file=${configFile}`]),
+        ...(natsFlagsByNode[i] ?? []),
         ...flags,
       ],
-      join(home, 'node.log'),
+      join(nodeDirectory, 'node.log'),
     )
     children.push(node)
-    await Promise.race([ready(port), node.ended, stopRequested])
+    await Promise.race([waitUntilReady(port), node.ended, stopRequested])
     if (!node.running) break
     console.log(`${name}       http://localhost:${port}  ${node.log}`)
   }
@@ -90,16 +94,16 @@ async function main(flags: readonly string[]): Promise<number> {
   ])
   if (failure !== null) console.error(failure)
 
-  // Nodes still write to NATS while they end
+  // NATS ends last, because nodes still write to it while they end
   await Promise.all(children.filter((child) => child !== nats).map((node) => node.end()))
   await nats?.end()
   return failure === null ? 0 : 1
 }
 
 async function separateNatsFlags(nats: Child): Promise<string[][]> {
-  const url = await urlOf(nats)
+  const url = await waitForUrl(nats)
   console.log(`nats-server  ${url}  ${nats.log}`)
-  return Array.from({ length: nodes }, () => [`--cluster.nats=${url}`])
+  return Array.from({ length: nodeCount }, () => [`--cluster.nats=${url}`])
 }
 
 /** The flags of each node, with which the first one founds a hive and the others join it. */
@@ -107,7 +111,7 @@ async function managedNatsFlags(): Promise<string[][]> {
   await findNatsServer()
 
   const addresses: string[] = []
-  for (let port = defaultPeerPort; addresses.length < nodes; port += peerPortStep) {
+  for (let port = defaultPeerPort; addresses.length < nodeCount; port += peerPortStep) {
     const areFree = await Promise.all(allAddresses({ host: '127.0.0.1', port }).map((address) => isFree(address.port)))
     if (!areFree.includes(false)) addresses.push(`127.0.0.1:${port}`)
   }
@@ -130,7 +134,7 @@ scrape_configs:
 `
 }
 
-async function ready(port: number): Promise<void> {
+async function waitUntilReady(port: number): Promise<void> {
   for (;;) {
     const response = await fetch(`http://127.0.0.1:${port}/-/ready`).catch(() => null)
     if (response?.ok === true) return
@@ -139,7 +143,7 @@ async function ready(port: number): Promise<void> {
 }
 
 /** This port or, if it is in use, the next free one. */
-async function freePort(from: number): Promise<number> {
+async function findFreePort(from: number): Promise<number> {
   for (let port = from; ; port++) if (await isFree(port)) return port
 }
 

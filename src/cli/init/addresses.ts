@@ -5,13 +5,17 @@ import { isFree } from '../../core/ports/node/net/free-port.ts'
 import { wellKnownPorts } from './exporters.ts'
 import { isLoopback } from './loopback.ts'
 
+const portsToTry = 100
+/** The usual ports of exporters, and those of an Alertmanager (9093) and its cluster (9094). */
+const reservedPorts = [...wellKnownPorts, 9093, 9094]
+
 /** A loopback address with the usual port. If another program, such as a Prometheus, has it, a later port is used. */
-export async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
-  for (let port = usualPort; port < usualPort + 100; port++) {
-    // Leave the usual ports of exporters free, and those of an Alertmanager (9093) and its cluster (9094)
-    const isReserved = port !== usualPort && (wellKnownPorts.includes(port) || port === 9093 || port === 9094)
-    if (!isReserved && !taken.some((address) => address.endsWith(`:${port}`)) && (await isFree(port)))
-      return `127.0.0.1:${port}`
+export async function findFreeAddress(usualPort: number, takenAddresses: readonly string[] = []): Promise<string> {
+  for (let port = usualPort; port < usualPort + portsToTry; port++) {
+    const isReserved = port !== usualPort && reservedPorts.includes(port)
+    const isTaken = takenAddresses.some((address) => address.endsWith(`:${port}`))
+    if (isReserved || isTaken) continue
+    if (await isFree(port)) return `127.0.0.1:${port}`
   }
   throw new PromhiveError('UNAVAILABLE', `cannot find a free port after ${usualPort}: give the addresses by flags`)
 }
@@ -20,20 +24,21 @@ export async function freeAddress(usualPort: number, taken: readonly string[]): 
 const allInterfaces = /^(0\.0\.0\.0|\[::\]|):/
 
 /** Where programs on this machine reach a listener. */
-export const reachable = (address: string): string => address.replace(allInterfaces, '127.0.0.1:')
+export const reachableAddress = (address: string): string => address.replace(allInterfaces, '127.0.0.1:')
 
 /** Whether a host with a port is loopback, this machine's name, or one of its addresses. */
 export function isOfThisMachine(address: string): boolean {
   const host = URL.parse(`http://${address}`)?.hostname ?? ''
   // `isLoopback` expects a colon after the host
   if (isLoopback(`${host}:`) || host === hostname().toLowerCase()) return true
-  return Object.values(networkInterfaces()).some((all) =>
-    all?.some((own) => [own.address, `[${own.address}]`].includes(host)),
-  )
+
+  const interfaceAddresses = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  // In a URL, an IPv6 address has brackets
+  return interfaceAddresses.some(({ address: ip }) => host === ip || host === `[${ip}]`)
 }
 
 /** The URL at which people reach a listener. A loopback address is kept, since it also works with a forwarded port. */
-export const urlOf = (address: string): string => `http://${address.replace(allInterfaces, `${hostname()}:`)}`
+export const browserUrlOf = (address: string): string => `http://${address.replace(allInterfaces, `${hostname()}:`)}`
 
 /** The path below which a server with this external URL serves: '' or `/promhive`. */
-export const prefixOf = (externalUrl: string): string => new URL(externalUrl).pathname.replace(/\/$/, '')
+export const pathPrefixOf = (externalUrl: string): string => new URL(externalUrl).pathname.replace(/\/$/, '')

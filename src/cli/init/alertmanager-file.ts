@@ -10,11 +10,12 @@ export const receiverName = 'team'
  * only functions that the original Alertmanager has too.
  */
 const escapes = {
+  none: '',
   slack: ' | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"',
   teams: ' | reReplaceAll "][(]" "] ("',
 }
 
-/** An alert's summary, or else its name and instance. `escape` is one of `escapes`, or '' for none. */
+/** An alert's summary, or else its name and instance. `escape` is one of `escapes`. */
 const summary = (escape: string): string =>
   `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
 const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\n{{ end }}`
@@ -23,34 +24,45 @@ const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\
 const titleWith = (escape: string): string =>
   `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary(escape)}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
-const title = titleWith('')
+const title = titleWith(escapes.none)
 
 /**
  * The URL of the incident page for the alert in the title. Only the server that evaluates the rule can show its graph,
  * so an alert from another server links to the Alertmanager's list of alerts instead.
  */
-const link =
+const incidentUrl =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
   '{{ $.ExternalURL }}/alert?{{ range .Labels.SortedPairs }}{{ urlquery .Name }}={{ urlquery .Value }}&{{ end }}' +
   '__at={{ .StartsAt.UnixMilli }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
 
 /** For services whose titles cannot be links. The link comes first, because a long message is cut. */
-const linked = (template: string): string => `[Open the incident](${link})\n{{ template "${template}" . }}`
+const withIncidentLink = (template: string): string =>
+  `[Open the incident](${incidentUrl})\n{{ template "${template}" . }}`
 
 /** PagerDuty refuses an event whose severity it does not know. */
-const severity =
+const pagerDutySeverity =
   '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 
 /**
  * By integration, the settings that replace the default texts. The defaults may not name the failing machine: their
  * titles have only the labels that all alerts share, and Slack's text is empty.
  */
-const texts: Readonly<Record<string, object>> = {
+const textsByIntegration: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
-  slack: { title: titleWith(escapes.slack), title_link: link, fallback: titleWith(escapes.slack), text: slackLines },
-  discord: { title, message: linked('discord.default.message') },
-  msteamsv2: { title: titleWith(escapes.teams), text: linked('msteamsv2.default.text') },
-  pagerduty: { description: title, client_url: link, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
+  slack: {
+    title: titleWith(escapes.slack),
+    title_link: incidentUrl,
+    fallback: titleWith(escapes.slack),
+    text: slackLines,
+  },
+  discord: { title, message: withIncidentLink('discord.default.message') },
+  msteamsv2: { title: titleWith(escapes.teams), text: withIncidentLink('msteamsv2.default.text') },
+  pagerduty: {
+    description: title,
+    client_url: incidentUrl,
+    severity: pagerDutySeverity,
+    source: '{{ or .CommonLabels.instance "Promhive" }}',
+  },
 }
 
 /** Sends the alert Watchdog, which always fires, every minute to an outside service that reports when it stops. */
@@ -67,21 +79,26 @@ const heartbeatReceiver = (url: string): string => `  - name: heartbeat
 `
 
 export function alertmanagerFile(destinations: readonly Destination[], heartbeatUrl: string | null = null): string {
-  const sections = destinations.flatMap(({ integration, options }) => [
+  const integrationLines = destinations.flatMap(({ integration, options }) => [
     `    ${integration}_configs:`,
     '      - send_resolved: true',
-    ...Object.entries({ ...options, ...texts[integration] }).map(
+    ...Object.entries({ ...options, ...textsByIntegration[integration] }).map(
       ([key, value]) => `        ${key}: ${JSON.stringify(value)}`,
     ),
   ])
   const grouping = destinations.some(({ integration }) => integration === 'pagerduty')
     ? '[alertname, instance, severity] # an acknowledged incident must not hide the next machine that fails'
     : '[alertname] # alerts with the same name share a notification'
-  const example = [
+  const exampleLines = [
     '    # Nobody is notified yet. For example:',
     '    # webhook_configs:',
     '    #   - url: https://example.org/alerts',
   ]
+
+  const hasHeartbeat = heartbeatUrl !== null
+  const routes = hasHeartbeat ? heartbeatRoute : '# routes:'
+  const firstReceiver = hasHeartbeat ? heartbeatReceiver(heartbeatUrl) : ''
+  const nameComment = hasHeartbeat ? ' # rules/heartbeat.yml has this name too' : ''
 
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
 # The server notices changes within 30 seconds. To send a test notification:
@@ -95,12 +112,12 @@ route:
   group_interval: 5m # how long later ones wait
   repeat_interval: 12h # when to remind of alerts that still fire
   # Further routes choose other receivers by labels:
-  ${heartbeatUrl === null ? '# routes:' : heartbeatRoute}
+  ${routes}
   #   - matchers: [severity=critical]
   #     receiver: pager
 
 receivers:
-${heartbeatUrl === null ? '' : heartbeatReceiver(heartbeatUrl)}  - name: ${receiverName}${heartbeatUrl === null ? '' : ' # rules/heartbeat.yml has this name too'}
-${(destinations.length === 0 ? example : sections).join('\n')}
+${firstReceiver}  - name: ${receiverName}${nameComment}
+${(destinations.length === 0 ? exampleLines : integrationLines).join('\n')}
 `
 }

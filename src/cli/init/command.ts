@@ -1,7 +1,7 @@
 // The command line of `promhive init`. Exit codes: 0 success, 1 nothing was written, or the service does not start.
 import { Command, Option } from 'commander'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { services } from './destinations.ts'
+import { notificationServices } from './destinations.ts'
 import { wellKnownPorts } from './exporters.ts'
 import {
   readAddress,
@@ -14,7 +14,9 @@ import {
 } from './flag-values.ts'
 import type { InitFlags } from './init.ts'
 
-export function initCommand(io: ToolIo, ended: (code: number) => void): Command {
+const defaultDiskPercent = 90
+
+export function initCommand(io: ToolIo, setExitCode: (code: number) => void): Command {
   const program = new Command('promhive init')
     .description(
       'Writes the configuration and the first alerts for this machine, for `promhive start` or for a service. ' +
@@ -44,12 +46,14 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     .option('--smtp.user <name>', 'user of the mail server')
     .option('--smtp.password-file <file>', 'file with the password of that user')
     .option('--smtp.from <address>', 'sender, default the user or the recipient')
-  for (const { flag, value, what } of services) program.option(`--${flag} <${value}>`, what)
+  for (const { flag, valueName, description } of notificationServices)
+    program.option(`--${flag} <${valueName}>`, description)
+
   return program
     .addOption(
       new Option('--no-notifications', 'notify nobody, and do not ask').conflicts([
         'email',
-        ...services.map(({ flag }) => flag),
+        ...notificationServices.map(({ flag }) => flag),
       ]),
     )
     .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
@@ -60,7 +64,7 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
         .argParser(readPorts)
         .default(wellKnownPorts, 'the well-known ones'),
     )
-    .option('--disk-threshold <percent>', 'how full a disk may be without an alert', readPercent, 90)
+    .option('--disk-threshold <percent>', 'how full a disk may be without an alert', readPercent, defaultDiskPercent)
     .addOption(
       new Option('--interval <duration>', 'how often to scrape and to evaluate rules')
         .argParser(readInterval)
@@ -89,7 +93,8 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     )
     .optionsGroup('Help:')
     .helpOption('-h, --help', 'show this help')
-    .action(async (directory: string | undefined, flags: InitFlags) =>
-      ended(await (await import('./init.ts')).initialize(directory, flags, io)),
-    )
+    .action(async (directory: string | undefined, flags: InitFlags) => {
+      const { initialize } = await import('./init.ts')
+      setExitCode(await initialize(directory, flags, io))
+    })
 }

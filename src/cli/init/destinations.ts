@@ -8,54 +8,71 @@ import type { Dialog } from './dialog.ts'
 export type Destination = Readonly<{ integration: string; options: Readonly<Record<string, string | boolean>> }>
 
 /**
- * Services that need a single value. `flag` is also the name in the dialog; `key` is the option that gets the value.
+ * Notification services that need a single value, such as a URL. `flag` is also the service's name in the dialog.
+ * `key` is the option in alertmanager.yml that gets the value.
  */
-export const services = [
-  { flag: 'slack', value: 'url', integration: 'slack', key: 'api_url', what: 'URL of an incoming webhook of Slack' },
-  { flag: 'discord', value: 'url', integration: 'discord', key: 'webhook_url', what: 'URL of a webhook of Discord' },
+export const notificationServices = [
+  {
+    flag: 'slack',
+    valueName: 'url',
+    integration: 'slack',
+    key: 'api_url',
+    description: 'URL of an incoming webhook of Slack',
+  },
+  {
+    flag: 'discord',
+    valueName: 'url',
+    integration: 'discord',
+    key: 'webhook_url',
+    description: 'URL of a webhook of Discord',
+  },
   {
     flag: 'teams',
-    value: 'url',
+    valueName: 'url',
     integration: 'msteamsv2',
     key: 'webhook_url',
-    what: 'URL of a workflow of Microsoft Teams',
+    description: 'URL of a workflow of Microsoft Teams',
   },
   {
     flag: 'pagerduty',
-    value: 'key',
+    valueName: 'key',
     integration: 'pagerduty',
     key: 'routing_key',
-    what: "integration key of PagerDuty's Events API v2",
+    description: "integration key of PagerDuty's Events API v2",
   },
-  { flag: 'webhook', value: 'url', integration: 'webhook', key: 'url', what: 'URL that gets notifications as JSON' },
+  {
+    flag: 'webhook',
+    valueName: 'url',
+    integration: 'webhook',
+    key: 'url',
+    description: 'URL that gets notifications as JSON',
+  },
 ] as const
 
-export type DestinationFlags = Readonly<
-  Partial<
-    Record<
-      (typeof services)[number]['flag'] | 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from',
-      string
-    >
-  >
->
+type ServiceFlag = (typeof notificationServices)[number]['flag']
+type MailFlag = 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from'
+export type DestinationFlags = Readonly<Partial<Record<ServiceFlag | MailFlag, string>>>
 
 /** `user` is '' if the server needs no login. If `from` is '', the sender is the user or the first recipient. */
 type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
 
 const defaultMailServer = 'localhost:25'
+const submissionPort = 587
 
-/** @param password either `auth_password` or `auth_password_file`, or empty without a user. */
-function mailTo({ to, server, user, from }: Mail, password: Destination['options']): Destination {
+/** The user if that is an e-mail address, or else the first recipient. */
+const defaultSender = (user: string, to: string): string => (user.includes('@') ? user : to.split(',')[0]!.trim())
+
+/** @param passwordOptions either `auth_password` or `auth_password_file`. They are not used without a user. */
+function mailDestination({ to, server, user, from }: Mail, passwordOptions: Destination['options'] = {}): Destination {
   const { host, port } = splitHostPort(server)
-  const smarthost = printAddress({ host, port: port || 587 })
+  const smarthost = printAddress({ host, port: port || submissionPort })
   // A mail server on this machine rarely has a valid certificate, and the connection does not leave the machine
   const isLocal = /^(localhost|127\.0\.0\.1|\[::1\]):/.test(smarthost)
-  const sender = from || (user.includes('@') ? user : to.split(',')[0]!.trim())
   const options = {
     to,
-    from: sender,
+    from: from || defaultSender(user, to),
     smarthost,
-    ...(user !== '' && { auth_username: user, ...password }),
+    ...(user !== '' && { auth_username: user, ...passwordOptions }),
     ...(isLocal && { require_tls: false }),
   }
   return { integration: 'email', options }
@@ -63,13 +80,14 @@ function mailTo({ to, server, user, from }: Mail, password: Destination['options
 
 /**
  * @param readSecret if given, the SMTP password is copied into the configuration instead of naming its file. That is
- * for a service, whose user might not be allowed to read the file.
+ * for a systemd service, whose user might not be allowed to read the file.
  */
 export function destinationsOf(flags: DestinationFlags, readSecret?: (path: string) => string): Destination[] {
-  const found = services.flatMap(({ flag, integration, key }): Destination[] => {
+  const serviceDestinations = notificationServices.flatMap(({ flag, integration, key }): Destination[] => {
     const value = flags[flag]
     return value === undefined ? [] : [{ integration, options: { [key]: value.trim() } }]
   })
+
   const {
     email: to,
     'smtp.server': server,
@@ -78,50 +96,61 @@ export function destinationsOf(flags: DestinationFlags, readSecret?: (path: stri
     'smtp.from': from,
   } = flags
   if (to === undefined) {
-    if ((server ?? user ?? passwordFile ?? from) !== undefined)
-      throw new PromhiveError('BAD_REQUEST', 'the flags --smtp.* require --email')
-    return found
+    const hasSmtpFlag = [server, user, passwordFile, from].some((value) => value !== undefined)
+    if (hasSmtpFlag) throw new PromhiveError('BAD_REQUEST', 'the flags --smtp.* require --email')
+    return serviceDestinations
   }
   if ((user === undefined) !== (passwordFile === undefined))
     throw new PromhiveError('BAD_REQUEST', '--smtp.user and --smtp.password-file require each other')
+
   const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '' }
-  if (passwordFile === undefined) return [mailTo(mail, {}), ...found]
-  const password =
+  if (passwordFile === undefined) return [mailDestination(mail), ...serviceDestinations]
+  const passwordOptions =
     readSecret === undefined
       ? { auth_password_file: resolve(passwordFile) }
       : { auth_password: readSecret(passwordFile) }
-  return [mailTo(mail, password), ...found]
+  return [mailDestination(mail, passwordOptions), ...serviceDestinations]
 }
 
 /** @param answers the answers of earlier attempts, by question. They are offered as defaults, and updated here. */
 export async function askForDestinations(dialog: Dialog, answers: Map<string, string>): Promise<Destination[]> {
-  const ask = async (question: string, otherwise?: string): Promise<string> => {
-    const answer = await dialog.ask(question, answers.get(question) ?? otherwise)
+  const ask = async (question: string, defaultAnswer?: string): Promise<string> => {
+    const answer = await dialog.ask(question, answers.get(question) ?? defaultAnswer)
     // An accepted default is not kept, because it may follow from an answer that is corrected later
-    if (answer === otherwise) answers.delete(question)
+    if (answer === defaultAnswer) answers.delete(question)
     else answers.set(question, answer)
     return answer
   }
-  const names = ['email', ...services.map(({ flag }) => flag), 'nowhere']
-  let name = ''
-  while (!names.includes(name)) {
-    const answer = await dialog.ask(`Where should notifications go? (${names.join(', ')})`, answers.get('Where'))
-    name = answer.toLowerCase().replace('e-mail', 'email')
-  }
-  answers.set('Where', name)
-  if (name === 'nowhere') return []
-  const service = services.find(({ flag }) => flag === name)
+
+  const choices = ['email', ...notificationServices.map(({ flag }) => flag), 'nowhere']
+  let choice: string
+  do {
+    const answer = await dialog.ask(`Where should notifications go? (${choices.join(', ')})`, answers.get('Where'))
+    choice = answer.toLowerCase().replace('e-mail', 'email')
+  } while (!choices.includes(choice))
+  answers.set('Where', choice)
+  if (choice === 'nowhere') return []
+
+  const service = notificationServices.find(({ flag }) => flag === choice)
   if (service !== undefined) {
-    const value = await ask(service.what[0]!.toUpperCase() + service.what.slice(1))
+    const value = await ask(capitalize(service.description))
     return [{ integration: service.integration, options: { [service.key]: value } }]
   }
+
   const to = await ask('To which address')
   const server = await ask('SMTP server', defaultMailServer)
-  const user = (await ask('User of the SMTP server, or - for none', '-')).replace(/^-$/, '')
-  const before = answers.get('Password') ?? ''
-  const password =
-    user === '' ? '' : (await dialog.askSecret(before === '' ? 'Password' : 'Password [as before]')) || before
+  const userAnswer = await ask('User of the SMTP server, or - for none', '-')
+  const user = userAnswer === '-' ? '' : userAnswer
+  const password = user === '' ? '' : await askForMailPassword(dialog, answers.get('Password'))
   answers.set('Password', password)
-  const from = await ask('Sender', user.includes('@') ? user : to.split(',')[0]!.trim())
-  return [mailTo({ to, server, user, from }, { auth_password: password })]
+  const from = await ask('Sender', defaultSender(user, to))
+  return [mailDestination({ to, server, user, from }, { auth_password: password })]
 }
+
+/** An empty answer keeps the password of the previous attempt. */
+async function askForMailPassword(dialog: Dialog, previousPassword = ''): Promise<string> {
+  const answer = await dialog.askSecret(previousPassword === '' ? 'Password' : 'Password [as before]')
+  return answer || previousPassword
+}
+
+const capitalize = (text: string): string => text[0]!.toUpperCase() + text.slice(1)

@@ -4,22 +4,26 @@ import { Writable } from 'node:stream'
 import { PromhiveError } from '../../core/base/errors.ts'
 
 export interface Dialog {
-  /** `otherwise` is the default. Without one, an empty answer repeats the question. Rejects if the input ends. */
-  ask(question: string, otherwise?: string): Promise<string>
+  /** Without a default, an empty answer repeats the question. Rejects if the input ends. */
+  ask(question: string, defaultAnswer?: string): Promise<string>
   /** Does not show what is typed. */
   askSecret(question: string): Promise<string>
   close(): void
 }
 
+export const isYes = (answer: string): boolean => /^y/i.test(answer)
+
+type Input = Readonly<{ reader: Interface; lines: AsyncIterator<string> }>
+
 /**
  * Leaves standard input alone until the first question.
- * @param beforeAsking writes pending output.
- * @param unanswered the message of the error if the input ends.
+ * @param flushOutput is called before each question.
+ * @param noAnswerMessage the message of the error if the input ends.
  */
-export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => void, unanswered: string): Dialog {
+export function terminalDialog(screen: NodeJS.WriteStream, flushOutput: () => void, noAnswerMessage: string): Dialog {
   // True while a secret is typed, so that readline's echo of it is dropped
   let isMuted = false
-  const open = (): Readonly<{ reader: Interface; lines: AsyncIterator<string> }> => {
+  const openInput = (): Input => {
     const output = new Writable({
       write(chunk: Buffer, _, done) {
         if (!isMuted) screen.write(chunk)
@@ -30,27 +34,35 @@ export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => v
     reader.on('SIGINT', () => reader.close())
     return { reader, lines: reader[Symbol.asyncIterator]() }
   }
-  let opened: ReturnType<typeof open> | undefined
+
+  let input: Input | undefined
   const readLine = async (prompt: string, { isSecret = false } = {}): Promise<string> => {
-    const { reader, lines } = (opened ??= open())
-    beforeAsking()
+    input ??= openInput()
+    const { reader, lines } = input
+    flushOutput()
     screen.write(prompt)
     reader.setPrompt(prompt)
+
     isMuted = isSecret
     const { done, value } = await lines.next()
     isMuted = false
-    if (done === true || isSecret || !reader.terminal) screen.write('\n')
-    if (done !== true) return value
-    throw new PromhiveError('BAD_REQUEST', unanswered)
+
+    const wasEnterEchoed = done !== true && !isSecret && reader.terminal
+    if (!wasEnterEchoed) screen.write('\n')
+    if (done === true) throw new PromhiveError('BAD_REQUEST', noAnswerMessage)
+    return value
   }
+
   return {
-    async ask(question, otherwise) {
+    async ask(question, defaultAnswer) {
+      const prompt = defaultAnswer ? `${question} [${defaultAnswer}]: ` : `${question}: `
       for (;;) {
-        const answer = (await readLine(`${question}${otherwise ? ` [${otherwise}]` : ''}: `)).trim() || otherwise
+        const line = await readLine(prompt)
+        const answer = line.trim() || defaultAnswer
         if (answer !== undefined) return answer
       }
     },
     askSecret: (question) => readLine(`${question}: `, { isSecret: true }),
-    close: () => opened?.reader.close(),
+    close: () => input?.reader.close(),
   }
 }

@@ -12,24 +12,32 @@ export type EnvironmentFile = Readonly<{
   undecodableLine?: number
 }>
 
-/** In these patterns, `\\[^]?` is a backslash with the character after it, which may be a line end. */
+// In these patterns, `\\[^]?` is a backslash with the character after it, which may be a line end
 const comment = /[#;](?:\\[^]?|[^\\\r\n])*/
 /** A quote that is not closed extends to the end of the file. */
 const quotedPart = /'[^']*'?|"(?:\\[^]?|[^"\\])*"?/g
+/** Text without quoting, up to a line end that is not escaped. */
 const barePart = /(?:\\[^]?|[^\\\r\n])*/
 /** A value is any number of quoted parts, and then the rest of the line, in which quotes are ordinary characters. */
 const assignment = `=[ \\t]*(?<quoted>(?:(?:${quotedPart.source})[ \\t]*)*)(?<bare>${barePart.source})`
 /** Matches a comment, or a key with an optional assignment. The group `bare` is undefined without an assignment. */
 const statements = new RegExp(`${comment.source}|(?<key>[^ \\t\\r\\n][^=\\r\\n]*)(?:${assignment})?`, 'g')
 
+/** Also matches a statement that is only a byte order mark. */
+const commentStart = /^\ufeff?([#;]|$)/
+/** Finds a further line in a comment that is not a comment itself. */
+const lineAfterComment = /\n[ \t]*[^#;\s]/
+const variableName = /^[A-Za-z_]\w*$/
+
 export function decodeEnvironmentFile(bytes: Uint8Array): EnvironmentFile {
   // `decodeText` would remove a byte order mark, which systemd does not
   const file = parseEnvironmentFile(Buffer.from(bytes).toString())
 
-  // In Latin-1, each character is one byte. Comments may have any encoding
+  // Find the first assignment with invalid bytes; comments may have any encoding. Latin-1 keeps each byte as it is
   const text = Buffer.from(bytes).toString('latin1')
   for (const { 0: statement, index, groups = {} } of text.matchAll(statements)) {
-    if (groups['bare'] !== undefined && !isValidText(Buffer.from(statement, 'latin1')))
+    const isAssignment = groups['bare'] !== undefined
+    if (isAssignment && !isValidText(Buffer.from(statement, 'latin1')))
       return { ...file, undecodableLine: lineAt(text, index) }
   }
   return file
@@ -50,18 +58,18 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
     const report = (message: string, { isCorrupted = false } = {}): void =>
       void mistakes.push({ line: lineAt(text, index), name, message, isCorrupted })
 
-    // The statement is a comment, or only a byte order mark
-    if (/^\ufeff?([#;]|$)/.test(statement)) {
-      if (/\n[ \t]*[^#;\s]/.test(statement))
+    if (commentStart.test(statement)) {
+      if (lineAfterComment.test(statement))
         report('systemd before 254 ignores the line after a comment that ends in a backslash')
     } else if (name.startsWith('\ufeff')) {
       report('systemd ignores this line, because it begins with a byte order mark')
-    } else if (bare === undefined || !/^[A-Za-z_]\w*$/.test(name)) {
+    } else if (bare === undefined || !variableName.test(name)) {
       report('systemd ignores this line. Write NAME=value, without `export`')
     } else {
-      variables.set(name, (quoted.match(quotedPart) ?? []).map(unquote).join('') + unescapeBare(bare))
+      const quotedParts = quoted.match(quotedPart) ?? []
+      variables.set(name, quotedParts.map(unquote).join('') + unescapeBare(bare))
 
-      const corruption = corruptionOf(quoted, bare)
+      const corruption = findCorruption(quoted, bare)
       if (corruption !== null) report(`${name}: ${corruption}`, { isCorrupted: true })
       else if (/[ \t]#/.test(bare)) report(`${name}: systemd takes # and the text after it as part of the value`)
     }
@@ -79,7 +87,7 @@ function unquote(part: string): string {
 const unescapeBare = (bare: string): string => bare.replace(/\\[\r\n]|\\([^]?)|[ \t]+$/g, '$1')
 
 /** Why systemd would read another value than the intended one, from a value's quoted parts and its rest; or null. */
-function corruptionOf(quoted: string, bare: string): string | null {
+function findCorruption(quoted: string, bare: string): string | null {
   const withoutEscapedBackslashes = (text: string): string => text.replaceAll('\\\\', '')
 
   if (quoted !== '' && bare.startsWith('#')) return 'systemd appends the comment to the value. Move it to its own line'

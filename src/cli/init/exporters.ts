@@ -38,8 +38,12 @@ export const knownExporters: readonly KnownExporter[] = [
 
 export const wellKnownPorts: readonly number[] = knownExporters.map(({ port }) => port)
 
-/** `disks`: the mount points for which the starter rules alert. Null unless this is a node exporter. */
-type Identity = Readonly<{ job: string; disks: readonly string[] | null }>
+/** What an exporter's metrics show about it. */
+type Identity = Readonly<{
+  job: string
+  /** The mount points for which the rules of `promhive init` alert. Null unless this is a node exporter. */
+  disks: readonly string[] | null
+}>
 export type Exporter = Identity & Readonly<{ address: string }>
 
 const probeTimeoutMs = 5_000
@@ -47,8 +51,10 @@ const bodyBytesMax = 32 << 20
 
 export const portOf = (url: URL): string => url.port || (url.protocol === 'https:' ? '443' : '80')
 
-/** A name, optional labels, a value and an optional timestamp. */
-const sampleLine = /^[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)[-+]?((\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|inf(inity)?|nan)(\s+-?\d+)?$/i
+const nameAndLabels = /[a-z_:][\w:]*(\s*\{.*\}\s*|\s+)/
+const sampleValue = /[-+]?((\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|inf(inity)?|nan)/
+const optionalTimestamp = /(\s+-?\d+)?/
+const sampleLine = new RegExp(`^${nameAndLabels.source}${sampleValue.source}${optionalTimestamp.source}$`, 'i')
 
 /**
  * Whether a text is in Prometheus' exposition format. Handwritten exporters often leave out the TYPE lines. Every line
@@ -73,11 +79,14 @@ export async function identifyExporter(url: URL, http: Http): Promise<Identity |
       bodyBytesMax,
     })
     if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }
+
     // The added line end lets the searches for a line's start match the first line too
     const text = `\n${decodeJsonText(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
-    const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
-    if (kind !== undefined) return { job: kind.job, disks: kind.job === 'node' ? watchedDisks(text) : null }
+
+    const knownExporter = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
+    if (knownExporter !== undefined)
+      return { job: knownExporter.job, disks: knownExporter.job === 'node' ? watchedDisks(text) : null }
     return isExposition(text)
       ? { job: `port-${portOf(url)}`, disks: null }
       : { problem: `${url.href} serves no metrics` }
@@ -91,8 +100,10 @@ export async function identifyExporter(url: URL, http: Http): Promise<Identity |
 /** The mount points of the writable file systems that are not in memory, from a node exporter's metrics. */
 function watchedDisks(metrics: string): string[] {
   const writable = metrics.match(/^node_filesystem_readonly\{.*\} 0$/gm) ?? []
-  const stored = writable.filter((line) => !/fstype="(tmpfs|ramfs)"/.test(line))
-  return [...new Set(stored.flatMap((line) => /mountpoint="((?:\\.|[^"\\])*)"/.exec(line)?.[1] ?? []))]
+  const persistent = writable.filter((line) => !/fstype="(tmpfs|ramfs)"/.test(line))
+  const mountPointLabel = /mountpoint="((?:\\.|[^"\\])*)"/
+  const mountPoints = persistent.flatMap((line) => mountPointLabel.exec(line)?.[1] ?? [])
+  return [...new Set(mountPoints)]
 }
 
 export const mountsAdvice = `On Debian and Ubuntu, the node exporter leaves out disks below /mnt and /media. To include them, set this in
@@ -110,8 +121,8 @@ export function describeDisks(instance: string, disks: Identity['disks']): strin
 export async function findExporters(ports: readonly number[], http: Http): Promise<Exporter[]> {
   const probe = async (port: number): Promise<Exporter[]> => {
     const address = `127.0.0.1:${port}`
-    const found = await identifyExporter(new URL(`http://${address}/metrics`), http)
-    return 'job' in found ? [{ ...found, address }] : []
+    const identity = await identifyExporter(new URL(`http://${address}/metrics`), http)
+    return 'job' in identity ? [{ ...identity, address }] : []
   }
   return (await Promise.all([...new Set(ports)].map(probe))).flat()
 }

@@ -9,12 +9,15 @@ import { serveFlags, type Setup } from './setup.ts'
 import { startFile, startFileText } from './start-file.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
-/** Users' scripts rely on these names, so they stay. Only a service has rules/machines.yml in place of rules.yml. */
+/**
+ * Users' scripts rely on these names, so they must not change. A setup for systemd has rules/machines.yml in place of
+ * rules.yml.
+ */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 /** An entry whose `text` is null is a directory. */
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
-  const backtest = `${setup.isService ? 'sudo ' : ''}promhive tool backtest`
+  const backtestCommand = `${setup.isService ? 'sudo ' : ''}promhive tool backtest`
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
     {
@@ -26,18 +29,24 @@ export function configurationFiles(directory: string, setup: Setup): NewFile[] {
     {
       path: setup.isService ? 'rules/machines.yml' : 'rules.yml',
       purpose: 'alerts for machines',
-      text: machineRules(setup, backtest, setup.exporters),
+      text: machineRules(setup, backtestCommand, setup.exporters),
     },
-    ...(setup.isService
-      ? []
-      : [{ path: startFile, purpose: 'the flags of the server', text: startFileText(serveFlags(setup, '.').flat()) }]),
-    { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) },
-    ...(setup.heartbeatUrl === null
-      ? []
-      : [{ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules }]),
-    // The server can only watch directories that exist
-    ...Object.values(targetDirectories).map((path) => ({ path: `${path}/`, purpose: 'for promhive add', text: null })),
-    ...(setup.password === null ? [] : passwordFiles(setup.password)),
   ]
+
+  if (!setup.isService) {
+    // `promhive start` runs in the directory, so its flags have relative paths
+    const flags = serveFlags(setup, '.').flat()
+    files.push({ path: startFile, purpose: 'the flags of the server', text: startFileText(flags) })
+  }
+
+  files.push({ path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) })
+  if (setup.heartbeatUrl !== null)
+    files.push({ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules })
+
+  // The server can only watch directories that exist
+  for (const path of Object.values(targetDirectories))
+    files.push({ path: `${path}/`, purpose: 'for promhive add', text: null })
+
+  if (setup.password !== null) for (const file of passwordFiles(setup.password)) files.push(file)
   return files.map((file) => ({ ...file, path: join(directory, file.path) }))
 }

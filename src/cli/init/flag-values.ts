@@ -5,6 +5,7 @@ import { parseDuration } from '../../core/model/duration.ts'
 
 const isPort = (text: string): boolean => /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535
 const portsMax = 100
+const dayMs = 86_400_000
 
 export function readPorts(text: string): number[] {
   const ports = text.split(/[\s,]+/).filter((port) => port !== '')
@@ -16,31 +17,40 @@ export function readPorts(text: string): number[] {
 export function readPercent(text: string): number {
   const percent = /^\d+(\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN
   // Values between 0 and 1 are refused, because 0.9 most likely means 90 % and not 0.9 %
-  if (!(percent === 0 || (percent >= 1 && percent < 100)))
-    throw new InvalidArgumentError('It must be a percentage such as 90.')
+  const isValid = percent === 0 || (percent >= 1 && percent < 100)
+  if (!isValid) throw new InvalidArgumentError('It must be a percentage such as 90.')
   return percent
 }
 
 /** At most 2m, because the generated rules have windows of five minutes, which need several samples. */
-export const readInterval = (text: string): number => readDuration(text, 1_000, 120_000, 'from 1s to 2m')
+export const readInterval = (text: string): number =>
+  readDuration(text, { minMs: 1_000, maxMs: 120_000, description: 'from 1s to 2m' })
+
+/** A host name or IPv4 address (which may be empty), or an IPv6 address in brackets, followed by a port. */
+const hostAndPort = /^(?:[\w.-]*|\[[\da-f:.]+\]):(\d+)$/i
 
 export function readAddress(text: string): string {
-  const port = /^(?:[\w.-]*|\[[\da-f:.]+\]):(\d+)$/i.exec(text)?.[1]
+  const [, port] = hostAndPort.exec(text) ?? []
   if (port === undefined || !isPort(port))
     throw new InvalidArgumentError('It must be an address such as 127.0.0.1:9090 or :9090.')
   return text
 }
 
-export const readDownAfter = (text: string): number => readDuration(text, 1_000, 86_400_000, 'from 1s to 1d')
+export const readDownAfter = (text: string): number =>
+  readDuration(text, { minMs: 1_000, maxMs: dayMs, description: 'from 1s to 1d' })
 
 /** The lower bound catches `6m`, which means six minutes and not six months. */
 export const readRetention = (text: string): number =>
-  readDuration(text, 86_400_000, Infinity, 'of at least a day, such as 90d or 1y')
+  readDuration(text, { minMs: dayMs, maxMs: Infinity, description: 'of at least a day, such as 90d or 1y' })
 
-/** Returns milliseconds. `range` describes the bounds for the error message. */
-function readDuration(text: string, minMs: number, maxMs: number, range: string): number {
+/** `description` states the bounds for the error message. */
+type DurationBounds = Readonly<{ minMs: number; maxMs: number; description: string }>
+
+/** Returns milliseconds. */
+function readDuration(text: string, { minMs, maxMs, description }: DurationBounds): number {
   const { ms, problem } = parseDuration(text)
-  if (problem !== null || ms < minMs || ms > maxMs) throw new InvalidArgumentError(`It must be a duration ${range}.`)
+  if (problem !== null || ms < minMs || ms > maxMs)
+    throw new InvalidArgumentError(`It must be a duration ${description}.`)
   return ms
 }
 

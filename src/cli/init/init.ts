@@ -11,10 +11,10 @@ import { nodeMail } from '../../core/ports/node/mail.ts'
 import { sendTest } from '../amtool/receiver-test.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { freeAddress, reachable, urlOf } from './addresses.ts'
+import { findFreeAddress, reachableAddress, browserUrlOf } from './addresses.ts'
 import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
 import { askForDestinations, destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
-import { terminalDialog, type Dialog } from './dialog.ts'
+import { isYes, terminalDialog, type Dialog } from './dialog.ts'
 import {
   describeDisks,
   findExporters,
@@ -27,7 +27,7 @@ import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
 import { isLoopback } from './loopback.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
-import { adminUser, askForPassword, checkedPassword, secretIn } from './password.ts'
+import { adminUser, askForPassword, checkedPassword, decodeSecret } from './password.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
 import { defaultBlackboxAddress, localUrl, serviceDirectory, type Setup } from './setup.ts'
 
@@ -56,19 +56,20 @@ export type InitFlags = DestinationFlags &
   }>
 
 const testTimeoutMs = 20_000
+const defaultServerPort = 9090
+const defaultAlertmanagerPort = 9093
 
-export async function initialize(given: string | undefined, flags: InitFlags, io: ToolIo): Promise<ExitCode> {
-  if (flags.service && given !== undefined)
+export async function initialize(givenDirectory: string | undefined, flags: InitFlags, io: ToolIo): Promise<ExitCode> {
+  if (flags.service && givenDirectory !== undefined)
     throw new PromhiveError('BAD_REQUEST', `--service takes no directory: it uses ${serviceDirectory}`)
-  const directory = flags.service ? serviceDirectory : (given ?? '.')
+  const directory = flags.service ? serviceDirectory : (givenDirectory ?? '.')
   refuseExisting(mainFiles.map((name) => join(directory, name)))
   if (flags.service && !flags.dryRun) checkServiceIsPossible()
-  const needed = `a flag such as --webhook=URL or --no-notifications${flags.service ? ', and --password-file and --yes' : ''}`
-  const dialog = terminalDialog(
-    process.stdout,
-    () => io.flush(),
-    `Nothing was written. In a script, give ${needed}: see --help`,
-  )
+
+  const serviceAdvice = flags.service ? ', and --password-file and --yes' : ''
+  const flagsForScripts = `a flag such as --webhook=URL or --no-notifications${serviceAdvice}`
+  const noAnswerMessage = `Nothing was written. In a script, give ${flagsForScripts}: see --help`
+  const dialog = terminalDialog(process.stdout, () => io.flush(), noAnswerMessage)
   try {
     const setup = await askForSetup(flags, dialog, io)
     if (!isLoopback(setup.address)) {
@@ -79,6 +80,7 @@ export async function initialize(given: string | undefined, flags: InitFlags, io
       io.printError(`Warning: the server will listen on ${setup.address}, and ${risk}.`)
     }
     if (setup.destinations.length === 0) io.print('Nobody is notified of alerts until alertmanager.yml says who.')
+
     if (flags.service) await setUpService(setup, flags, dialog, io)
     else setUpDirectory(directory, setup, flags, io)
     return exitCodes.success
@@ -90,16 +92,20 @@ export async function initialize(given: string | undefined, flags: InitFlags, io
 function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: ToolIo): void {
   const files = configurationFiles(directory, setup)
   if (flags.dryRun) return printContents(files, io)
-  // Null means that no service's group needs to read the files
-  writeAll(files, null)
-  const main = mainFiles.map((name) => join(directory, name))
-  io.print(`\nWrote ${main.join(', ')}.`)
-  io.print(`Also ${files.flatMap(({ path }) => (main.includes(path) ? [] : [path])).join(', ')}.`)
+
+  writeAll(files)
+
+  const mainPaths = mainFiles.map((name) => join(directory, name))
+  const otherPaths = files.map(({ path }) => path).filter((path) => !mainPaths.includes(path))
+  io.print(`\nWrote ${mainPaths.join(', ')}.`)
+  io.print(`Also ${otherPaths.join(', ')}.`)
+
   io.print('Start the server:\n')
+  const isCurrentDirectory = join(directory, '.') === '.'
   // `cd` would take a name that begins with a dash for an option
-  if (join(directory, '.') !== '.') io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
+  if (!isCurrentDirectory) io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
   io.print('  promhive start')
-  io.print(`\nThen open ${loginOf(setup)}`)
+  io.print(`\nThen open ${loginInstructions(setup)}`)
 }
 
 async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<void> {
@@ -109,33 +115,36 @@ async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: 
     ...(flags.blackbox === undefined ? blackboxFiles() : []),
   ]
   if (flags.dryRun) return printContents(files, io)
+
   io.print(`\nThe service will listen on ${setup.address}, with these new files:\n`)
   for (const { path, purpose } of files) io.print(`  ${path.padEnd(34)}  ${purpose}`)
   io.print('')
-  if (!flags.yes && !/^y/i.test(await dialog.ask('Write them and start the service?', 'yes')))
+  if (!flags.yes && !isYes(await dialog.ask('Write them and start the service?', 'yes')))
     throw new PromhiveError('BAD_REQUEST', 'Nothing was written.')
+
   dialog.close()
   await installService(files)
   await startService(localUrl(setup), io)
-  io.print(`Open ${loginOf(setup)}`)
-  if (isLoopback(setup.address) && setup.externalUrl === urlOf(setup.address))
-    io.print(
-      `On another machine, forward the port first: ssh -L ${setup.address.split(':').at(-1)}:${setup.address} ${hostname()}`,
-    )
+
+  io.print(`Open ${loginInstructions(setup)}`)
+  if (isLoopback(setup.address) && setup.externalUrl === browserUrlOf(setup.address)) {
+    const port = setup.address.split(':').at(-1)
+    io.print(`On another machine, forward the port first: ssh -L ${port}:${setup.address} ${hostname()}`)
+  }
   io.print('To monitor another machine or a web site: sudo promhive add HOST|URL')
 }
 
-const loginOf = ({ externalUrl, password }: Setup): string =>
+const loginInstructions = ({ externalUrl, password }: Setup): string =>
   password === null ? externalUrl : `${externalUrl} as the user ${adminUser}`
 
 /** Asks for what the flags leave open. Without --service, that is only the destination. */
 async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<Setup> {
   const isService = flags.service === true
   // Asks until `read` accepts the answer. Without --service, or with --yes, it takes the default without asking
-  const choose = async <T>(question: string, otherwise: string, read: (text: string) => T): Promise<T> => {
-    if (!isService || flags.yes) return read(otherwise)
+  const choose = async <T>(question: string, defaultAnswer: string, read: (text: string) => T): Promise<T> => {
+    if (!isService || flags.yes) return read(defaultAnswer)
     for (;;) {
-      const answer = await dialog.ask(question, otherwise)
+      const answer = await dialog.ask(question, defaultAnswer)
       try {
         return read(answer)
       } catch (thrown) {
@@ -143,26 +152,45 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
       }
     }
   }
-  const readSecret = (path: string): string => secretIn(io.readFile(path))
-  const given = destinationsOf(flags, isService ? readSecret : undefined)
-  const password = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
-  const exporters = await exportersOf(flags.ports, io)
-  const address = flags['web.listenAddress'] ?? (await freeAddress(9090, []))
-  const alertmanagerAddress = flags['alertmanager.web.listenAddress'] ?? (await freeAddress(9093, [address]))
+
+  const readSecret = (path: string): string => decodeSecret(io.readFile(path))
+  const givenDestinations = destinationsOf(flags, isService ? readSecret : undefined)
+  const givenPassword = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
+  const givenHeartbeatUrl = flags.heartbeat?.trim()
+
+  const exporters = await discoverExporters(flags.ports, io)
+  const address = flags['web.listenAddress'] ?? (await findFreeAddress(defaultServerPort))
+  const alertmanagerAddress =
+    flags['alertmanager.web.listenAddress'] ?? (await findFreeAddress(defaultAlertmanagerPort, [address]))
   const externalUrl =
-    flags['web.externalUrl'] ?? (await choose('URL for links in notifications', urlOf(address), readExternalUrl))
-  const isSent = (destinations: readonly Destination[]): Promise<boolean> =>
-    tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
-  const heartbeat = flags.heartbeat?.trim()
+    flags['web.externalUrl'] ?? (await choose('URL for links in notifications', browserUrlOf(address), readExternalUrl))
+
+  const testDestinations = (destinations: readonly Destination[]): Promise<boolean> =>
+    checkDestinations(destinations, { sendsTest: flags.test && !flags.dryRun, externalUrl }, io)
   // A heartbeat URL is tested like a destination, with a test notification
-  const isReached = (webhook: string): Promise<boolean> => isSent(destinationsOf({ webhook }))
+  const testHeartbeat = (webhook: string): Promise<boolean> => testDestinations(destinationsOf({ webhook }))
+  const failedTest = (): Error => {
+    const advice = flags.test ? ' With --no-test, no test notification is needed.' : ''
+    return new PromhiveError('BAD_REQUEST', `Nothing was written.${advice}`)
+  }
+  if (givenDestinations.length > 0 && !(await testDestinations(givenDestinations))) throw failedTest()
+  if (givenHeartbeatUrl !== undefined && !(await testHeartbeat(givenHeartbeatUrl))) throw failedTest()
+
+  const needsDestinations = givenDestinations.length === 0 && flags.notifications
+  const destinations = needsDestinations ? await askUntilSent(testDestinations, dialog, io) : givenDestinations
+
   // Ask for a heartbeat URL only on a terminal, because scripts that pipe their answers do not expect the question
   const offersHeartbeat = isService && !flags.yes && process.stdin.isTTY
-  if ((given.length > 0 && !(await isSent(given))) || (heartbeat !== undefined && !(await isReached(heartbeat))))
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      `Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`,
-    )
+  const heartbeatUrl = givenHeartbeatUrl ?? (offersHeartbeat ? await askForHeartbeat(testHeartbeat, dialog, io) : null)
+
+  const retentionMs =
+    flags.retention ?? (isService ? await choose('How long to keep samples', '90d', readRetention) : null)
+
+  const needsPassword = givenPassword === null && isService && flags.password
+  const password = needsPassword
+    ? await askForPassword(`Password for the user ${adminUser}`, dialog, io)
+    : givenPassword
+
   return {
     isService,
     machineName: isService ? hostname() : null,
@@ -170,16 +198,14 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
     address,
     alertmanagerAddress,
     externalUrl,
-    blackboxAddress: reachable(flags.blackbox ?? defaultBlackboxAddress),
+    blackboxAddress: reachableAddress(flags.blackbox ?? defaultBlackboxAddress),
     intervalMs: flags.interval,
     diskPercent: flags.diskThreshold,
     downAfterMs: flags.downAfter,
-    destinations: given.length > 0 || !flags.notifications ? given : await askUntilSent(isSent, dialog, io),
-    heartbeatUrl: heartbeat ?? (offersHeartbeat ? await askForHeartbeat(isReached, dialog, io) : null),
-    retentionMs: flags.retention ?? (isService ? await choose('How long to keep samples', '90d', readRetention) : null),
-    password:
-      password ??
-      (isService && flags.password ? await askForPassword(`Password for the user ${adminUser}`, dialog, io) : null),
+    destinations,
+    heartbeatUrl,
+    retentionMs,
+    password,
   }
 }
 
@@ -187,17 +213,19 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
  * The exporters that were found. A missing node exporter is included, so that no file has to be edited after its
  * installation.
  */
-async function exportersOf(ports: readonly number[], io: ToolIo): Promise<Exporter[]> {
-  const found = await findExporters(ports, toolPorts.http)
-  for (const { job, address } of found) io.print(`Found an exporter at ${address}: ${job}`)
-  for (const line of found.flatMap(({ address, disks }) => describeDisks(address, disks))) io.printError(line)
-  if (found.some(({ job }) => job === 'node' || job === 'windows')) return found
+async function discoverExporters(ports: readonly number[], io: ToolIo): Promise<Exporter[]> {
+  const foundExporters = await findExporters(ports, toolPorts.http)
+  for (const { job, address } of foundExporters) io.print(`Found an exporter at ${address}: ${job}`)
+  for (const line of foundExporters.flatMap(({ address, disks }) => describeDisks(address, disks))) io.printError(line)
+
+  if (foundExporters.some(({ job }) => job === 'node' || job === 'windows')) return foundExporters
+
   const address = `127.0.0.1:${nodeExporterPort}`
   io.print("No node exporter was found. It provides this machine's CPU, memory and disks. To install it:\n")
   io.print(`  ${nodeExporterAdvice(process.platform, osRelease())}\n`)
   io.print(`The server will expect it at ${address}, and alert while it is missing.`)
   io.printError(mountsAdvice)
-  return [{ job: 'node', address, disks: null }, ...found]
+  return [{ job: 'node', address, disks: null }, ...foundExporters]
 }
 
 function osRelease(): string {
@@ -208,24 +236,28 @@ function osRelease(): string {
   }
 }
 
-/** Checks the destinations, and sends a test notification to them if that is wanted. Prints what fails. */
-async function tryOut(
+/** Checks the destinations, and may send a test notification to them. Prints what fails; true if nothing does. */
+async function checkDestinations(
   destinations: readonly Destination[],
-  sends: boolean,
-  externalUrl: string,
+  { sendsTest, externalUrl }: Readonly<{ sendsTest: boolean; externalUrl: string }>,
   io: ToolIo,
 ): Promise<boolean> {
   const { config, problems } = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml')
-  for (const { path, message } of problems)
-    io.printError(`${path.replace(/^receivers\[0\]\.|_configs\[0\]/g, '')}: ${message}`)
+  for (const { path, message } of problems) {
+    // The user has not seen the file, so shorten `receivers[0].slack_configs[0].api_url` to `slack.api_url`
+    const setting = path.replace(/^receivers\[0\]\.|_configs\[0\]/g, '')
+    io.printError(`${setting}: ${message}`)
+  }
   if (config === null) return false
-  if (!sends || destinations.length === 0) return true
+  if (!sendsTest || destinations.length === 0) return true
+
   io.print('Sending a test notification …')
   io.flush()
   const { clock, http, disk } = toolPorts
   const test = { integration: '', resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
   const session = { io, mode: 'fallback', nowMs: () => clock.nowMs() } as const
-  return sendTest(config, receiverName, [], test, session, {
+  const alertLabels: string[] = []
+  return sendTest(config, receiverName, alertLabels, test, session, {
     clock,
     http,
     mail: nodeMail(),
@@ -235,7 +267,7 @@ async function tryOut(
 }
 
 async function askForHeartbeat(
-  isReached: (url: string) => Promise<boolean>,
+  testHeartbeat: (url: string) => Promise<boolean>,
   dialog: Dialog,
   io: ToolIo,
 ): Promise<string | null> {
@@ -245,12 +277,12 @@ async function askForHeartbeat(
   for (;;) {
     const url = await dialog.ask('URL for the heartbeat', 'none')
     if (url === 'none') return null
-    if (await isReached(url)) return url
+    if (await testHeartbeat(url)) return url
   }
 }
 
 async function askUntilSent(
-  isSent: (destinations: readonly Destination[]) => Promise<boolean>,
+  testDestinations: (destinations: readonly Destination[]) => Promise<boolean>,
   dialog: Dialog,
   io: ToolIo,
 ): Promise<Destination[]> {
@@ -258,6 +290,6 @@ async function askUntilSent(
   for (;;) {
     io.print(answers.size === 0 ? '' : '\nCorrect what is wrong. Enter keeps an answer.')
     const destinations = await askForDestinations(dialog, answers)
-    if (await isSent(destinations)) return destinations
+    if (await testDestinations(destinations)) return destinations
   }
 }

@@ -1,22 +1,26 @@
 // Finds the server that `promhive init` has set up in the current directory, or as the service of this machine, so that
 // tools need neither its URL nor its password. Both follow from the server's current flags.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
+import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { findFlagValue } from '../../config/flag-parser.ts'
 import { parseYaml } from '../../core/yaml/tree.ts'
-import { isOfThisMachine, reachable } from './addresses.ts'
+import { isOfThisMachine, reachableAddress } from './addresses.ts'
 import { listensOnPort } from './port-owner.ts'
 import { serviceArguments } from './service-arguments.ts'
 import { serviceDirectory } from './setup.ts'
 import { flagsIn, isOfOtherUser, startFile } from './start-file.ts'
 
-/**
- * For `readText`, which gives null for an unreadable file. Its last argument collects problems, which are ignored here.
- */
 type Files = Pick<ConfigFiles, 'readFile'>
+
+/** Null if the file cannot be read. */
+function tryReadText(path: string, files: Files): string | null {
+  const ignoredProblems: ConfigProblem[] = []
+  return readText(path, files, ignoredProblems)
+}
 
 type LocalServer = Readonly<{
   flags: readonly string[]
-  /** Has the login for tools. */
+  /** The directory with the server's files, which include the login for tools. */
   directory: string
   /** The user that the server runs as; null if that is unknown. */
   uid: number | null
@@ -34,7 +38,8 @@ type Part = (typeof parts)[keyof typeof parts]
 
 /** The URL of a part of the local server; null if there is no such server, or if it lacks the part. */
 export function localUrl(part: keyof typeof parts, files: Files): string | null {
-  return localListeners([parts[part]], files)[0]?.url ?? null
+  const [listener] = localListeners([parts[part]], files)
+  return listener?.url ?? null
 }
 
 /** The default of `--url`. */
@@ -47,13 +52,13 @@ export const defaultUrl = (files: Files): string => localUrl('prometheus', files
 export function withServiceLogin(url: string, files: Files): Readonly<{ url: string; httpConfigFile: string }> {
   // `localhost` may also mean ::1, where another program can have the same port
   const ipv4Url = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
-  // Two servers may name the same port. Only the one that listens there has a login, so try those first
-  const { withLogin = [], withoutLogin = [] } = Object.groupBy(
-    localListeners(Object.values(parts), files),
-    ({ loginFile }) => (loginFile === null ? 'withoutLogin' : 'withLogin'),
-  )
+
+  // Two servers may name the same port. Only the one that listens there has a login, so try listeners with one first
+  const listeners = localListeners(Object.values(parts), files)
+  const withLogin = listeners.filter(({ loginFile }) => loginFile !== null)
+  const withoutLogin = listeners.filter(({ loginFile }) => loginFile === null)
   for (const listener of [...withLogin, ...withoutLogin]) {
-    const matchingUrl = [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
+    const matchingUrl = [url, ipv4Url].find((candidate) => `${candidate}/`.startsWith(`${listener.url}/`))
     if (matchingUrl === undefined) continue
     // With TLS, the certificate identifies the server, and must be checked against the given name
     return { url: url.startsWith('https:') ? url : matchingUrl, httpConfigFile: listener.loginFile ?? '' }
@@ -69,14 +74,14 @@ export const loginAdvice = (status: number): string =>
 
 /** The flags of `promhive start` in the current directory. Null if there are none, or they are another user's. */
 export function directoryArguments(files: Files): string[] | null {
-  const text = readText(startFile, files, [])
+  const text = tryReadText(startFile, files)
   return text === null || isOfOtherUser(startFile) ? null : flagsIn(text)
 }
 
 /** The listeners of the current directory's server come before those of the service. */
-function localListeners(wanted: readonly Part[], files: Files): Listener[] {
+function localListeners(wantedParts: readonly Part[], files: Files): Listener[] {
   const servers = [directoryServer(files), serviceServer(files)].filter((server) => server !== null)
-  return servers.flatMap((server) => wanted.flatMap((part) => findListener(server, part, files) ?? []))
+  return servers.flatMap((server) => wantedParts.flatMap((part) => findListener(server, part, files) ?? []))
 }
 
 function directoryServer(files: Files): LocalServer | null {
@@ -87,8 +92,9 @@ function directoryServer(files: Files): LocalServer | null {
 function serviceServer(files: Files): LocalServer | null {
   const flags = serviceArguments(files)
   if (flags === null) return null
-  // The service runs as the user `promhive`
-  const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
+  // The service runs as the user `promhive`. A line of /etc/passwd begins with name:password:uid
+  const passwd = tryReadText('/etc/passwd', files) ?? ''
+  const [, uid] = /^promhive:[^:]*:(\d+)/m.exec(passwd) ?? []
   return { flags, directory: serviceDirectory, uid: uid === undefined ? null : Number(uid) }
 }
 
@@ -97,16 +103,17 @@ function findListener(server: LocalServer, { flagPrefix, defaultAddress }: Part,
   const flag = (name: string): string | undefined => findFlagValue(server.flags, flagPrefix + name)
   if (flag('config.file') === undefined) return null
 
-  const address = reachable(flag('web.listen-address') ?? defaultAddress)
+  const address = reachableAddress(flag('web.listen-address') ?? defaultAddress)
   // The directory may be a copy from elsewhere, which must not lead a tool and its login to another machine
   if (server.directory !== serviceDirectory && !isOfThisMachine(address)) return null
 
   const webFile = flag('web.config.file')
-  const webConfig = webFile === undefined ? null : readText(webFile, files, [])
+  const webConfig = webFile === undefined ? null : tryReadText(webFile, files)
   const scheme = webConfig && hasTlsSection(webConfig) ? 'https' : 'http'
-  const routePrefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
+  const externalPath = URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
+  const pathSegments = (flag('web.route-prefix') ?? externalPath).split('/').filter(Boolean)
   return {
-    url: [`${scheme}://${address}`, ...routePrefix.split('/').filter(Boolean)].join('/'),
+    url: [`${scheme}://${address}`, ...pathSegments].join('/'),
     // Without a web configuration, the server has no users
     loginFile: webConfig ? usableLoginFile(server, address, files) : null,
   }
@@ -123,7 +130,7 @@ function hasTlsSection(webConfig: string): boolean {
 /** Null unless this user may read the password, and the server itself listens at the address. */
 function usableLoginFile({ directory, uid }: LocalServer, address: string, files: Files): string | null {
   const loginFile = `${directory}/client.yml`
-  const isReadable = [loginFile, `${directory}/promhive.password`].every((path) => readText(path, files, []))
+  const isReadable = [loginFile, `${directory}/promhive.password`].every((path) => tryReadText(path, files))
   // While the server is stopped, another user's program may have its port, and must not get the password
   const port = Number(address.split(':').at(-1))
   return isReadable && uid !== null && listensOnPort(uid, port, files) ? loginFile : null

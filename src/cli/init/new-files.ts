@@ -21,32 +21,43 @@ export function printContents(files: readonly NewFile[], io: ToolIo): void {
     io.print(`\n==> ${path}: ${purpose}\n${isSecret ? '(secret)' : String(text ?? '').trimEnd()}`)
 }
 
-/**
- * @param groupId the group of a service that must be able to read all files, whatever the umask is. If it is null,
- * only the owner may read the secret files.
- * @param check runs at the end. If it throws, the files are removed.
- */
-export function writeAll(files: readonly NewFile[], groupId: number | null, check?: () => void): void {
-  refuseExisting(files.flatMap(({ path, text }) => (text === null ? [] : [path])))
+type WriteOptions = Readonly<{
+  /**
+   * The group of a service that must be able to read all files, whatever the umask is. Without a group, only the owner
+   * may read the secret files.
+   */
+  groupId?: number
+  /** Runs at the end. If it throws, the files are removed. */
+  check?: () => void
+}>
+
+/** The user id with which chown keeps the owner. */
+const sameOwner = -1
+
+export function writeAll(files: readonly NewFile[], { groupId, check }: WriteOptions = {}): void {
+  refuseExisting(files.filter(({ text }) => text !== null).map(({ path }) => path))
+
   const created: string[] = []
   const createDirectory = (path: string): void => {
     if (existsSync(path)) return
     createDirectory(dirname(path))
     mkdirSync(path)
     created.push(path)
-    if (groupId !== null) chmodSync(path, 0o755)
+    if (groupId !== undefined) chmodSync(path, 0o755)
   }
+
   try {
     for (const { path, text, isSecret } of files) {
       createDirectory(text === null ? path : dirname(path))
       if (text === null) continue
+
       // Created empty first, so that it is also removed if the disk is full
       writeFileSync(path, '', { flag: 'wx', mode: isSecret ? 0o600 : 0o666 })
       created.push(path)
       writeFileSync(path, text, { flush: true })
-      if (groupId === null) continue
-      // -1 keeps the owner
-      if (isSecret) chownSync(path, -1, groupId)
+
+      if (groupId === undefined) continue
+      if (isSecret) chownSync(path, sameOwner, groupId)
       chmodSync(path, isSecret ? 0o640 : 0o644)
     }
     check?.()

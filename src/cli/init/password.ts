@@ -11,23 +11,24 @@ import { terminalDialog, type Dialog } from './dialog.ts'
 import type { NewFile } from './new-files.ts'
 
 export const adminUser = 'admin'
-const ownUser = 'promhive'
-const ownPasswordFile = 'promhive.password'
-export const ownCredentials = `basic_auth: { username: ${ownUser}, password_file: ${ownPasswordFile} }`
+const selfScrapeUser = 'promhive'
+const selfScrapePasswordFile = 'promhive.password'
+const selfScrapeLogin = `{ username: ${selfScrapeUser}, password_file: ${selfScrapePasswordFile} }`
+export const selfScrapeCredentials = `basic_auth: ${selfScrapeLogin}`
 
 const bcryptCost = 10
 
 /** The text of a file without the line ends after it. */
-export const secretIn = (bytes: Uint8Array): string => decodeText(bytes).replace(/[\r\n]+$/, '')
+export const decodeSecret = (bytes: Uint8Array): string => decodeText(bytes).replace(/[\r\n]+$/, '')
 
-function problemOf(password: string): string | null {
+function passwordProblem(password: string): string | null {
   if (password === '') return 'The password is empty.'
   if (/[\r\n]/.test(password)) return 'The password has several lines.'
   return truncates(password) ? 'The password is longer than 72 bytes, which is the limit of bcrypt.' : null
 }
 
 export function checkedPassword(password: string): string {
-  const problem = problemOf(password)
+  const problem = passwordProblem(password)
   if (problem !== null) throw new PromhiveError('BAD_REQUEST', problem)
   return password
 }
@@ -39,24 +40,34 @@ export async function askForPassword(
 ): Promise<string> {
   for (;;) {
     const password = await dialog.askSecret(question)
-    const problem =
-      problemOf(password) ?? ((await dialog.askSecret('Repeat it')) === password ? null : 'The passwords differ.')
-    if (problem === null) return password
-    io.printError(problem)
+    const problem = passwordProblem(password)
+    if (problem !== null) {
+      io.printError(problem)
+      continue
+    }
+
+    const repetition = await dialog.askSecret('Repeat it')
+    if (repetition === password) return password
+    io.printError('The passwords differ.')
   }
 }
 
 export function passwordFiles(password: string): NewFile[] {
-  const ownPassword = randomBytes(24).toString('base64url')
-  const users = `# Who may use the server. Changes apply at once. To make a hash: promhive tool hash-password
+  const selfScrapePassword = randomBytes(24).toString('base64url')
+  const webConfig = `# Who may use the server. Changes apply at once. To make a hash: promhive tool hash-password
 basic_auth_users:
   ${adminUser}: ${hashSync(password, bcryptCost)}
-  ${ownUser}: ${hashSync(ownPassword, bcryptCost)} # the server scrapes itself as this user
+  ${selfScrapeUser}: ${hashSync(selfScrapePassword, bcryptCost)} # the server scrapes itself as this user
 `
   return [
-    { path: 'web.yml', purpose: 'users and the hashes of their passwords', text: users, isSecret: true },
-    { path: ownPasswordFile, purpose: 'a random password for self-scrapes', text: `${ownPassword}\n`, isSecret: true },
-    { path: 'client.yml', purpose: 'for --http.config.file of the tools', text: `${ownCredentials}\n` },
+    { path: 'web.yml', purpose: 'users and the hashes of their passwords', text: webConfig, isSecret: true },
+    {
+      path: selfScrapePasswordFile,
+      purpose: 'a random password for self-scrapes',
+      text: `${selfScrapePassword}\n`,
+      isSecret: true,
+    },
+    { path: 'client.yml', purpose: 'for --http.config.file of the tools', text: `${selfScrapeCredentials}\n` },
   ]
 }
 
@@ -66,7 +77,7 @@ export async function printHash(io: ToolIo): Promise<ExitCode> {
   try {
     const password = process.stdin.isTTY
       ? await askForPassword('Password', dialog, io)
-      : checkedPassword(secretIn(await io.readStdin()))
+      : checkedPassword(decodeSecret(await io.readStdin()))
     io.print(hashSync(password, bcryptCost))
     return exitCodes.success
   } finally {

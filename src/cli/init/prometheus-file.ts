@@ -1,8 +1,8 @@
 // The prometheus.yml that `promhive init` writes. Its comments are the first documentation that a new user reads.
 import { targetDirectories } from '../../config/init-layout.ts'
 import { printDuration } from '../../core/model/duration.ts'
-import { prefixOf, reachable } from './addresses.ts'
-import { ownCredentials } from './password.ts'
+import { pathPrefixOf, reachableAddress } from './addresses.ts'
+import { selfScrapeCredentials } from './password.ts'
 import type { Setup } from './setup.ts'
 
 export const sitesJob = 'sites'
@@ -29,49 +29,51 @@ export const addedJobs = (
 
 /** The YAML of a job for each kind of exporter in the setup, for Promhive itself, and for its Alertmanager. */
 function localJobs({ exporters, machineName, address, alertmanagerAddress, externalUrl, password }: Setup): string[] {
-  const groupOf = (target: string): string[] => [
-    `  - targets: ['${target}']`,
-    ...(machineName === null ? [] : [`    labels: { instance: '${machineName}:${target.split(':').at(-1)}' }`]),
-  ]
-  const jobOf = (name: string, settings: readonly string[], targets: readonly string[]): string =>
-    `  - ${[`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(groupOf)].join('\n    ')}\n`
+  const targetLines = (target: string): string[] => {
+    const targetLine = `  - targets: ['${target}']`
+    if (machineName === null) return [targetLine]
+    const port = target.split(':').at(-1)
+    return [targetLine, `    labels: { instance: '${machineName}:${port}' }`]
+  }
+  const jobYaml = (name: string, settings: readonly string[], targets: readonly string[]): string => {
+    const lines = [`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(targetLines)]
+    return `  - ${lines.join('\n    ')}\n`
+  }
 
-  const prefix = prefixOf(externalUrl)
-  // The settings of the two jobs that scrape this server itself
-  const own = [
+  const pushgatewaySettings = ['honor_labels: true # pushed metrics keep their own job and instance']
+  const exportersByJob = Map.groupBy(exporters, ({ job }) => job)
+  const exporterJobs = Array.from(exportersByJob, ([job, jobExporters]) => {
+    const settings = job === 'pushgateway' ? pushgatewaySettings : []
+    const targets = jobExporters.map((exporter) => exporter.address)
+    return jobYaml(job, settings, targets)
+  })
+
+  const prefix = pathPrefixOf(externalUrl)
+  const selfScrapeSettings = [
     ...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]),
-    ...(password === null ? [] : [ownCredentials]),
+    ...(password === null ? [] : [selfScrapeCredentials]),
   ]
-  const pushed = ['honor_labels: true # pushed metrics keep their own job and instance']
-
-  const byJob = Map.groupBy(exporters, ({ job }) => job)
   return [
-    ...Array.from(byJob, ([job, all]) =>
-      jobOf(
-        job,
-        job === 'pushgateway' ? pushed : [],
-        all.map((exporter) => exporter.address),
-      ),
-    ),
-    jobOf('promhive', own, [reachable(address)]),
-    jobOf('alertmanager', own, [reachable(alertmanagerAddress)]),
+    ...exporterJobs,
+    jobYaml('promhive', selfScrapeSettings, [reachableAddress(address)]),
+    jobYaml('alertmanager', selfScrapeSettings, [reachableAddress(alertmanagerAddress)]),
   ]
 }
 
 export function prometheusFile(setup: Setup): string {
   const { isService, intervalMs, retentionMs } = setup
-  const start = isService ? '' : ' To run the server in this directory: promhive start'
-  const check = isService ? 'sudo promhive tool check service' : 'promhive check'
-  const storage =
+  const startAdvice = isService ? '' : ' To run the server in this directory: promhive start'
+  const checkCommand = isService ? 'sudo promhive tool check service' : 'promhive check'
+  const storageSection =
     retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
 
-  return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${start}
-# The server notices changes of this file and of rules within 30 seconds. To check them: ${check}
+  return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${startAdvice}
+# The server notices changes of this file and of rules within 30 seconds. To check them: ${checkCommand}
 
 global:
   scrape_interval: ${printDuration(intervalMs)}
   evaluation_interval: ${printDuration(intervalMs)}
-${storage}
+${storageSection}
 rule_files:${isService ? '' : '\n  - rules.yml'}
   - rules/*.yml
   - rules/*.yaml

@@ -15,7 +15,7 @@ export function readEnvironmentFile(path: string, files: Files): EnvironmentFile
   }
 }
 
-/** The variables in the file with the flags. `serviceEnvironment` also has those from other files. */
+/** The variables in `flagsFile` alone. service-environment.ts adds the variables from the unit's other files. */
 export const serviceVariables = (files: Files): ReadonlyMap<string, string> =>
   readEnvironmentFile(flagsFile, files).variables
 

@@ -8,7 +8,7 @@ import { processEnvironment } from '../../config/node/environment.ts'
 import type { Environment } from '../../core/yaml/environment.ts'
 import type { EnvironmentFile } from './environment-file.ts'
 import { readEnvironmentFile } from './service-arguments.ts'
-import { splitWords } from './systemd-words.ts'
+import { splitAssignment, splitWords } from './systemd-words.ts'
 import { flagsFile, variablesFile } from './setup.ts'
 
 type Variables = ReadonlyMap<string, string>
@@ -18,14 +18,15 @@ export type ServiceEnvironment = Readonly<{
   files: ReadonlyMap<string, EnvironmentFile>
   /** What the unit and these files set. */
   variables: Variables
-  /** What the next start gets. The caller's own variables are not part of it. */
+  /** The variables that the service gets at its next start. The caller's own variables are not among them. */
   next: Environment
-  /** Null if the service does not run. */
+  /** The variables of the running process; null if the service does not run. */
   running: Variables | null
 }>
 
 /**
- * The variables that systemd gives a service by itself. The running process, or else this one, supplies their values.
+ * The variables that systemd gives a service by itself. Their values are taken from the service's running process, or
+ * else from the process of this command.
  */
 const setBySystemd =
   /^(HOME|INVOCATION_ID|LANG|LOGNAME|PATH|SHELL|USER|(CACHE|CONFIGURATION|CREDENTIALS|LOGS|RUNTIME|STATE)_DIRECTORY)$/
@@ -36,33 +37,34 @@ export function unitProperty(name: string): string {
   return stdout?.trim() ?? ''
 }
 
+const ignoreWarning = (): void => {}
+
 /** Complete only for root, because others cannot read the private files. */
 export function serviceEnvironment(disk: ConfigFiles): ServiceEnvironment {
   // systemd prints a line such as `PATH (ignore_errors=no)` for each file. Without any, the files of `init` are used
-  const listed = unitProperty('EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm)
-  const paths = listed?.flatMap((pattern) => disk.glob(pattern, () => {})) ?? [flagsFile, variablesFile]
+  const patterns = unitProperty('EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm)
+  const paths = patterns?.flatMap((pattern) => disk.glob(pattern, ignoreWarning)) ?? [flagsFile, variablesFile]
   const files = new Map(paths.map((path) => [path, readEnvironmentFile(path, disk)]))
 
   // Files override Environment=, and later files override earlier ones
-  const variables = variablesOf(splitWords(unitProperty('Environment')))
+  const variables = parseAssignments(splitWords(unitProperty('Environment')))
   // systemd takes no variables from a file with an assignment that is not valid UTF-8
   const acceptedFiles = [...files.values()].filter(({ undecodableLine }) => undecodableLine === undefined)
   for (const file of acceptedFiles) for (const [name, value] of file.variables) variables.set(name, value)
 
   const running = runningVariables(unitProperty('MainPID'))
-  const implicit: Environment = (name) =>
+  const implicitVariables: Environment = (name) =>
     setBySystemd.test(name) ? (running?.get(name) ?? processEnvironment(name)) : undefined
-  return { files, variables, running, next: (name) => variables.get(name) ?? implicit(name) }
+  return { files, variables, running, next: (name) => variables.get(name) ?? implicitVariables(name) }
 }
 
 /** The variables with which the service's process was started; null if they cannot be read. */
 export function runningVariables(pid: string): Variables | null {
   const text = ifUsable(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
-  const variables = variablesOf(text.split('\0').filter(Boolean))
+  const variables = parseAssignments(text.split('\0').filter(Boolean))
   // A process without ARGS is not the service, or has yet to execute its program
   return variables.has('ARGS') ? variables : null
 }
 
-/** Splits each NAME=value at its first equals sign. */
-const variablesOf = (assignments: readonly string[]): Map<string, string> =>
-  new Map(assignments.map((assignment) => assignment.split(/=(.*)/s, 2) as [string, string]))
+const parseAssignments = (assignments: readonly string[]): Map<string, string> =>
+  new Map(assignments.map((assignment) => splitAssignment(assignment)))

@@ -15,21 +15,23 @@ type ReadFile = (path: string) => Uint8Array
 /** Reads only the section `storage` of the configuration. If that is unusable, the flags count. */
 export function storageOptionsOf(flags: ServeFlags, readFile: ReadFile): StorageOptions {
   const file = flags['config.file']
-  const tree = parseYaml(textOf(file, readFile), file)
+  const tree = parseYaml(readTextOrEmpty(file, readFile), file)
   const section = tree.root.kind === 'map' ? tree.root.pairs.find(({ key }) => key.text === 'storage') : undefined
-  const written = section && storageConfig.read(section.value, new Reader(tree, { file }), 'storage')
-  return finishStorage(written ?? storageConfig.defaults(), retentionOfFlags(flags)).options
+  const configured = section && storageConfig.read(section.value, new Reader(tree, { file }), 'storage')
+  return finishStorage(configured ?? storageConfig.defaults(), retentionOfFlags(flags)).options
 }
 
 export function serviceRetention(flags: ServeFlags, readFile: ReadFile): StatedRetention {
   // With a bucket, samples outlast the local retention, so there is nothing to warn of
-  if (flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '') return unlimitedRetention
+  const hasBucket = flags['objstore.config-file'] !== '' || flags['objstore.config'] !== ''
+  if (hasBucket) return unlimitedRetention
+
   const path = flags['storage.retention.file']
-  const rules = path === '' ? null : parseRetentionRules(textOf(path, readFile), { path }).rules
+  const rules = path === '' ? null : parseRetentionRules(readTextOrEmpty(path, readFile), { path }).rules
   return retentionOf(storageOptionsOf(flags, readFile), rules ?? noRetentionRules)
 }
 
 /** '' if the file is missing or cannot be read. */
-function textOf(path: string, readFile: ReadFile): string {
+function readTextOrEmpty(path: string, readFile: ReadFile): string {
   return ifUsable(() => decodeText(readFile(path))) ?? ''
 }

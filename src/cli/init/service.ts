@@ -21,13 +21,13 @@ import {
   type Setup,
 } from './setup.ts'
 
-const user = 'promhive'
+const serviceUser = 'promhive'
 export const unitFile = '/etc/systemd/system/promhive.service'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-const isDebianPackage = root === '/usr/lib/promhive/'
+const packageRoot = fileURLToPath(new URL('../../..', import.meta.url))
+const isDebianPackage = packageRoot === '/usr/lib/promhive/'
 /** The command that runs this installation of Promhive. */
-export const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${root}src/cli/promhive.js`]
+export const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${packageRoot}src/cli/promhive.js`]
 
 /** Throws if no service can be set up. `init` calls this before it asks any question. */
 export function checkServiceIsPossible(): void {
@@ -36,21 +36,28 @@ export function checkServiceIsPossible(): void {
   refuseExisting([unitFile])
 }
 
+/** The directories that the unit's sandbox hides from the service. */
+const hiddenDirectory = /^\/(home|root|tmp|var\/tmp|run\/user)\//
+
 /** Throws unless this is root on Linux, and Promhive is installed where the sandboxed service can read it. */
 export function checkProgramCanServe(): void {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot set up a service: ${why}`)
   if (process.platform !== 'linux') throw refusal('it needs Linux')
   if (process.getuid!() !== 0) throw refusal('run this command with sudo')
-  const hidden = program.find((path) => /^\/(home|root|tmp|var\/tmp|run\/user)\//.test(path))
-  if (hidden !== undefined)
+  const hiddenPath = program.find((path) => hiddenDirectory.test(path))
+  if (hiddenPath !== undefined)
     throw refusal(
-      `it has no access to home and temporary directories, so it cannot run ${hidden}. Install a package from \`npm run package\``,
+      `it has no access to home and temporary directories, so it cannot run ${hiddenPath}. ` +
+        'Install a package from `npm run package`',
     )
 }
 
 export function serviceFiles(setup: Setup): NewFile[] {
   const flags = [`--storage.tsdb.path=${dataDirectory}`, ...serveFlags(setup, serviceDirectory).flat()]
-  const text = `# The flags of promhive serve. After a change: systemctl restart promhive\n# Every user can read this file. Secrets belong in ${variablesFile}\nARGS="${flags.join(' \\\n  ')}"\n`
+  const text =
+    '# The flags of promhive serve. After a change: systemctl restart promhive\n' +
+    `# Every user can read this file. Secrets belong in ${variablesFile}\n` +
+    `ARGS="${flags.join(' \\\n  ')}"\n`
   const variables =
     "# Private variables for --config.expand-env, as NAME='value'. After a change: systemctl restart promhive\n"
   return [
@@ -65,26 +72,27 @@ export function unitFiles(): (NewFile & Readonly<{ text: string }>)[] {
   if (isDebianPackage) return []
   // Quoted for systemd, in whose units % is special
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
-  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll(
-    '/usr/bin/promhive',
-    () => command,
-  )
+  const template = readFileSync(`${packageRoot}examples/promhive-init.service`, 'utf8')
+  // The replacement is a function, so that a `$` in the command is taken literally
+  const unit = template.replaceAll('/usr/bin/promhive', () => command)
   return [{ path: unitFile, purpose: 'the unit', text: unit }]
 }
 
-const exporter = '/usr/bin/prometheus-blackbox-exporter'
+const blackboxProgram = '/usr/bin/prometheus-blackbox-exporter'
 const dropInFile = '/etc/systemd/system/prometheus-blackbox-exporter.service.d/promhive.conf'
 const modulesFile = `${serviceDirectory}/blackbox.yml`
 
 /** Debian's blackbox exporter, which probes web sites, and the systemd drop-in that overrides its command line. */
 export const blackbox = {
-  program: exporter,
+  program: blackboxProgram,
   modulesFile,
   dropIn: {
     path: dropInFile,
     purpose: 'keeps that exporter on loopback',
     // The empty ExecStart= clears the command of Debian's unit
-    text: `[Service]\nExecStart=\nExecStart=${exporter} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`,
+    text:
+      '[Service]\nExecStart=\n' +
+      `ExecStart=${blackboxProgram} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`,
   },
 }
 
@@ -101,9 +109,9 @@ modules:
       preferred_ip_protocol: ip4 # with the default, sites that have an IPv6 address seem down if this machine has none
 `
   const files = [{ path: modulesFile, purpose: 'how web sites are probed', text: modules }, blackbox.dropIn]
-  // The exporter is ours to configure if it is yet to be installed, or if an earlier `init` has written its drop-in
-  const isOurs = existsSync(dropInFile) || (existsSync('/etc/debian_version') && !existsSync(exporter))
-  return isOurs ? files.filter(({ path }) => !existsSync(path)) : []
+  // Configure the exporter only if it is yet to be installed, or if an earlier `init` has written its drop-in
+  const mayConfigure = existsSync(dropInFile) || (existsSync('/etc/debian_version') && !existsSync(blackboxProgram))
+  return mayConfigure ? files.filter(({ path }) => !existsSync(path)) : []
 }
 
 /** Runs a command and returns its standard output. Throws UNAVAILABLE if it fails. */
@@ -116,13 +124,22 @@ export function run(command: readonly string[], options: SpawnSyncOptions = {}):
 
 /** Creates the service's user and its data directory, unless they exist. */
 export async function createServiceUser(host: Host): Promise<Account> {
-  const add = ['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user]
-  await host.run(['id', user]).catch(() => host.run(add))
+  const addUser = [
+    'useradd',
+    '--system',
+    '--user-group',
+    '--home-dir',
+    dataDirectory,
+    '--shell',
+    '/usr/sbin/nologin',
+    serviceUser,
+  ]
+  await host.run(['id', serviceUser]).catch(() => host.run(addUser))
 
-  const idOf = async (option: string): Promise<string> => (await host.run(['id', option, user])).stdout.trim()
-  const gid = await idOf('-g')
-  await host.run(['install', '-d', '-m', '750', '-o', user, '-g', gid, host.root + dataDirectory])
-  return { uid: Number(await idOf('-u')), gid: Number(gid), groups: (await idOf('-G')).split(' ').map(Number) }
+  const readId = async (option: string): Promise<string> => (await host.run(['id', option, serviceUser])).stdout.trim()
+  const gid = await readId('-g')
+  await host.run(['install', '-d', '-m', '750', '-o', serviceUser, '-g', gid, host.root + dataDirectory])
+  return { uid: Number(await readId('-u')), gid: Number(gid), groups: (await readId('-G')).split(' ').map(Number) }
 }
 
 /** Creates the service's user, data directory and files. The files are removed again if that user cannot load them. */
@@ -130,7 +147,7 @@ export async function installService(files: readonly NewFile[]): Promise<void> {
   const { uid, gid } = await createServiceUser(nodeHost(toolPorts))
   const checkConfig = (): unknown =>
     run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' })
-  writeAll(files, gid, checkConfig)
+  writeAll(files, { groupId: gid, check: checkConfig })
 }
 
 /** @param url where the server will respond. */
@@ -139,9 +156,10 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
     io.print(
       'systemd is not running. Once it is, run `systemctl enable --now promhive`. To start the server without it, as root:\n',
     )
-    io.print(
-      `  sh -c ${shellWord(`set -a && . ${flagsFile} && . ${variablesFile} && cd / && exec runuser -u ${user} -- ${program.map(shellWord).join(' ')} serve $ARGS`)}\n`,
-    )
+    const loadVariables = `set -a && . ${flagsFile} && . ${variablesFile}`
+    const serve = `runuser -u ${serviceUser} -- ${program.map(shellWord).join(' ')} serve $ARGS`
+    const script = `${loadVariables} && cd / && exec ${serve}`
+    io.print(`  sh -c ${shellWord(script)}\n`)
     return
   }
 
@@ -159,19 +177,26 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
   io.print('The service runs, and starts with this machine.')
 }
 
+const healthChecksMax = 60
+const responsesNeeded = 3
+
 /**
- * Whether the service stays active until it has responded three times. One response is no proof: it may come from
+ * Whether the service stays active until it has responded several times. One response is no proof: it may come from
  * another program that has the port, or from a server that is about to fail.
  */
 async function keepsRunning(url: string): Promise<boolean> {
   const client = toolPorts.http.client(defaultHttpClientOptions)
   const request = { method: 'GET', url: `${url}/-/healthy`, timeoutMs: 1_000, bodyBytesMax: 1 << 20 } as const
   try {
-    for (let attempts = 0, responses = 0; attempts < 60; attempts++) {
+    let responses = 0
+    for (let checks = 0; checks < healthChecksMax; checks++) {
       await sleep(1_000)
-      if (spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status !== 0) return false
-      if ((await client.request(request).catch(() => null)) !== null) responses++
-      if (responses === 3) return true
+      const isActive = spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status === 0
+      if (!isActive) return false
+
+      const response = await client.request(request).catch(() => null)
+      if (response !== null) responses++
+      if (responses === responsesNeeded) return true
     }
     return false
   } finally {

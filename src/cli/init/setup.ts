@@ -1,7 +1,7 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
 import { serviceDirectory } from '../../config/init-layout.ts'
-import { prefixOf, reachable, urlOf } from './addresses.ts'
+import { pathPrefixOf, reachableAddress, browserUrlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
 import { isLoopback } from './loopback.ts'
@@ -44,18 +44,19 @@ export function serveFlags(
   { isService, address, alertmanagerAddress, externalUrl, password }: Setup,
   directory: string,
 ): string[][] {
-  const at = (name: string): string => join(directory, name)
+  const inDirectory = (name: string): string => join(directory, name)
+  const hasPassword = password !== null
 
   // The server's web pages may make changes, such as silences, only with a password or on loopback. Otherwise the links
   // in notifications lead to the Alertmanager's own address instead
-  const allowsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
-  const alertmanagerUrl = allowsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
+  const allowsSilences = hasPassword || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
+  const alertmanagerUrl = allowsSilences ? externalUrl : browserUrlOf(alertmanagerAddress) + pathPrefixOf(externalUrl)
 
-  return [
+  const groups = [
     [
-      `--config.file=${at('prometheus.yml')}`,
+      `--config.file=${inDirectory('prometheus.yml')}`,
       '--config.auto-reload',
-      `--alertmanager.config.file=${at('alertmanager.yml')}`,
+      `--alertmanager.config.file=${inDirectory('alertmanager.yml')}`,
     ],
     [
       `--web.listen-address=${address}`,
@@ -64,16 +65,18 @@ export function serveFlags(
     ],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ['--alertmanager.silences.send-resolved'],
-    ...(password === null
-      ? []
-      : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
-    ...(isService && password !== null
-      ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']]
-      : []),
-    ...(!isService && allowsSilences ? [['--web.enable-dashboard-editing']] : []),
   ]
+
+  if (hasPassword) {
+    const webFile = inDirectory('web.yml')
+    groups.push([`--web.config.file=${webFile}`, `--alertmanager.web.config.file=${webFile}`])
+  }
+  if (isService && hasPassword)
+    groups.push(['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing'])
+  if (!isService && allowsSilences) groups.push(['--web.enable-dashboard-editing'])
+  return groups
 }
 
 /** Where programs on this machine reach the server. */
 export const localUrl = ({ address, externalUrl }: Setup): string =>
-  `http://${reachable(address)}${prefixOf(externalUrl)}`
+  `http://${reachableAddress(address)}${pathPrefixOf(externalUrl)}`

@@ -5,13 +5,17 @@ import { statSync } from 'node:fs'
 /** The service's file has another name, so that root cannot start a second server on its data by accident. */
 export const startFile = 'promhive.flags'
 
+const rootUid = 0
+
 /**
  * Whether the file belongs to neither this user nor root. Such a file is not trusted: its flags could expose a server,
  * or send a tool to another one.
  */
 export function isOfOtherUser(path: string, uid = process.getuid?.()): boolean {
-  const owner = statSync(path, { throwIfNoEntry: false })?.uid ?? 0
-  return uid !== undefined && owner !== uid && owner !== 0
+  const ownerUid = statSync(path, { throwIfNoEntry: false })?.uid
+  // The file is missing, or the system has no user ids
+  if (ownerUid === undefined || uid === undefined) return false
+  return ownerUid !== uid && ownerUid !== rootUid
 }
 
 export function startFileText(flags: readonly string[]): string {
@@ -36,7 +40,7 @@ export function flagsIn(text: string): string[] {
 export const flagName = (word: string): string | null => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? null
 
 /** The flags of the file, except those that the command line has too, followed by the command line. */
-export function withOverrides(ofFile: readonly string[], given: readonly string[]): string[] {
-  const replaced = new Set(given.flatMap((word) => flagName(word) ?? []))
-  return [...ofFile.filter((word) => !replaced.has(flagName(word) ?? '')), ...given]
+export function withOverrides(fileFlags: readonly string[], commandLine: readonly string[]): string[] {
+  const overriddenNames = new Set(commandLine.flatMap((word) => flagName(word) ?? []))
+  return [...fileFlags.filter((word) => !overriddenNames.has(flagName(word) ?? '')), ...commandLine]
 }

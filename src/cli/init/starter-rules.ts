@@ -33,19 +33,20 @@ const stalePushRule = `
 
 /**
  * The server warns of rules whose metrics do not exist. `checkAnnotation` names the annotation that controls this for a
- * rule. `found` are the exporters of this machine.
+ * rule. `foundExporters` are the exporters of this machine.
  */
 export function machineRules(
   { diskPercent, downAfterMs }: Thresholds,
   backtestCommand: string,
-  found: readonly Exporter[] = [],
+  foundExporters: readonly Exporter[] = [],
 ): string {
   // Exporters that were not found get rules too, because `promhive add` may find them later. An annotation turns off
   // the warning that their metrics are missing
-  const optional = (job: string): string =>
-    found.some((exporter) => exporter.job === job)
+  const annotationIfNotFound = (job: string): string =>
+    foundExporters.some((exporter) => exporter.job === job)
       ? ''
       : `\n          ${checkAnnotation}: 'false' # no warning if you do not run this exporter`
+
   // One rule for each exporter whose `upMetric` is 0 while it cannot reach its program, such as pg_up
   const serviceRules = knownExporters
     .filter(({ upMetric }) => upMetric !== undefined)
@@ -57,11 +58,14 @@ export function machineRules(
         labels:
           severity: critical
         annotations:
-          summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'${optional(job)}
+          summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'${annotationIfNotFound(job)}
           runbook_url: ${runbook('runbook-targets#a-service-is-down')}
 `,
     )
-  const pushRule = found.some(({ job }) => job === 'pushgateway') ? stalePushRule : ''
+  const pushRule = foundExporters.some(({ job }) => job === 'pushgateway') ? stalePushRule : ''
+  // Rounded, so that the rule does not show the error of a floating-point division
+  const diskRatio = Number((diskPercent / 100).toPrecision(10))
+
   return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
 # To see what a change would have done over the last week: ${backtestCommand} FILE --last=7d
 
@@ -72,7 +76,7 @@ groups:
         # As in df, the blocks that are reserved for root count neither as used nor as available
         expr: >-
           (${diskFullness()}
-          ${writableDisks}) > ${Number((diskPercent / 100).toPrecision(10))}
+          ${writableDisks}) > ${diskRatio}
         keep_firing_for: 5m # a disk that stays near the threshold notifies only once
         labels:
           severity: warning

@@ -1,10 +1,21 @@
 // The quoting of words in a systemd variable, such as the flags in ARGS="--flag=value …".
 // systemd removes backslashes twice: when it reads the environment file, and when it splits a variable into words.
 
+const escapedCharacter = /\\./
+const doubleQuoted = /"(?:\\.|[^"\\])*"/
+const singleQuoted = /'(?:\\.|[^'\\])*'/
+/** A word ends at white space that is neither quoted nor escaped. */
+const wordPattern = new RegExp(`(?:${escapedCharacter.source}|${doubleQuoted.source}|${singleQuoted.source}|\\S)+`, 'g')
+
 /** The words of a variable's value. */
 export function splitWords(value: string): string[] {
-  // A word ends at white space that is neither quoted nor escaped
-  return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
+  return Array.from(value.matchAll(wordPattern), ([word]) => unquoted(word))
+}
+
+/** Splits NAME=value at its first equals sign. */
+export function splitAssignment(assignment: string): [name: string, value: string] {
+  const [name, value] = assignment.split(/=(.*)/s)
+  return [name!, value!]
 }
 
 /** Where systemd splits a variable into words, a backslash escapes the next character, even within single quotes. */

@@ -13,7 +13,7 @@ import type { BlockMeta } from '../../storage/tsdb/block/meta.ts'
 import { serviceRetention } from '../init/service-retention.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
-import { dataOf, type NodeService } from './node-service.ts'
+import { dataDirectoryOf, type NodeService } from './node-service.ts'
 
 export type BroughtSamples = Readonly<{
   /** Why the hive would remove some of the samples before anybody can react; null if it would not. */
@@ -27,51 +27,55 @@ type Hive = Readonly<{ flags: ServeFlags; fetched: MemberFiles; table: ClusterTa
 const dayMs = 86_400_000
 
 export function checkBroughtSamples({ flags, fetched, table }: Hive, { host, files }: NodeService): BroughtSamples {
-  const metas = readableMetas(host.disk, files.locate(dataOf(flags)))
+  const metas = readableMetas(host.disk, files.locate(dataDirectoryOf(flags)))
   if (metas.length === 0) return { problem: null, warnings: [] }
 
-  const sent = [...fetched.files, ...(fetched.outside?.files ?? [])]
+  const sentFiles = [...fetched.files, ...(fetched.outside?.files ?? [])]
   // Reads a file as the new service will see it: the member's copy if there is one, or else this machine's
   const readFile = (path: string): Uint8Array => {
-    const file = sent.find((one) => resolve(serviceDirectory, one.path) === path)
+    const file = sentFiles.find((candidate) => resolve(serviceDirectory, candidate.path) === path)
     return file === undefined ? files.readFile(path) : contentOf(file)
   }
   const retention = serviceRetention(flags, readFile)
   const nowMs = host.clock.nowMs()
-  const addition = { oldestMs: smallest(metas.map(({ minTime }) => minTime)), nowMs }
+  const oldestMs = smallest(metas.map(({ minTime }) => minTime))
   return {
     problem: immediateLoss(metas, retention, table, nowMs),
-    warnings: removalWarnings(retention, addition, 'hive').map(
+    warnings: removalWarnings(retention, { oldestMs, nowMs }, 'hive').map(
       (warning) => `this machine brings samples of its own. ${oneLine(warning)}`,
     ),
   }
 }
 
 /**
- * Why samples would be removed right after the join, or null. `timeMs` is the hive's retention time, or 0 for none.
- * `rules` give some series another time, and wait `delayMs` before they apply to newly brought blocks.
+ * Why samples would be removed right after the join, or null. The hive's retention `rules` give some series another
+ * time than the general one, and wait `delayMs` before they apply to imported blocks.
  */
 function immediateLoss(
   metas: readonly BlockMeta[],
-  { timeMs, rules, delayMs }: StatedRetention,
+  { timeMs: retentionMs, rules, delayMs }: StatedRetention,
   table: ClusterTable,
   nowMs: number,
 ): string | null {
   const ageMs = nowMs - smallest(metas.map(({ minTime }) => minTime))
-  const brought = `this machine has samples that are ${Math.floor(ageMs / dayMs)} days old`
+  const ageText = `this machine has samples that are ${Math.floor(ageMs / dayMs)} days old`
+  const isUnlimited = retentionMs === 0
+
   // Allow one more day: a server with the same retention may have been stopped just before a block expired
-  if (timeMs > 0 && metas.some(({ maxTime }) => nowMs - maxTime > timeMs + dayMs))
+  const isExpired = ({ maxTime }: BlockMeta): boolean => nowMs - maxTime > retentionMs + dayMs
+  if (retentionMs > 0 && metas.some(isExpired))
     return (
-      `${brought}, and the hive would at once remove those older than ${printDuration(timeMs)}, ` +
+      `${ageText}, and the hive would at once remove those older than ${printDuration(retentionMs)}, ` +
       'so raise its retention on all nodes'
     )
 
-  const isRemovedByRules = rules.some((rule) => (timeMs === 0 || rule.timeMs < timeMs) && ageMs > rule.timeMs)
+  const shorterRules = rules.filter((rule) => isUnlimited || rule.timeMs < retentionMs)
+  const isRemovedByRules = shorterRules.some((rule) => ageMs > rule.timeMs)
   if (!isRemovedByRules) return null
-  if (delayMs === 0) return `${brought}, to which the retention rules would apply at once, so give their file a delay`
+  if (delayMs === 0) return `${ageText}, to which the retention rules would apply at once, so give their file a delay`
 
-  // The advice to upgrade the nodes whose release lacks that delay; null if there are none
-  const upgrade = upgradeForArrivals(table)
-  if (upgrade === null) return null
-  return `${brought}, to which older nodes would apply the retention rules without a delay, so ${upgrade}`
+  // Nodes of older releases do not delay the rules for imported blocks. The advice is null if the hive has none
+  const upgradeAdvice = upgradeForArrivals(table)
+  if (upgradeAdvice === null) return null
+  return `${ageText}, to which older nodes would apply the retention rules without a delay, so ${upgradeAdvice}`
 }

@@ -15,15 +15,20 @@ const withNodeChoices = (command: Command): Command =>
     .option('--cluster.address <host[:port]>', 'where other nodes reach it, default the address that they see')
     .option('--cluster.listen-address <[host]:port>', 'the first of its three ports, default :7090')
 
-const copyInto = (): Option =>
+const copyIntoOption = (): Option =>
   new Option(
     '--copy-into <directory>',
     'also copy the files that the configuration names in this directory, without asking; can be repeated',
   ).argParser((directory, earlier?: string[]) => [...(earlier ?? []), directory])
 
-/** @param advice the message if a question gets no answer. */
-async function run(io: ToolIo, advice: string, command: (deps: CommandDependencies) => Promise<void>): Promise<void> {
-  const deps = (await import('./this-machine.ts')).thisMachine(io, advice)
+/** @param noAnswerMessage the error message if the input ends before a question is answered. */
+async function runOnThisMachine(
+  io: ToolIo,
+  noAnswerMessage: string,
+  command: (deps: CommandDependencies) => Promise<void>,
+): Promise<void> {
+  const { thisMachine } = await import('./this-machine.ts')
+  const deps = thisMachine(io, noAnswerMessage)
   await command(deps).finally(() => deps.dialog.close())
 }
 
@@ -38,7 +43,7 @@ export function joinCommand(io: ToolIo): Command {
     .showHelpAfterError('Try --help.')
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--yes', 'give an installed blackbox exporter the settings of the hive without asking')
-    .addOption(copyInto())
+    .addOption(copyIntoOption())
     .option(
       '--force',
       'join even if this machine lacks files, cannot reach targets or receivers, or would lose old samples',
@@ -46,7 +51,7 @@ export function joinCommand(io: ToolIo): Command {
     .option('--no-wait', 'do not wait until the copies are complete')
     .action(async (member: string, flags: JoinFlags) => {
       const { join } = await import('./join.ts')
-      await run(io, 'Nothing was written. In a script, give --secret-file and --yes.', (deps) =>
+      await runOnThisMachine(io, 'Nothing was written. In a script, give --secret-file and --yes.', (deps) =>
         join(member, flags, deps),
       )
     })
@@ -67,7 +72,7 @@ export function addServiceVerbs(cluster: Command, io: ToolIo): void {
     .option('--yes', 'end `promhive migrate --back` without confirmation')
     .action(async (flags: InviteFlags) => {
       const { invite } = await import('./invite.ts')
-      await run(io, 'Nothing was changed.', (deps) => invite(flags, deps))
+      await runOnThisMachine(io, 'Nothing was changed.', (deps) => invite(flags, deps))
     })
 
   cluster
@@ -77,10 +82,10 @@ export function addServiceVerbs(cluster: Command, io: ToolIo): void {
       'As root: fetches the configuration of another node, shows the changes, checks them and reloads. The old files are kept.',
     )
     .option('--yes', 'apply the changes without confirmation')
-    .addOption(copyInto())
+    .addOption(copyIntoOption())
     .option('--dry-run', 'only show the changes')
     .action(async (node: string, flags: PullFlags) => {
       const { pull } = await import('./pull.ts')
-      await run(io, 'Nothing was changed. In a script, give --yes.', (deps) => pull(node, flags, deps))
+      await runOnThisMachine(io, 'Nothing was changed. In a script, give --yes.', (deps) => pull(node, flags, deps))
     })
 }

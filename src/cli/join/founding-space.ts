@@ -16,19 +16,23 @@ export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolea
   // The heads may be written as blocks. Their size is estimated from that of the snapshots and logs
   const headBytes = sizeOf(directory, ['promhive/shards', 'promhive/log'])
 
-  // A hive with several shards rewrites the blocks of a Prometheus ("foreign" blocks), one at a time, so it needs room
-  // for the largest. Blocks with a second hard link, in the old directory that `promhive migrate` has left, all count,
-  // because removing the original frees nothing
+  // A hive with several shards rewrites the blocks that a Prometheus has written ("foreign" blocks)
   const isRewritten = (name: string): boolean =>
     !getsOneShard && ifUsable(() => isForeign(readMeta(disk, `${directory}/${name}`))) === true
   const blocks = blockNames(disk, directory).filter(isRewritten)
+
+  // Blocks are rewritten one at a time, so there must be room for the largest. But files that have a second hard link,
+  // in the old directory that `promhive migrate` has left, all count: removing them after the rewrite frees nothing
   const linkedBytes = sharedBytes(directory, blocks)
-  const unlinkedSizes = blocks.map((name) => sizeOf(directory, [name], ({ nlink }) => nlink === 1))
+  const hasOneLink = ({ nlink }: Readonly<{ nlink: number }>): boolean => nlink === 1
+  const unlinkedSizes = blocks.map((name) => sizeOf(directory, [name], hasOneLink))
   const rewrittenBytes = linkedBytes + largest([0, ...unlinkedSizes])
 
-  // The bytes that the disk lacks to take this much and keep its reserve
-  const missingBytes = lackingBytes(disk, directory, { kind: 'addition', bytes: logBytes + headBytes + rewrittenBytes })
+  // The disk must also keep its reserve of free space
+  const neededBytes = logBytes + headBytes + rewrittenBytes
+  const missingBytes = lackingBytes(disk, directory, { kind: 'addition', bytes: neededBytes })
   if (missingBytes === 0) return null
+
   const remedy = linkedBytes > 0 ? 'run `sudo promhive migrate --finish`, or make room' : 'make room'
   return `a hive needs ${Math.ceil(missingBytes / 1e6)} MB more than ${directory} has free, so ${remedy}`
 }

@@ -1,6 +1,6 @@
 // `promhive cluster invite`: makes the service the first node of a hive, and prints what another machine needs to join.
 //
-// The service is this machine's systemd service. `words` are its command-line arguments, and `flags` their parsed
+// The service is this machine's systemd service. `args` are its command-line arguments, and `flags` their parsed
 // values. The command can be repeated: on an existing node, it prints the same invitation.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -14,12 +14,13 @@ import { printAddress } from '../../core/model/net/address.ts'
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { hiveRulesFile } from '../../server/hive/shipped-rules.ts'
+import { isYes } from '../init/dialog.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { flagsFile } from '../init/setup.ts'
 import { readMigration } from '../migrate/plan.ts'
 import { spaceProblem } from './founding-space.ts'
-import { dataOf, nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
-import { flagsOf, joinedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
+import { dataDirectoryOf, nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
+import { parseServiceFlags, joinFlagValues, nodeArgs, withArguments, type NodeChoices } from './service-flags.ts'
 import { defaultPeerPort } from '../../../cluster/generations/addresses.ts'
 
 export type InviteFlags = NodeChoices & Readonly<{ yes?: true }>
@@ -32,59 +33,60 @@ const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot
 
 export async function invite(options: InviteFlags, deps: CommandDependencies): Promise<void> {
   const { service, io } = deps
-  const before = service.readWords('invite')
-  if (before === null) throw refusal('this machine has no service, so run `sudo promhive init --service` first')
-  if (flagsOf(before)['cluster.nats'] !== '')
+  const currentArgs = service.readArgs('invite')
+  if (currentArgs === null) throw refusal('this machine has no service, so run `sudo promhive init --service` first')
+  if (parseServiceFlags(currentArgs)['cluster.nats'] !== '')
     throw refusal('this hive has external NATS servers, so give new nodes the same --cluster.nats')
 
-  const isNode = flagsOf(before)['cluster.secret-file'] !== ''
-  const words = isNode ? before : [...before, ...nodeWords(options), ...foundingWords(before, service)]
-  const flags = flagsOf(words)
+  const isNode = parseServiceFlags(currentArgs)['cluster.secret-file'] !== ''
+  const args = isNode ? currentArgs : [...currentArgs, ...nodeArgs(options), ...foundingArgs(currentArgs, service)]
+  const flags = parseServiceFlags(args)
 
   // An existing node keeps its arguments, so options that differ from them would be ignored
-  const changed = nodeWords(options).filter((word) => !words.includes(word))
-  if (changed.length > 0)
-    throw refusal(`this service is a node already, so put ${changed.join(' ')} into ${flagsFile} yourself`)
+  const unappliedArgs = nodeArgs(options).filter((arg) => !args.includes(arg))
+  if (unappliedArgs.length > 0)
+    throw refusal(`this service is a node already, so put ${unappliedArgs.join(' ')} into ${flagsFile} yourself`)
 
   const secret = isNode || service.files.exists(serviceSecretFile) ? service.readSecret() : newSecret()
-  if (!isNode) await checkFounding(words, options, deps)
+  if (!isNode) await checkFounding(args, options, deps)
 
-  // This also continues an attempt that was interrupted after it had written the flags
-  if (!isNode || (flags['cluster.init'] && !service.isMember(flags))) {
-    await foundHive(words, secret, deps)
+  // An earlier attempt may have been interrupted after it had written the flags
+  const wasInterrupted = isNode && flags['cluster.init'] && !service.isMember(flags)
+  if (!isNode || wasInterrupted) {
+    await foundHive(args, secret, deps)
   } else {
     await (service.isMember(flags) ? service.start() : service.restart())
-    await service.status(new MemberClient(secret), flags)
+    await service.waitForStatus(new MemberClient(secret), flags)
   }
 
   service.allowWritingTargets(flags)
   // With --cluster.init, the service would found a second hive if it lost its disk
-  if (words.includes(initFlag)) service.writeWords(words.filter((word) => word !== initFlag && word !== oneShardFlag))
+  if (args.includes(initFlag)) service.writeArgs(args.filter((arg) => arg !== initFlag && arg !== oneShardFlag))
   printInvitation(flags, secret, io)
 }
 
-/** The arguments to add to those of a single server (`before`), so that its next start creates a hive. */
-function foundingWords(before: readonly string[], { host, files }: NodeService): string[] {
-  const flags = flagsOf(before)
-  const words = [initFlag]
+/** The arguments to add to those of a single server, so that its next start creates a hive. */
+function foundingArgs(currentArgs: readonly string[], { host, files }: NodeService): string[] {
+  const flags = parseServiceFlags(currentArgs)
+  const args = [initFlag]
 
-  // Each shard has its own log, which every node syncs. More shards only pay if several workers share them
-  const hasChosenShards = before.some((word) => word.startsWith('--storage.shards'))
-  if (!hasChosenShards && needsOneWorker(host.disk, files.locate(dataOf(flags)))) words.push(oneShardFlag)
+  // Each shard has its own log, which every node syncs. More shards are worth that cost only with several workers
+  const hasChosenShards = currentArgs.some((arg) => arg.startsWith('--storage.shards'))
+  if (!hasChosenShards && needsOneWorker(host.disk, files.locate(dataDirectoryOf(flags)))) args.push(oneShardFlag)
 
-  // The files of `init` have a job for each node, and load the rules that `foundHive` adds
+  // The configuration of `promhive init` scrapes each node, and loads the rules that `foundHive` adds
   const isFromInit = flags['config.file'] === `${serviceDirectory}/prometheus.yml` && files.exists(rulesDirectory)
-  if (!isFromInit) words.push('--cluster.self-monitoring')
-  return words
+  if (!isFromInit) args.push('--cluster.self-monitoring')
+  return args
 }
 
 /** Throws if the server cannot or should not become a hive. Changes nothing. */
-async function checkFounding(words: readonly string[], { yes }: InviteFlags, deps: CommandDependencies): Promise<void> {
+async function checkFounding(args: readonly string[], { yes }: InviteFlags, deps: CommandDependencies): Promise<void> {
   const { host, files } = deps.service
-  const flags = flagsOf(words)
+  const flags = parseServiceFlags(args)
   await deps.checkNats()
   await checkPortsAreFree(nodeOptionsOf(flags).listen)
-  const problem = spaceProblem(host.disk, files.locate(dataOf(flags)), words.includes(oneShardFlag))
+  const problem = spaceProblem(host.disk, files.locate(dataDirectoryOf(flags)), args.includes(oneShardFlag))
   if (problem !== null) throw refusal(problem)
 
   const migration = readMigration(host)
@@ -96,37 +98,33 @@ async function checkFounding(words: readonly string[], { yes }: InviteFlags, dep
   )
   if (yes || !deps.isInteractive) return
   const answer = await deps.dialog.ask('Go ahead?', 'yes').finally(() => deps.dialog.close())
-  if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
+  if (!isYes(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
 }
 
 /** Restarts the service as the first node. If that fails before the hive exists, restores the single server. */
-async function foundHive(
-  words: readonly string[],
-  secret: string,
-  { service, io }: CommandDependencies,
-): Promise<void> {
+async function foundHive(args: readonly string[], secret: string, { service, io }: CommandDependencies): Promise<void> {
   const { files } = service
-  const flags = flagsOf(words)
+  const flags = parseServiceFlags(args)
   const original = { text: singleServerText(service), access: files.stat(flagsFile) }
-  const added = [...nodeFiles(secret), ...ruleFiles(flags)].filter(({ path }) => !files.exists(path))
+  const addedFiles = [...nodeFiles(secret), ...ruleFiles(flags)].filter(({ path }) => !files.exists(path))
   // The files are removed again if the check of the service fails
-  await files.createAll(added, service.groupOf(flags), () => service.check())
+  await files.createAll(addedFiles, service.groupOf(flags), () => service.check())
   io.print('Restarting the service as the first node of a hive …')
   io.flush()
 
   try {
-    service.writeWords(words)
+    service.writeArgs(args)
     await service.restart()
-    await service.status(new MemberClient(secret), flags)
+    await service.waitForStatus(new MemberClient(secret), flags)
   } catch (thrown) {
     // Stop it first: an automatic restart could found the hive while its files are being restored
     await service.host.systemd.stop(serviceUnit)
     const isFounded = service.isMember(flags)
     try {
       if (!isFounded) {
-        // The flags come first, because those of a node need the secret
+        // Restore the flags before the secret is removed, because a node cannot start without its secret
         files.replace(flagsFile, original.text, original.access)
-        for (const { path } of added) files.remove(path)
+        for (const { path } of addedFiles) files.remove(path)
       }
     } finally {
       await service.start()
@@ -139,12 +137,12 @@ async function foundHive(
   }
 }
 
-/** The file with the flags, without those that an interrupted attempt has added. */
+/** The content of `flagsFile`, without the cluster flags that an interrupted attempt has added. */
 function singleServerText(service: NodeService): string | Buffer {
   const content = service.files.readFile(flagsFile)
-  const words = joinedWords(service.readWords('invite')!)
-  const remaining = words.filter((word) => !/^--(no-)?cluster\./.test(word))
-  return remaining.length === words.length ? content : withArguments(String(content), remaining)
+  const args = joinFlagValues(service.readArgs('invite')!)
+  const singleServerArgs = args.filter((arg) => !/^--(no-)?cluster\./.test(arg))
+  return singleServerArgs.length === args.length ? content : withArguments(String(content), singleServerArgs)
 }
 
 function ruleFiles(flags: ServeFlags): NewFile[] {

@@ -1,8 +1,8 @@
 // `promhive join`: makes this machine a node of a hive. It checks the machine, copies the configuration from a member
 // (the `seed`), and starts the systemd service. Nothing is written until the machine has passed its checks.
 //
-// The command can be repeated: a machine that is set up already keeps its files. `words` are the command-line arguments
-// of the service, and `flags` their parsed values.
+// The command can be repeated: a machine that is set up already keeps its files. `args` are the command-line arguments
+// of the service, and `flags` their parsed values. A "prober" is the blackbox exporter.
 import { closeSync, constants, openSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { localNetwork } from '../../../cluster/nats/managed/node-ports.ts'
@@ -23,17 +23,25 @@ import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { isFree } from '../../core/ports/node/net/free-port.ts'
+import { isYes } from '../init/dialog.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 import { checkBroughtSamples } from './brought-samples.ts'
-import { joinedEnvironment } from './joined-environment.ts'
+import { joinedEnvironment, type JoinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
 import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
 import { nodeFiles, serviceUnit, targetPaths, type CommandDependencies, type NodeService } from './node-service.ts'
 import { planOutside, type OutsideOptions } from './outside-files.ts'
 import { followJoin } from './progress.ts'
-import { flagsOf, inheritedWords, nodeWords, webPortsOf, withArguments, type NodeChoices } from './service-flags.ts'
+import {
+  parseServiceFlags,
+  inheritedArgs,
+  nodeArgs,
+  webPortsOf,
+  withArguments,
+  type NodeChoices,
+} from './service-flags.ts'
 import { unreachedReceivers, unreachedTargets } from './target-check.ts'
 import { creatableLogs, unitSettingsFor } from './unit-access.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
@@ -51,9 +59,9 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
   const { service, io } = deps
   const seed = parsePeerAddress(member, JSON.stringify(member))
   // Null if this machine has no service yet
-  const existingWords = service.readWords('join')
-  const words = existingWords ?? (await setUp(seed, options, deps))
-  const flags = flagsOf(words)
+  const existingArgs = service.readArgs('join')
+  const args = existingArgs ?? (await setUp(seed, options, deps))
+  const flags = parseServiceFlags(args)
   // Only a service that was set up as a node of a hive uses this secret file
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw refusal(
@@ -61,19 +69,17 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
     )
 
   const client = new MemberClient(service.readSecret())
-  if (existingWords !== null) {
+  if (existingArgs !== null) {
     // Throws if the seed has another secret: a repeated command must not report success for another hive
     await findMember(client, seed)
 
     // `isMember` is false if the data directory has not joined yet, or was lost. The node then gets this seed, because
     // its earlier one may be gone
-    const wordsWithoutSeed = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
-    if (!service.isMember(flags)) service.writeWords([...wordsWithoutSeed, `--cluster.join=${printAddress(seed)}`])
+    const argsWithoutSeed = existingArgs.filter((arg) => !/^--cluster\.(init$|join=)/.test(arg))
+    if (!service.isMember(flags)) service.writeArgs([...argsWithoutSeed, `--cluster.join=${printAddress(seed)}`])
   }
 
-  io.print(
-    existingWords === null ? 'Starting the service …' : 'This machine is set up already, and keeps its settings.',
-  )
+  io.print(existingArgs === null ? 'Starting the service …' : 'This machine is set up already, and keeps its settings.')
   io.flush()
   // Nodes exchange the target files of `promhive add`
   service.allowWritingTargets(flags)
@@ -82,15 +88,14 @@ export async function join(member: string, options: JoinFlags, deps: CommandDepe
   if (service.isMember(flags)) {
     await service.start()
   } else {
-    // The prober is the blackbox exporter
     await service.restartProber()
     await service.restart()
   }
 
   // A drained node joins again only at its start
-  const { nodes, node } = await service.status(client, flags)
-  if (hasLeft(findNode(nodes, node))) await service.restart()
-  await followJoin(() => service.status(client, flags), options.wait, deps)
+  const { nodes, node: localName } = await service.waitForStatus(client, flags)
+  if (hasLeft(findNode(nodes, localName))) await service.restart()
+  await followJoin(() => service.waitForStatus(client, flags), { waits: options.wait }, deps)
 }
 
 /** Checks this machine, and writes its files. Returns the arguments of the service. */
@@ -104,93 +109,121 @@ async function setUp(seed: Address, options: JoinFlags, deps: CommandDependencie
       ? parseSecret(await dialog.askSecret('Secret of the hive'), 'this text')
       : readSecret(secretFile)
 
-  const { fetched, outside, words, environment } = await checkMachine(new MemberClient(secret), seed, options, deps)
+  const checked = await checkMachine(new MemberClient(secret), seed, options, deps)
+  const { fetched, outsideFiles, args, environment } = checked
   io.print('This machine has passed all checks.')
   for (const notice of environment.notices) io.print(notice)
 
   const setsUpProber = await maySetUpProber(fetched, options, deps)
   // While the dialog is open, Ctrl-C does not end the command
   dialog.close()
-  const files = withoutWritten(service.files, [
-    ...nodeFiles(secret, [...unitSettingsFor(fetched.named, webPortsOf(flagsOf(words))), ...environment.unitSettings]),
+
+  const accessSettings = unitSettingsFor(fetched.named, webPortsOf(parseServiceFlags(args)))
+  const files = unwrittenFiles(service.files, [
+    ...nodeFiles(secret, [...accessSettings, ...environment.unitSettings]),
     ...environment.files,
     ...unitFiles(),
     ...(setsUpProber ? [blackbox.dropIn] : []),
-    ...copiesOf([...outside, ...fetched.files]),
+    ...asNewFiles([...outsideFiles, ...fetched.files]),
     ...targetPaths.map((path) => ({ path, purpose: 'added targets', text: null })),
   ])
 
   const account = await createServiceUser(service.host)
+  // The service may not be allowed to create the log files that its configuration names, so create them empty
   for (const path of creatableLogs(fetched.named))
     if (service.files.entry(path) === null) service.files.replace(path, '', { ...account, mode: 0o640 })
 
   await service.files.createAll(files, account.gid, async () => {
     if (options.force !== true) checkServiceCanRead(pathsToRead(fetched.named, service.files), account, service)
     // The flags come last, because their presence marks the machine as set up
-    const text = withArguments(String(contentOf(fetched.flags)), words)
+    const text = withArguments(String(contentOf(fetched.flags)), args)
     const flags = { path: flagsFile, purpose: 'the flags of the server', text, isSecret: fetched.flags.isSecret }
-    await service.files.createAll(withoutWritten(service.files, [flags]), account.gid, () => service.check())
+    await service.files.createAll(unwrittenFiles(service.files, [flags]), account.gid, () => service.check())
   })
-  const directories = new Set([serviceDirectory, ...outside.map(({ path }) => dirname(path))])
+
+  const directories = new Set([serviceDirectory, ...outsideFiles.map(({ path }) => dirname(path))])
   io.print(`Copied the configuration to ${[...directories].join(', ')}.`)
-  return words
+  return args
 }
 
-/**
- * Throws if this machine cannot join. Returns the member's files, those of them to write outside the service's
- * directory, and the arguments and variables for the new service.
- */
-async function checkMachine(client: MemberClient, seed: Address, options: JoinFlags, deps: CommandDependencies) {
+type CheckedMachine = Readonly<{
+  fetched: MemberFiles
+  /** The member's files to write outside the service's directory. */
+  outsideFiles: readonly ServiceFile[]
+  /** The arguments and variables for the new service. */
+  args: string[]
+  environment: JoinedEnvironment
+}>
+
+/** Throws if this machine cannot join. */
+async function checkMachine(
+  client: MemberClient,
+  seed: Address,
+  options: JoinFlags,
+  deps: CommandDependencies,
+): Promise<CheckedMachine> {
   const { service, io } = deps
   const { files } = service
   const { clock, disk } = service.host
-  const node = nodeOptionsOf(flagsOf(nodeWords(options)))
+  const nodeOptions = nodeOptionsOf(parseServiceFlags(nodeArgs(options)))
   const member = await findMember(client, seed)
   // The member describes its hive: the table, and its own release, time and disk usage
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
   // The data directory may not exist yet. The free space is then measured in its parent
-  const existing = files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)
-  const freeBytes = freeBytesOf(disk, files.locate(existing))
-  const applicant = { ...node, release: buildInfo.version, nowMs: clock.nowMs(), skewMsMax: toleranceMs, freeBytes }
+  const nearestDirectory = files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)
+  const freeBytes = freeBytesOf(disk, files.locate(nearestDirectory))
+  const applicant = {
+    ...nodeOptions,
+    release: buildInfo.version,
+    nowMs: clock.nowMs(),
+    skewMsMax: toleranceMs,
+    freeBytes,
+  }
   checkApplicant(applicant, introduction)
-  await checkPorts(node, introduction, { client, network: localNetwork })
+  await checkPorts(nodeOptions, introduction, { client, network: localNetwork })
 
   const fetched = await fetchFiles(client, member, deps)
   const memberHosts = [
     ...tableOf(introduction).nodes.map(({ name }) => name),
     ...introduction.greeting.contacts.map(({ host }) => host),
   ]
-  const inherited = inheritedWords(fetched.words, addressOf(node, introduction).host, memberHosts)
-  const words = [...inherited, ...nodeWords(options), `--cluster.join=${printAddress(seed)}`]
-  if (service.isMember(flagsOf(words))) throw refusal(`${dataDirectory} has the data of a former node, so move it away`)
-  await checkWebPorts(flagsOf(words))
+  const inherited = inheritedArgs(fetched.args, addressOf(nodeOptions, introduction).host, memberHosts)
+  const args = [...inherited, ...nodeArgs(options), `--cluster.join=${printAddress(seed)}`]
+  if (service.isMember(parseServiceFlags(args)))
+    throw refusal(`${dataDirectory} has the data of a former node, so move it away`)
+  await checkWebPorts(parseServiceFlags(args))
 
-  // --force turns these problems into warnings
-  // `plan.writes` are the member's files to write outside the service's directory
-  const plan = await planOutside(fetched, new Set(), options, deps)
+  // There is no service yet, so it uses no files that could be replaced
+  const usedPaths = new Set<string>()
+  const outsidePlan = await planOutside(fetched, usedPaths, options, deps)
   // The addresses that the member uses, such as targets and receivers, which this machine must reach too
   const endpoints = await client.send(member, 'endpoints', null)
   const environment = await joinedEnvironment(fetched, service)
   const tester = nodeRouteTester(environment.variables)
-  // These may explain the problems below
+  // These warnings come first, because they may explain the problems below
   for (const warning of environment.warnings) io.printError(`Warning: ${warning}.`)
 
-  const brought = checkBroughtSamples({ flags: flagsOf(words), fetched, table: tableOf(introduction) }, service)
+  const samplesCheck = checkBroughtSamples(
+    { flags: parseServiceFlags(args), fetched, table: tableOf(introduction) },
+    service,
+  )
   const problems = [
-    brought.problem,
-    ...plan.problems,
-    ...remainingProblems(fetched, plan.writes, files),
+    samplesCheck.problem,
+    ...outsidePlan.problems,
+    ...remainingProblems(fetched, outsidePlan.writes, files),
     await unreachedTargets(endpoints, tester),
-    await unreachedReceivers(endpoints, webPortsOf(flagsOf(words)), tester),
+    await unreachedReceivers(endpoints, webPortsOf(parseServiceFlags(args)), tester),
   ]
-  for (const problem of problems.filter((one) => one !== null)) {
+  for (const problem of problems) {
+    if (problem === null) continue
     if (options.force !== true) throw refusal(`${problem}, or give --force`)
     io.printError(`Warning: ${problem}.`)
   }
-  for (const warning of plan.warnings) io.printError(`Warning: ${warning}.`)
-  for (const warning of brought.warnings) io.printError(`Warning: ${warning}`)
-  return { fetched, outside: plan.writes, words, environment }
+
+  for (const warning of outsidePlan.warnings) io.printError(`Warning: ${warning}.`)
+  for (const warning of samplesCheck.warnings) io.printError(`Warning: ${warning}`)
+  return { fetched, outsideFiles: outsidePlan.writes, args, environment }
 }
 
 /** Files and directories that this machine had before may belong to another user. */
@@ -222,10 +255,10 @@ async function maySetUpProber(
   const hasModules = files.some(({ path }) => `${serviceDirectory}/${path}` === blackbox.modulesFile)
   if (!hasModules || !service.files.exists('/etc/debian_version')) return false
   if (yes === true || !service.files.exists(blackbox.program)) return true
-  return /^y/i.test(await dialog.ask("Give the blackbox exporter the hive's modules, and keep it on loopback?", 'yes'))
+  return isYes(await dialog.ask("Give the blackbox exporter the hive's modules, and keep it on loopback?", 'yes'))
 }
 
-function copiesOf(files: readonly ServiceFile[]): NewFile[] {
+function asNewFiles(files: readonly ServiceFile[]): NewFile[] {
   return files.map((file) => ({
     path: resolve(serviceDirectory, file.path),
     purpose: 'a copy from the hive',
@@ -235,9 +268,9 @@ function copiesOf(files: readonly ServiceFile[]): NewFile[] {
 }
 
 /** Leaves out the files that an interrupted attempt has written. Throws if an existing file has other content. */
-function withoutWritten(own: MachineFiles, files: readonly NewFile[]): NewFile[] {
-  const present = files.filter(({ path }) => own.entry(path) !== null)
-  const differing = present.filter(({ path, text }) => text !== null && !own.hasContent(path, text))
+function unwrittenFiles(machineFiles: MachineFiles, files: readonly NewFile[]): NewFile[] {
+  const present = files.filter(({ path }) => machineFiles.entry(path) !== null)
+  const differing = present.filter(({ path, text }) => text !== null && !machineFiles.hasContent(path, text))
   if (differing.length > 0)
     throw refusal(`it would overwrite ${differing.map(({ path }) => path).join(', ')}, so move that away`)
   return files.filter((file) => !present.includes(file))

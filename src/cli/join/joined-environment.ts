@@ -8,7 +8,7 @@ import { localDirectory, serviceDirectory } from '../../config/init-layout.ts'
 import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
 import { parseEnvironmentFile } from '../init/environment-file.ts'
 import { readEnvironmentFile } from '../init/service-arguments.ts'
-import { escapeForFile, splitWords } from '../init/systemd-words.ts'
+import { escapeForFile, splitAssignment, splitWords } from '../init/systemd-words.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { variablesFile } from '../init/setup.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
@@ -32,27 +32,29 @@ export type JoinedEnvironment = Readonly<{
 const proxyFile = join(serviceDirectory, localDirectory, 'proxy.env')
 
 export async function joinedEnvironment(fetched: MemberFiles, service: NodeService): Promise<JoinedEnvironment> {
-  const own = await ownVariables(service)
-  const present = Object.fromEntries([...own, ...copiedVariables(fetched)])
-  // `present` is what the service already has: this machine's own variables, and those in the copied files
-  const unchanged = { variables: present, files: [], unitSettings: [], notices: [] }
+  const localVariables = await readLocalVariables(service)
+  const baseVariables = Object.fromEntries([...localVariables, ...copiedVariables(fetched)])
+  const withoutProxyFile = { variables: baseVariables, files: [], unitSettings: [], notices: [] }
   // A member before release 0.9 does not report its variables
-  if (fetched.variables === null) return { ...unchanged, warnings: olderMemberWarnings(fetched, present) }
+  if (fetched.variables === null) return { ...withoutProxyFile, warnings: olderMemberWarnings(fetched, baseVariables) }
 
-  const isLacking = (name: string): boolean => !Object.hasOwn(present, name)
+  const isLacking = (name: string): boolean => !Object.hasOwn(baseVariables, name)
   const warnings = lackingWarnings(fetched.variables.otherNames.filter(isLacking))
   // The names are checked because root writes them to a file
-  const carried = Object.entries(fetched.variables.proxy).filter(([name]) => isProxyVariable(name) && isLacking(name))
-  if (carried.length === 0 || own.some(([name]) => isProxyVariable(name))) return { ...unchanged, warnings }
+  const proxyVariables = Object.entries(fetched.variables.proxy).filter(
+    ([name]) => isProxyVariable(name) && isLacking(name),
+  )
+  const hasLocalProxy = localVariables.some(([name]) => isProxyVariable(name))
+  if (proxyVariables.length === 0 || hasLocalProxy) return { ...withoutProxyFile, warnings }
 
-  const text = carried.map(([name, value]) => `${name}="${escapeForFile(value)}"\n`).join('')
+  const text = proxyVariables.map(([name, value]) => `${name}="${escapeForFile(value)}"\n`).join('')
   return {
-    variables: { ...Object.fromEntries(carried), ...present },
+    variables: { ...Object.fromEntries(proxyVariables), ...baseVariables },
     // The URL of a proxy may have a password
     files: [{ path: proxyFile, purpose: 'the proxy of the hive', text, isSecret: true }],
     // The last file wins, so a proxy that is later put into variables.env takes effect
     unitSettings: [`EnvironmentFile=-${proxyFile}`, `EnvironmentFile=-${variablesFile}`],
-    notices: [`The service gets the member's ${carried.map(([name]) => name).join(', ')}, from ${proxyFile}.`],
+    notices: [`The service gets the member's ${proxyVariables.map(([name]) => name).join(', ')}, from ${proxyFile}.`],
     warnings,
   }
 }
@@ -74,22 +76,24 @@ function copiedVariables({ flags, files }: MemberFiles): Variable[] {
  * What the operator of this machine has set for the service. The drop-ins are read directly, because systemd ignores
  * them while the unit itself is not installed.
  */
-async function ownVariables({ host, files }: NodeService): Promise<Variable[]> {
+async function readLocalVariables({ host, files }: NodeService): Promise<Variable[]> {
   const lines = files
     .glob(`/etc/systemd/system/${serviceUnit}.d/*.conf`)
     .flatMap((path) => String(files.readFile(path)).split('\n'))
-  const valuesOf = (setting: string): string[] =>
-    lines.flatMap((line) => new RegExp(`^\\s*${setting}\\s*=\\s*(.*?)\\s*$`).exec(line)?.[1] ?? [])
+  const settingValues = (setting: string): string[] => {
+    const settingLine = new RegExp(`^\\s*${setting}\\s*=\\s*(.*?)\\s*$`)
+    return lines.flatMap((line) => settingLine.exec(line)?.[1] ?? [])
+  }
 
   // In a unit, %% stands for %. A minus before a path allows the file to be missing
-  const assignments = valuesOf('Environment').flatMap((value) => splitWords(value.replaceAll('%%', '%')))
-  const paths = valuesOf('EnvironmentFile').map((path) => path.replace(/^-/, ''))
-  // An interrupted `join` may have left its own drop-in
-  const ownPaths = paths.filter((path) => path !== proxyFile && path !== variablesFile)
+  const assignments = settingValues('Environment').flatMap((value) => splitWords(value.replaceAll('%%', '%')))
+  const paths = settingValues('EnvironmentFile').map((path) => path.replace(/^-/, ''))
+  // Skip the files that `join` itself names, in the drop-in that an interrupted attempt may have left
+  const localPaths = paths.filter((path) => path !== proxyFile && path !== variablesFile)
 
   return [
     ...Object.entries(await host.systemd.defaultEnvironment()),
-    ...assignments.map((assignment) => assignment.split(/=(.*)/s, 2) as [string, string]),
-    ...ownPaths.flatMap((path) => [...readEnvironmentFile(path, files).variables]),
+    ...assignments.map((assignment) => splitAssignment(assignment)),
+    ...localPaths.flatMap((path) => [...readEnvironmentFile(path, files).variables]),
   ]
 }

@@ -9,8 +9,11 @@ import type { Host } from '../../core/ports/host.ts'
 import { configFilesBelow } from '../../server/hive/managed/service-files.ts'
 import type { NewFile } from '../init/new-files.ts'
 
-/** The permissions and owners of a file. Without `uid`, it belongs to this process' user (-1 for chown). */
+/** The permissions and owners of a file. Without `uid`, it belongs to this process' user. */
 export type Access = Readonly<{ mode: number; gid: number; uid?: number }>
+
+/** The user id with which chown keeps the owner. */
+export const sameOwner = -1
 
 export const modeOf = ({ isSecret }: Pick<NewFile, 'isSecret'>): number => (isSecret ? 0o640 : 0o644)
 
@@ -54,7 +57,7 @@ export class MachineFiles implements ConfigFiles {
     this.#host.disk.syncDirectory(this.locate(dirname(path)))
   }
 
-  replace(path: string, content: string | Buffer, { mode, gid, uid = -1 }: Access): void {
+  replace(path: string, content: string | Buffer, { mode, gid, uid = sameOwner }: Access): void {
     this.makeDirectory(dirname(path))
     const directory = this.locate(dirname(path))
     const draft = `${directory}/.draft-${process.pid}`
@@ -77,7 +80,7 @@ export class MachineFiles implements ConfigFiles {
     this.#host.disk.remove(this.locate(path))
   }
 
-  /** Writes new files for a service of this group, and removes them again if that or `check` fails. */
+  /** Writes new files that belong to the group `gid`. Removes them again if a write or `check` fails. */
   async createAll(files: readonly NewFile[], gid: number, check: () => Promise<void>): Promise<void> {
     try {
       for (const file of files) {

@@ -20,10 +20,13 @@ import { readEnvironmentFile, serviceArguments } from '../init/service-arguments
 import { flagsFile, variablesFile } from '../init/setup.ts'
 import type { MachineFiles } from './machine-files.ts'
 import type { CommandDependencies } from './node-service.ts'
-import { flagsOf } from './service-flags.ts'
+import { parseServiceFlags } from './service-flags.ts'
 
 export type MemberFiles = Readonly<{
-  /** Paths are relative to `serviceDirectory`. Lacks the file with the flags, which differs between machines. */
+  /**
+   * The files in `serviceDirectory`, with relative paths. The file with the flags is not among them, because it differs
+   * between machines.
+   */
   files: readonly ServiceFile[]
   /** Paths that the member could not read. */
   skipped: readonly string[]
@@ -38,7 +41,7 @@ export type MemberFiles = Readonly<{
   /** The file with the member's flags. */
   flags: ServiceFile
   /** The command-line arguments in that file. */
-  words: string[]
+  args: string[]
 }>
 
 export const contentOf = ({ base64 }: ServiceFile): Buffer => Buffer.from(base64, 'base64')
@@ -58,53 +61,61 @@ export async function fetchFiles(
     outside = null,
     variables = null,
   } = await client.send(member, 'serviceFiles', null)
+
   // A path must be one of those that are copied from the service's directory, or a normalized absolute one outside it
+  const isValidOutsidePath = (path: string): boolean => path === resolve(path) && isOutside(path)
   const forbidden =
-    files.find(({ path }) => !isCopied(path)) ??
-    outside?.files.find(({ path }) => path !== resolve(path) || !isOutside(path))
+    files.find(({ path }) => !isCopied(path)) ?? outside?.files.find(({ path }) => !isValidOutsidePath(path))
   if (forbidden !== undefined) throw refusal(`the member has sent the forbidden path ${JSON.stringify(forbidden.path)}`)
 
   const flags = files.find(isFlagsFile)
-  const words = flags && serviceArguments({ readFile: () => contentOf(flags) })
-  if (!flags || !words)
+  const args = flags && serviceArguments({ readFile: () => contentOf(flags) })
+  if (!flags || !args)
     throw refusal(`the member cannot read ARGS in its ${flagsFile}, so let the group of its service read that file`)
 
   for (const path of skipped)
     io.printError(`${join(serviceDirectory, path)} is not copied: the member cannot read it as a file.`)
 
+  // Reads the member's copy of a file if it has sent one, or else this machine's
   const readFile = (path: string): Buffer => {
-    const sent = files.find((file) => join(serviceDirectory, file.path) === path)
-    return sent === undefined ? service.files.readFile(path) : contentOf(sent)
+    const sentFile = files.find((file) => join(serviceDirectory, file.path) === path)
+    return sentFile === undefined ? service.files.readFile(path) : contentOf(sentFile)
   }
   return {
     files: files.filter((file) => file !== flags),
     skipped,
-    named: named ?? namedByService(words, { readFile, glob: service.files.glob }),
+    named: named ?? namedByService(args, { readFile, glob: service.files.glob }),
     outside,
     elsewhere,
     variables,
     flags,
-    words,
+    args,
   }
 }
 
 /** The paths that a service with these command-line arguments names in its flags and configuration. */
-export function namedByService(words: readonly string[], files: ConfigFiles): NamedPaths {
+export function namedByService(args: readonly string[], files: ConfigFiles): NamedPaths {
   const variables = new Map(
     [flagsFile, variablesFile].flatMap((path) => [...readEnvironmentFile(path, files).variables]),
   )
-  return namedPaths(flagsOf(words), files, (name) => variables.get(name))
+  return namedPaths(parseServiceFlags(args), files, (name) => variables.get(name))
 }
 
 /** What would be wrong on this machine after these writes outside the service's directory, each with its remedy. */
-export function remainingProblems(fetched: MemberFiles, writes: readonly ServiceFile[], own: MachineFiles): string[] {
+export function remainingProblems(
+  fetched: MemberFiles,
+  writes: readonly ServiceFile[],
+  machineFiles: MachineFiles,
+): string[] {
   const { files, named, elsewhere } = fetched
-  const written = new Set([...files, ...writes].map(({ path }) => resolve(serviceDirectory, path)))
-  // The member has no digest of a file that was removed after its last reload
-  const compared = elsewhere.filter(({ path, digest }) => !written.has(path) && digest !== '')
+  const writtenPaths = new Set([...files, ...writes].map(({ path }) => resolve(serviceDirectory, path)))
+  // The digest is '' if the file was removed from the member after its last reload
+  const compared = elsewhere.filter(({ path, digest }) => !writtenPaths.has(path) && digest !== '')
   const problems: string[] = []
 
-  const differing = compared.filter(({ path, digest }) => own.exists(path) && digestOf(own.locate(path)) !== digest)
+  const differing = compared.filter(
+    ({ path, digest }) => machineFiles.exists(path) && digestOf(machineFiles.locate(path)) !== digest,
+  )
   if (differing.length > 0)
     problems.push(
       `this machine has its own version of ${differing.map(({ path }) => path).join(', ')}, which is not overwritten, so move that away`,
@@ -112,7 +123,7 @@ export function remainingProblems(fetched: MemberFiles, writes: readonly Service
 
   // Check the named files now, because a missing secret of a receiver would show only at the first notification
   const needed = new Set([...named.files, ...named.certificates, ...compared.map(({ path }) => path)])
-  const missing = [...needed].filter((path) => !written.has(path) && !own.exists(path))
+  const missing = [...needed].filter((path) => !writtenPaths.has(path) && !machineFiles.exists(path))
   if (missing.length > 0) problems.push(`the configuration needs ${missing.join(', ')}, so copy that from a member`)
   return problems
 }

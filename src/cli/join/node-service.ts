@@ -1,4 +1,4 @@
-// This machine's systemd service, as `join`, `cluster invite` and `cluster pull` configure and control it. `words` are
+// This machine's systemd service, as `join`, `cluster invite` and `cluster pull` configure and control it. `args` are
 // the service's command-line arguments, and `flags` their parsed values.
 import { chmodSync, chownSync, constants } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -16,8 +16,8 @@ import type { NewFile } from '../init/new-files.ts'
 import { blackbox, program } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { MachineFiles } from './machine-files.ts'
-import { flagsOf, withArguments } from './service-flags.ts'
+import { MachineFiles, sameOwner } from './machine-files.ts'
+import { parseServiceFlags, withArguments } from './service-flags.ts'
 import { locally } from '../../../cluster/generations/addresses.ts'
 
 /** What the three commands work with. */
@@ -35,6 +35,9 @@ export type CommandDependencies = Readonly<{
 
 export const serviceUnit = 'promhive.service'
 const pollEveryMs = 1_000
+const statusTimeoutMs = 2_000
+/** How many lines of the service's log an error shows. */
+const logLinesShown = 5
 /** The directories with the target files of `promhive add`. */
 export const targetPaths = Object.values(targetDirectories).map((path) => join(serviceDirectory, path))
 
@@ -57,7 +60,7 @@ export const nodeFiles = (secret: string, unitSettings: readonly string[] = []):
 ]
 
 /** The absolute path of the service's data directory. */
-export const dataOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
+export const dataDirectoryOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
 
 export class NodeService {
   readonly host: Host
@@ -72,7 +75,7 @@ export class NodeService {
    * The service's arguments; null if there is no service yet. Throws without root's rights or systemd.
    * @param verb names the command in the error message "cannot …".
    */
-  readWords(verb: string): string[] | null {
+  readArgs(verb: string): string[] | null {
     const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot ${verb}: ${why}`)
     if (!this.host.isSuperuser) throw refusal('run this command with sudo')
     if (!this.host.systemd.isBooted())
@@ -80,11 +83,11 @@ export class NodeService {
     return serviceArguments(this.files)
   }
 
-  writeWords(words: readonly string[]): void {
+  writeArgs(args: readonly string[]): void {
     const { files } = this
     // The service's group must be able to read this file, because the node sends it to machines that join
-    const access = { mode: files.stat(flagsFile).mode | constants.S_IRGRP, gid: this.groupOf(flagsOf(words)) }
-    files.replace(flagsFile, withArguments(String(files.readFile(flagsFile)), words), access)
+    const access = { mode: files.stat(flagsFile).mode | constants.S_IRGRP, gid: this.groupOf(parseServiceFlags(args)) }
+    files.replace(flagsFile, withArguments(String(files.readFile(flagsFile)), args), access)
   }
 
   readSecret(): string {
@@ -93,18 +96,18 @@ export class NodeService {
 
   /** The group id of the service, which owns its data directory. */
   groupOf(flags: ServeFlags): number {
-    return this.files.stat(dataOf(flags)).gid
+    return this.files.stat(dataDirectoryOf(flags)).gid
   }
 
   /** Whether the data directory has already founded or joined a hive. */
   isMember(flags: ServeFlags): boolean {
-    return this.files.exists(join(dataOf(flags), 'promhive/member.json'))
+    return this.files.exists(join(dataDirectoryOf(flags), 'promhive/member.json'))
   }
 
-  /** Lets the service's group write to `targetPaths`, because nodes exchange these files. The owner stays (-1). */
+  /** Lets the service's group write to `targetPaths`, because nodes exchange these files. */
   allowWritingTargets(flags: ServeFlags): void {
-    for (const path of targetPaths.filter((one) => this.files.exists(one))) {
-      chownSync(this.files.locate(path), -1, this.groupOf(flags))
+    for (const path of targetPaths.filter((candidate) => this.files.exists(candidate))) {
+      chownSync(this.files.locate(path), sameOwner, this.groupOf(flags))
       chmodSync(this.files.locate(path), 0o775)
     }
   }
@@ -133,27 +136,31 @@ export class NodeService {
   }
 
   /** Waits until the node is ready, for as long as the service runs: opening a large storage has no time limit. */
-  async status(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
+  async waitForStatus(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
     const { systemd } = this.host
     for (;;) {
-      // Asks the node on this machine. The request has no body (null). A failure gives null, and is retried
-      const status = await client
-        .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
-        .catch((thrown: unknown) => {
-          if (!client.hasOtherSecret(thrown)) return null
-          throw new PromhiveError(
-            'CONFIG_INVALID',
-            `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,
-          )
-        })
+      const status = await requestLocalStatus(client, flags)
       if (status !== null) return status
 
       const { ActiveState } = await systemd.properties(serviceUnit)
       if (ActiveState !== 'active' && ActiveState !== 'reloading') {
-        const log = await systemd.log(serviceUnit, 5)
+        const log = await systemd.log(serviceUnit, logLinesShown)
         throw new PromhiveError('UNAVAILABLE', `The service does not run. Its log ends with:\n${log}`)
       }
       await this.host.sleep(pollEveryMs)
     }
   }
+}
+
+/** Asks the node on this machine for its status. Null if it does not respond; throws if it has another secret. */
+function requestLocalStatus(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus | null> {
+  const localAddress = locally(nodeOptionsOf(flags).listen)
+  const noBody = null
+  return client.send(localAddress, 'status', noBody, statusTimeoutMs).catch((thrown: unknown) => {
+    if (!client.hasOtherSecret(thrown)) return null
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,
+    )
+  })
 }

@@ -5,15 +5,17 @@ import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
 import { variablesFile } from '../init/setup.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 
+/** Matches `proxy_from_environment: true` in YAML or JSON, except in a comment. */
+const proxyFromEnvironment = /^[^#\n]*proxy_from_environment["']?\s*:\s*(true|yes|on)/im
+
 /** @param variables the environment that the new service will have. */
 export function olderMemberWarnings(
   { files, outside }: MemberFiles,
   variables: Readonly<Record<string, string>>,
 ): string[] {
-  // Searches the member's files, in /etc/promhive (`files`) and elsewhere (`outside`), except for their comments
-  const usesProxy = [...files, ...(outside?.files ?? [])].some((file) =>
-    /^[^#\n]*proxy_from_environment["']?\s*:\s*(true|yes|on)/im.test(String(contentOf(file))),
-  )
+  // `files` are in /etc/promhive, and `outside` has the member's files elsewhere
+  const memberFiles = [...files, ...(outside?.files ?? [])]
+  const usesProxy = memberFiles.some((file) => proxyFromEnvironment.test(String(contentOf(file))))
   if (!usesProxy) return []
 
   const untested = "the configuration has proxy_from_environment, which cannot be tested with the member's release"

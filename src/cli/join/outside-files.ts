@@ -7,6 +7,7 @@
 import { dirname, resolve } from 'node:path'
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { isOutside } from '../../server/hive/managed/service-files.ts'
+import { isYes } from '../init/dialog.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 import type { CommandDependencies } from './node-service.ts'
 
@@ -25,14 +26,15 @@ const usualDirectories = ['/etc/prometheus', '/etc/alertmanager']
 /** A copy there would be gone after a reboot, or hidden from the service. */
 const temporaryDirectories = ['/dev', '/proc', '/run', '/sys', '/tmp', '/var/run', '/var/tmp']
 
+const withTrailingSlash = (directory: string): string => (directory.endsWith('/') ? directory : `${directory}/`)
 export const isWithin = (path: string, directories: readonly string[]): boolean =>
-  directories.some((directory) => path.startsWith(directory.replace(/\/?$/, '/')))
-const directoriesOf = (paths: readonly string[]): string[] => [...new Set(paths.map((path) => dirname(path)))]
+  directories.some((directory) => path.startsWith(withTrailingSlash(directory)))
+const parentDirectories = (paths: readonly string[]): string[] => [...new Set(paths.map((path) => dirname(path)))]
 
-/** @param used the paths that this machine's service reads now. */
+/** @param usedPaths the paths that this machine's service reads now. */
 export async function planOutside(
   { outside, named, elsewhere }: MemberFiles,
-  used: ReadonlySet<string>,
+  usedPaths: ReadonlySet<string>,
   options: OutsideOptions,
   deps: CommandDependencies,
 ): Promise<OutsidePlan> {
@@ -40,49 +42,53 @@ export async function planOutside(
   // configuration names. `elsewhere` lists the files with jobs, rules or routes, which must be equal on all nodes
   if (outside === null) return { writes: [], removals: [], problems: [], warnings: [] }
   const { files } = deps.service
-  // Whether a new file may be created at this path
-  const isFree = (path: string): boolean => files.entry(path) === null && !isWithin(path, temporaryDirectories)
-  // Whether an existing file may be replaced. Certificates may not, because a machine may have its own, and neither may
-  // a symbolic link, which somebody else manages
-  const isOurs = (path: string): boolean =>
-    used.has(path) && !named.certificates.includes(path) && files.entry(path)?.isFile() === true
 
-  const differing = outside.files.filter((file) => !files.hasContent(file.path, contentOf(file)))
-  const known = new Set([...outside.files.map(({ path }) => path), ...outside.skipped])
+  const mayCreate = (path: string): boolean => files.entry(path) === null && !isWithin(path, temporaryDirectories)
+  // A certificate is not replaced, because a machine may have its own. Nor is a symbolic link, which somebody else
+  // manages
+  const mayReplace = (path: string): boolean =>
+    usedPaths.has(path) && !named.certificates.includes(path) && files.entry(path)?.isFile() === true
+
+  const differingFiles = outside.files.filter((file) => !files.hasContent(file.path, contentOf(file)))
+  const memberPaths = new Set([...outside.files.map(({ path }) => path), ...outside.skipped])
   // Local files that the configuration's patterns would load, although the member does not have them
-  const surplus = [...new Set(named.globs.flatMap((pattern) => files.glob(pattern)))]
-    .filter((path) => isOutside(path) && !known.has(path) && !isWithin(path, outside.skipped))
+  const surplusPaths = [...new Set(named.globs.flatMap((pattern) => files.glob(pattern)))]
+    .filter((path) => isOutside(path) && !memberPaths.has(path) && !isWithin(path, outside.skipped))
     .filter((path) => files.entry(path)?.isDirectory() === false)
 
-  const wanted = [...differing.map(({ path }) => path), ...surplus].filter((path) => isFree(path) || isOurs(path))
-  const refused = await withoutConsent(wanted, options, deps)
-  const changed = new Set(wanted).difference(new Set(refused))
+  const pathsToChange = [...differingFiles.map(({ path }) => path), ...surplusPaths].filter(
+    (path) => mayCreate(path) || mayReplace(path),
+  )
+  const refusedPaths = await findPathsWithoutConsent(pathsToChange, options, deps)
+  const changedPaths = new Set(pathsToChange).difference(new Set(refusedPaths))
 
   const problems: string[] = []
-  if (refused.length > 0) {
-    const flags = directoriesOf(refused).map((directory) => `--copy-into=${directory}`)
-    problems.push(`the configuration includes ${refused.join(', ')}, so give ${flags.join(' ')}`)
+  if (refusedPaths.length > 0) {
+    const flags = parentDirectories(refusedPaths).map((directory) => `--copy-into=${directory}`)
+    problems.push(`the configuration includes ${refusedPaths.join(', ')}, so give ${flags.join(' ')}`)
   }
-  // The surplus files that may not be removed
-  const foreign = surplus.filter((path) => !isOurs(path))
-  if (foreign.length > 0)
-    problems.push(`this machine would also load ${foreign.join(', ')}, which the member lacks, so move that away`)
+  const unremovablePaths = surplusPaths.filter((path) => !mayReplace(path))
+  if (unremovablePaths.length > 0)
+    problems.push(
+      `this machine would also load ${unremovablePaths.join(', ')}, which the member lacks, so move that away`,
+    )
 
   // A difference in a file of `elsewhere` is a problem and not a warning, and `remainingProblems` reports it
-  const warnings = differing
-    .filter(({ path }) => files.exists(path) && !isOurs(path) && !elsewhere.some((other) => other.path === path))
+  const mustBeEqual = (path: string): boolean => elsewhere.some((file) => file.path === path)
+  const warnings = differingFiles
+    .filter(({ path }) => files.exists(path) && !mayReplace(path) && !mustBeEqual(path))
     .map(({ path }) => `this machine keeps its own ${path}, which differs from the member's`)
   for (const path of outside.skipped)
     warnings.push(`${path} is not copied: the member cannot read it, or it is too large`)
-  for (const path of named.certificates.filter((one) => changed.has(one)))
+  for (const path of named.certificates.filter((certificate) => changedPaths.has(certificate)))
     warnings.push(`${path} is copied from the member, so replace it if it is only for that machine`)
 
-  const writes = differing.filter(({ path }) => changed.has(path))
-  return { writes, removals: surplus.filter((path) => changed.has(path)), problems, warnings }
+  const writes = differingFiles.filter(({ path }) => changedPaths.has(path))
+  return { writes, removals: surplusPaths.filter((path) => changedPaths.has(path)), problems, warnings }
 }
 
 /** The paths that the operator has not allowed, either by --copy-into or by answering the question. */
-async function withoutConsent(
+async function findPathsWithoutConsent(
   paths: readonly string[],
   { copyInto = [], yes }: OutsideOptions,
   { dialog, io, isInteractive }: CommandDependencies,
@@ -92,5 +98,6 @@ async function withoutConsent(
   if (unusual.length === 0 || yes || !isInteractive) return unusual
 
   io.print(["The member's configuration includes these files:", ...unusual].join('\n  '))
-  return /^y/i.test(await dialog.ask('Make them the same on this machine?', 'yes')) ? [] : unusual
+  const answer = await dialog.ask('Make them the same on this machine?', 'yes')
+  return isYes(answer) ? [] : unusual
 }

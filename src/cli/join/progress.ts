@@ -10,19 +10,20 @@ const verdictPollsMax = 25
 
 export async function followJoin(
   fetchStatus: () => Promise<ClusterStatus>,
-  waits: boolean,
+  { waits }: Readonly<{ waits: boolean }>,
   { io, service }: CommandDependencies,
 ): Promise<void> {
   let status = await fetchStatus()
   if (!waits)
     return io.print(`${status.node} has joined. To see the progress of its copies: sudo promhive cluster status`)
 
-  let printed = ''
+  let previousLine = ''
   let verdictPolls = 0
-  while (!isComplete(status) || (mayVerdictImprove(status) && verdictPolls++ < verdictPollsMax)) {
-    const line = progressOf(status)
-    if (line !== printed && !isComplete(status)) io.print(line)
-    printed = line
+  while (!isComplete(status) || (mayVerdictImprove(status) && verdictPolls < verdictPollsMax)) {
+    if (isComplete(status)) verdictPolls++
+    const line = progressLine(status)
+    if (line !== previousLine && !isComplete(status)) io.print(line)
+    previousLine = line
     io.flush()
     await service.host.sleep(pollEveryMs)
     status = await fetchStatus()
@@ -35,7 +36,7 @@ export async function followJoin(
   for (const line of [...(status.warnings ?? []), status.machineLoss!.text]) io.print(line)
 }
 
-const ownEntry = (status: ClusterStatus) => currentNodes(status).find(({ name }) => name === status.node)
+const findLocalNode = (status: ClusterStatus) => currentNodes(status).find(({ name }) => name === status.node)
 
 /** Whether the node has its replicas. A hive is `settled` when all replicas are on their intended nodes. */
 function isComplete(status: ClusterStatus): boolean {
@@ -44,23 +45,28 @@ function isComplete(status: ClusterStatus): boolean {
 
   // A hive with a dead member may never settle. It is then enough that this node has replicas (`shards`), and is
   // copying no further one
-  const own = ownEntry(status)
+  const localNode = findLocalNode(status)
   const hasDeadMember = status.nodes.some(({ state, alive }) => state === 'member' && !alive)
-  return status.settled || (hasDeadMember && own?.copying === 0 && own.shards > 0)
+  const hasFinishedCopying = localNode?.copying === 0 && localNode.shards > 0
+  return status.settled || (hasDeadMember && hasFinishedCopying)
 }
 
 /** Whether the verdict may be better once the NATS servers have changed. `managedNats.nodes` run such a server. */
 function mayVerdictImprove({ machineLoss, managedNats }: ClusterStatus): boolean {
-  return machineLoss!.survives === 'unknown' || (machineLoss!.survives === 'degraded' && managedNats!.nodes.length > 1)
+  const { survives } = machineLoss!
+  if (survives === 'unknown') return true
+  return survives === 'degraded' && managedNats!.nodes.length > 1
 }
 
 /**
  * `shards` counts this node's in-sync replicas, and `copying` those that it still builds. `underWay` describes the
  * hive's pending changes.
  */
-function progressOf(status: ClusterStatus): string {
-  const { shards = 0, copying = 0, disk } = ownEntry(status) ?? {}
-  if (copying > 0)
-    return `Copying: this node has ${shards} of ${status.shards.length} shards, ${Math.round((disk?.usedBytes ?? 0) / 1e6)} MB`
+function progressLine(status: ClusterStatus): string {
+  const { shards = 0, copying = 0, disk } = findLocalNode(status) ?? {}
+  if (copying > 0) {
+    const usedMegabytes = Math.round((disk?.usedBytes ?? 0) / 1e6)
+    return `Copying: this node has ${shards} of ${status.shards.length} shards, ${usedMegabytes} MB`
+  }
   return `Waiting: ${status.underWay.at(-1) ?? 'NATS does not respond yet'}`
 }

@@ -1,7 +1,7 @@
 // `promhive cluster pull`: makes the configuration of this machine's service equal to that of another node.
 //
 // It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. The service's
-// command-line arguments (`words`) are not copied. A difference in them only causes a warning.
+// command-line arguments (`args`) are not copied. A difference in them only causes a warning.
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
@@ -14,7 +14,7 @@ import { findMember } from '../../../cluster/generations/admission.ts'
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { readOutsideFiles, readServiceFiles } from '../../server/hive/managed/service-files.ts'
-import type { Dialog } from '../init/dialog.ts'
+import { isYes, type Dialog } from '../init/dialog.ts'
 import { serviceVariables } from '../init/service-arguments.ts'
 import { blackbox } from '../init/service.ts'
 import { flagsFile, variablesFile } from '../init/setup.ts'
@@ -29,7 +29,7 @@ import {
 } from './member-files.ts'
 import { serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { planOutside, type OutsideOptions, type OutsidePlan } from './outside-files.ts'
-import { flagsOf, sharedWords } from './service-flags.ts'
+import { parseServiceFlags, sharedArgs } from './service-flags.ts'
 import { locally, parsePeerAddress } from '../../../cluster/generations/addresses.ts'
 
 export type PullFlags = OutsideOptions & Readonly<{ dryRun?: true }>
@@ -45,8 +45,8 @@ const absolute = (path: string): string => resolve(serviceDirectory, path)
 export async function pull(node: string, options: PullFlags, deps: CommandDependencies): Promise<void> {
   const { service, io } = deps
   const { files, host } = service
-  const words = service.readWords('pull') ?? []
-  const flags = flagsOf(words)
+  const args = service.readArgs('pull') ?? []
+  const flags = parseServiceFlags(args)
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw new PromhiveError(
       'BAD_REQUEST',
@@ -56,28 +56,31 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
   // The local service translates the node's name to an address. If the service is down, `node` is taken as a host
   const client = new MemberClient(service.readSecret())
   const status = await client.send(locally(nodeOptionsOf(flags).listen), 'status', null).catch(() => null)
-  const address = parsePeerAddress(findNode(status?.nodes ?? [], node)?.address ?? node, JSON.stringify(node))
+  const knownAddress = findNode(status?.nodes ?? [], node)?.address
+  const address = parsePeerAddress(knownAddress ?? node, JSON.stringify(node))
   const fetched = await fetchFiles(client, await findMember(client, address), deps)
 
-  // `plan` has the writes and removals outside the service's directory. It replaces only files that the service uses
-  const used = new Set(pathsToRead(namedByService(words, files), files))
-  const plan = await planOutside(fetched, used, options, deps)
-  warnOfFlags(words, fetched, deps)
-  for (const warning of [...plan.problems, ...remainingProblems(fetched, plan.writes, files), ...plan.warnings])
-    io.printError(`Warning: ${warning}.`)
+  // Outside the service's directory, only files that the service uses are replaced or removed
+  const usedPaths = new Set(pathsToRead(namedByService(args, files), files))
+  const outsidePlan = await planOutside(fetched, usedPaths, options, deps)
+  warnOfFlags(args, fetched, deps)
+  const problems = [...outsidePlan.problems, ...remainingProblems(fetched, outsidePlan.writes, files)]
+  for (const warning of [...problems, ...outsidePlan.warnings]) io.printError(`Warning: ${warning}.`)
 
-  const changes = [...changesTo(fetched, files), ...changesOutside(plan, host.root)]
+  const changes = [...changesInServiceDirectory(fetched, files), ...changesOutside(outsidePlan, host.root)]
   if (changes.length === 0) return io.print(`${serviceDirectory} is the same as on ${node}.`)
   for (const change of changes) io.print(describe(change, files))
   if (options.dryRun) return
   if (!options.yes) await confirm(deps.dialog)
 
-  const backupDirectory = keepOldFiles(changes, service)
+  const backupDirectory = backUpOldFiles(changes, service)
   await applyChecked(changes, service.groupOf(flags), service)
   if (files.exists(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
 
   // Restart the blackbox exporter if its modules have changed. Otherwise probes with a new module would fail
-  if (changes.some(({ path, after }) => after && absolute(path) === blackbox.modulesFile)) await service.restartProber()
+  const hasNewModules = changes.some(({ path, after }) => after && absolute(path) === blackbox.modulesFile)
+  if (hasNewModules) await service.restartProber()
+
   // A process gets its variables only at its start
   const needsRestart = changes.some(({ path }) => absolute(path) === variablesFile)
   await host.systemd.restart(serviceUnit, needsRestart ? 'restart' : 'reload-or-restart')
@@ -85,47 +88,47 @@ export async function pull(node: string, options: PullFlags, deps: CommandDepend
 }
 
 /** Flags and variables are named without their values, which may be secret. */
-function warnOfFlags(words: readonly string[], fetched: MemberFiles, { io, service }: CommandDependencies): void {
-  // Flags and addresses that are specific to a machine are expected to differ
-  const differing = new Set(sharedWords(words)).symmetricDifference(new Set(sharedWords(fetched.words)))
-  const names = new Set(
-    Array.from(differing, (word) => word.split('=')[0]!).filter((name) => !/(listen-address|external-url)$/.test(name)),
-  )
+function warnOfFlags(args: readonly string[], fetched: MemberFiles, { io, service }: CommandDependencies): void {
+  const differingFlags = new Set(sharedArgs(args)).symmetricDifference(new Set(sharedArgs(fetched.args)))
+  const differingNames = Array.from(differingFlags, (flag) => flag.split('=')[0]!)
+  // Addresses are specific to a machine, and are expected to differ
+  const names = new Set(differingNames.filter((name) => !/(listen-address|external-url)$/.test(name)))
   if (names.size > 0)
     io.printError(`Warning: flags are not copied, and these differ in ${flagsFile}: ${[...names].join(' ')}`)
 
-  const own = serviceVariables(service.files)
-  const theirs = serviceVariables({ readFile: () => contentOf(fetched.flags) })
-  const variables = [...new Set([...own.keys(), ...theirs.keys()])].filter(
-    (name) => name !== 'ARGS' && own.get(name) !== theirs.get(name),
+  const localVariables = serviceVariables(service.files)
+  const memberVariables = serviceVariables({ readFile: () => contentOf(fetched.flags) })
+  const variables = [...new Set([...localVariables.keys(), ...memberVariables.keys()])].filter(
+    (name) => name !== 'ARGS' && localVariables.get(name) !== memberVariables.get(name),
   )
   if (variables.length > 0)
     io.printError(`Warning: the variables in ${flagsFile} are not copied, and these differ: ${variables.join(' ')}`)
 }
 
 /** The changes that make this machine's files equal to the other node's. */
-function changesTo({ files, skipped }: MemberFiles, machine: MachineFiles): Change[] {
-  const byPath = (all: readonly ServiceFile[]) =>
-    new Map(all.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
-  const own = byPath(readServiceFiles(machine.locate(serviceDirectory)).files)
-  const theirs = byPath(files)
+function changesInServiceDirectory({ files, skipped }: MemberFiles, machine: MachineFiles): Change[] {
+  const byPath = (serviceFiles: readonly ServiceFile[]) =>
+    new Map(serviceFiles.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
+  const localFiles = byPath(readServiceFiles(machine.locate(serviceDirectory)).files)
+  const memberFiles = byPath(files)
   // `skipped` are files and directories that the other node could not read. They must not count as removed
-  const isComparable = (path: string): boolean => !skipped.some((other) => `${path}/`.startsWith(`${other}/`))
+  const isComparable = (path: string): boolean =>
+    !skipped.some((skippedPath) => `${path}/`.startsWith(`${skippedPath}/`))
 
-  return [...new Set([...own.keys(), ...theirs.keys()])]
+  return [...new Set([...localFiles.keys(), ...memberFiles.keys()])]
     .filter(isComparable)
     .sort()
-    .map((path) => ({ path, before: own.get(path), after: theirs.get(path) }))
+    .map((path) => ({ path, before: localFiles.get(path), after: memberFiles.get(path) }))
     .filter(({ before, after }) => before?.base64 !== after?.base64)
 }
 
-/** Adds the present content to each planned change outside the service's directory, without a size limit (Infinity). */
+/** Adds the present content to each planned change outside the service's directory. */
 function changesOutside({ writes, removals }: OutsidePlan, root: string): Change[] {
-  const changeOf = (path: string, after?: ServiceFile): Change => ({
-    path,
-    before: readOutsideFiles([path], root, Infinity).files[0],
-    after,
-  })
+  const noSizeLimit = Infinity
+  const changeOf = (path: string, after?: ServiceFile): Change => {
+    const [before] = readOutsideFiles([path], root, noSizeLimit).files
+    return { path, before, after }
+  }
   return [...writes.map((file) => changeOf(file.path, file)), ...removals.map((path) => changeOf(path))]
 }
 
@@ -138,19 +141,21 @@ function describe({ path, before, after }: Change, files: MachineFiles): string 
     input: contentOf(after),
     encoding: 'utf8',
   })
-  // Without the two header lines of the diff
-  return [`Changed: ${path}`, ...(stdout ?? '').split('\n').slice(2, -1)].join('\n  ')
+  // Drop the two header lines of the diff, and the empty line after its last line end
+  const diffLines = (stdout ?? '').split('\n').slice(2, -1)
+  return [`Changed: ${path}`, ...diffLines].join('\n  ')
 }
 
 async function confirm(dialog: Dialog): Promise<void> {
   const answer = await dialog.ask('Apply these changes?', 'yes').finally(() => dialog.close())
-  if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
+  if (!isYes(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
 }
 
 /** Backs up the files that will change. Returns the backup's directory, which is created only if there are any. */
-function keepOldFiles(changes: readonly Change[], { files, host }: NodeService): string {
+function backUpOldFiles(changes: readonly Change[], { files, host }: NodeService): string {
   const parent = join(serviceDirectory, localDirectory)
-  const backupDirectory = join(parent, `before-pull-${new Date(host.clock.nowMs()).toISOString().replaceAll(':', '')}`)
+  const timestamp = new Date(host.clock.nowMs()).toISOString().replaceAll(':', '')
+  const backupDirectory = join(parent, `before-pull-${timestamp}`)
   files.makeDirectory(parent)
 
   for (const { path, before } of changes) {
@@ -177,8 +182,8 @@ async function applyChecked(changes: readonly Change[], gid: number, service: No
   try {
     for (const { path, before, after } of changes) {
       // A file that becomes secret must not keep its old, open mode
-      const kept = after?.isSecret && !before?.isSecret ? null : oldAccess.get(path)
-      write(path, after, kept)
+      const becomesSecret = after?.isSecret && !before?.isSecret
+      write(path, after, becomesSecret ? null : oldAccess.get(path))
     }
     await service.check()
   } catch (thrown) {

@@ -1,5 +1,5 @@
 // The flags of a systemd service in a hive: which of them all nodes share, and how they are written to the service's
-// environment file. `words` are unparsed command-line arguments, such as `--cluster.name=a`.
+// environment file. `args` are unparsed command-line arguments, such as `--cluster.name=a`.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
@@ -13,13 +13,29 @@ import { dataDirectory, flagsFile } from '../init/setup.ts'
 export type NodeChoices = Readonly<Partial<Record<`cluster.${'name' | 'zone' | 'address' | 'listenAddress'}`, string>>>
 
 /** Flags that a new node must not inherit from a member. */
-const perMachineFlag =
-  /^--(cluster\.(init|join|name|zone|address|listen-address|secret-file)|storage\.tsdb\.path|alertmanager\.(storage\.path|cluster\.advertise-address))(=|$)/
+const perMachineFlags = new Set([
+  '--cluster.init',
+  '--cluster.join',
+  '--cluster.name',
+  '--cluster.zone',
+  '--cluster.address',
+  '--cluster.listen-address',
+  '--cluster.secret-file',
+  '--storage.tsdb.path',
+  '--alertmanager.storage.path',
+  '--alertmanager.cluster.advertise-address',
+])
+
+function isPerMachine(arg: string): boolean {
+  const [flag] = arg.split('=')
+  return perMachineFlags.has(flag!)
+}
+
 /** `ARGS=` with a double-quoted, single-quoted or bare value, which may span lines. */
 const argsAssignment = /^[ \t]*ARGS *= *(?:"(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\r?\n|.)*)/gm
 
-export function flagsOf(words: readonly string[]): ServeFlags {
-  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+export function parseServiceFlags(args: readonly string[]): ServeFlags {
+  const parsed = parseServeFlags(args, { program: 'promhive serve', version: '' })
   if (parsed.kind === 'flags') return parsed.flags
   throw new PromhiveError(
     'CONFIG_INVALID',
@@ -28,7 +44,7 @@ export function flagsOf(words: readonly string[]): ServeFlags {
 }
 
 /** The flags that make a service a node. */
-export function nodeWords(choices: NodeChoices): string[] {
+export function nodeArgs(choices: NodeChoices): string[] {
   const values = {
     'secret-file': serviceSecretFile,
     // With a listen address, the default name may include the port. A machine has one service, so its host name is
@@ -42,19 +58,31 @@ export function nodeWords(choices: NodeChoices): string[] {
 }
 
 /** Turns `--name value` into `--name=value`. */
-export function joinedWords(words: readonly string[]): string[] {
+export function joinFlagValues(args: readonly string[]): string[] {
   const joined: string[] = []
-  for (const word of words) joined.push(word.startsWith('-') ? word : `${joined.pop()}=${word}`)
+  for (const arg of args) {
+    const isValue = !arg.startsWith('-')
+    if (isValue) {
+      const flag = joined.pop()
+      joined.push(`${flag}=${arg}`)
+    } else {
+      joined.push(arg)
+    }
+  }
   return joined
 }
 
-/** The flags that all nodes should have, each as one word. */
-export const sharedWords = (words: readonly string[]): string[] =>
-  joinedWords(words).filter((word) => !perMachineFlag.test(word))
+/** The flags that all nodes should have, each as one argument. */
+export const sharedArgs = (args: readonly string[]): string[] =>
+  joinFlagValues(args).filter((arg) => !isPerMachine(arg))
 
 export function webPortsOf(flags: ServeFlags): number[] {
-  const ofAlertmanager = flags['alertmanager.config.file'] === '' ? [] : flags['alertmanager.web.listen-address']
-  const addresses = [...flags['web.listen-address'], ...ofAlertmanager, ...flags['pushgateway.web.listen-address']]
+  const alertmanagerAddresses = flags['alertmanager.config.file'] === '' ? [] : flags['alertmanager.web.listen-address']
+  const addresses = [
+    ...flags['web.listen-address'],
+    ...alertmanagerAddresses,
+    ...flags['pushgateway.web.listen-address'],
+  ]
   return addresses.map((address) => Number(splitHostPort(address).port)).filter((port) => port > 0)
 }
 
@@ -62,35 +90,38 @@ export function webPortsOf(flags: ServeFlags): number[] {
  * Adapts a member's flags for a new machine: `host` replaces the member's own host in listen addresses and URLs.
  * @param memberHosts the names and addresses of the hive's machines.
  */
-export function inheritedWords(words: readonly string[], host: string, memberHosts: readonly string[] = []): string[] {
-  const flags = flagsOf(words)
+export function inheritedArgs(args: readonly string[], host: string, memberHosts: readonly string[] = []): string[] {
+  const flags = parseServiceFlags(args)
 
-  const ownAddress = (address: string): string => {
-    const { host: before, port } = splitHostPort(address)
-    return isWildcard(before) || isLoopback(address) ? address : printAddress({ host, port })
+  const adaptAddress = (address: string): string => {
+    const { host: memberHost, port } = splitHostPort(address)
+    return isWildcard(memberHost) || isLoopback(address) ? address : printAddress({ host, port })
   }
 
   // Gives a URL that names a member directly the new machine's host. Other URLs stay
-  const ownUrl = (text: string): string => {
+  const adaptUrl = (text: string): string => {
     const [, address = '', path = ''] = /^http:\/\/([^/]+:\d+)(.*)$/.exec(text) ?? []
-    const { host: before, port } = splitHostPort(address)
+    const { host: urlHost, port } = splitHostPort(address)
     // The host is a member's name, with or without a domain after it
-    const namesMember = memberHosts.some((name) => `${before}.`.startsWith(`${name}.`))
+    const namesMember = memberHosts.some((name) => `${urlHost}.`.startsWith(`${name}.`))
     // The URL stays if it has another port, which must be a proxy's. It also stays with HTTPS or an access file,
     // because certificates and single sign-on are tied to the old name
     const isDirect = webPortsOf(flags).includes(Number(port)) && flags['web.access.file'] === ''
-    return namesMember && isDirect ? `http://${ownAddress(address)}${path}` : text
+    return namesMember && isDirect ? `http://${adaptAddress(address)}${path}` : text
   }
 
-  const moved = sharedWords(words).map((word) =>
-    word.replace(/(?<=^--[\w.]*listen-address=).+/, ownAddress).replace(/(?<=^--[\w.]*external-url=).+/, ownUrl),
-  )
-  return [`--storage.tsdb.path=${dataDirectory}`, ...moved]
+  // These match the values of flags whose names end in `listen-address` and `external-url`
+  const listenAddress = /(?<=^--[\w.]*listen-address=).+/
+  const externalUrl = /(?<=^--[\w.]*external-url=).+/
+  const adapted = sharedArgs(args).map((arg) => arg.replace(listenAddress, adaptAddress).replace(externalUrl, adaptUrl))
+  return [`--storage.tsdb.path=${dataDirectory}`, ...adapted]
 }
 
 /** Replaces $ARGS in the text of the file, and keeps its comments and other variables. */
-export function withArguments(text: string, words: readonly string[]): string {
+export function withArguments(text: string, args: readonly string[]): string {
   // The last assignment is the one that counts
-  const { index, 0: old } = Array.from(text.matchAll(argsAssignment)).at(-1)!
-  return text.slice(0, index) + argumentsText(words) + text.slice(index + old.length)
+  const assignment = Array.from(text.matchAll(argsAssignment)).at(-1)!
+  const start = assignment.index
+  const end = start + assignment[0].length
+  return text.slice(0, start) + argumentsText(args) + text.slice(end)
 }

@@ -8,49 +8,49 @@ import { isLoopbackUrl } from '../../core/model/net/url.ts'
 import type { RouteTester } from '../../core/ports/route-tester.ts'
 
 /** How many unreachable targets a message lists. */
-const namedMax = 5
+const listedTargetsMax = 5
 
 /** Describes the first problem and its remedy; null if all targets accept a connection. */
 export async function unreachedTargets(endpoints: readonly Endpoint[], tester: RouteTester): Promise<string | null> {
   const targets = endpoints.filter(({ kind }) => kind !== 'receiver')
-  const closed = await closedAmong(targets, tester)
-  const listOf = (kind: Endpoint['kind']): string[] =>
-    closed.filter((one) => one.kind === kind).map((one) => describe(one, tester))
+  const unreachable = await findUnreachable(targets, tester)
+  const describeUnreachable = (kind: Endpoint['kind']): string[] =>
+    unreachable.filter((endpoint) => endpoint.kind === kind).map((endpoint) => describe(endpoint, tester))
 
   // `prober` and `nodeExporter` are programs that each node needs on its own machine. `remote` are other targets
-  const [prober] = listOf('prober')
+  const [prober] = describeUnreachable('prober')
   if (prober !== undefined)
     return `this machine has no prober at ${prober}, so install it (for web sites, prometheus-blackbox-exporter)`
-  const [exporter] = listOf('nodeExporter')
+  const [exporter] = describeUnreachable('nodeExporter')
   if (exporter !== undefined)
     return `this machine has no node exporter at ${exporter}, so install prometheus-node-exporter`
 
-  const remote = listOf('remote')
+  const remote = describeUnreachable('remote')
   if (remote.length === 0) return null
-  const rest = remote.length > namedMax ? ` and ${remote.length - namedMax} more` : ''
-  return `this machine cannot reach ${remote.slice(0, namedMax).join(', ')}${rest}, which the hive scrapes, so check its DNS and the firewalls there`
+  const listed = remote.slice(0, listedTargetsMax).join(', ')
+  const more = remote.length > listedTargetsMax ? ` and ${remote.length - listedTargetsMax} more` : ''
+  return `this machine cannot reach ${listed}${more}, which the hive scrapes, so check its DNS and the firewalls there`
 }
 
 /**
  * Like `unreachedTargets`, for the receivers of notifications and alerts.
- * @param ownPorts where the new node will listen, for example with its embedded Alertmanager.
+ * @param nodePorts where the new node will listen, for example with its embedded Alertmanager.
  */
 export async function unreachedReceivers(
   endpoints: readonly Endpoint[],
-  ownPorts: readonly number[],
+  nodePorts: readonly number[],
   tester: RouteTester,
 ): Promise<string | null> {
-  const isOwn = (endpoint: Endpoint): boolean => isOnLoopback(endpoint) && ownPorts.includes(endpoint.port)
-  const closed = await closedAmong(
-    endpoints.filter((one) => one.kind === 'receiver' && !isOwn(one)),
-    tester,
-  )
-  if (closed.length === 0) return null
+  const isNodeItself = (endpoint: Endpoint): boolean => isOnLoopback(endpoint) && nodePorts.includes(endpoint.port)
+  const receivers = endpoints.filter((endpoint) => endpoint.kind === 'receiver' && !isNodeItself(endpoint))
+  const unreachable = await findUnreachable(receivers, tester)
+  if (unreachable.length === 0) return null
 
-  const remedy = closed.some(isOnLoopback)
+  const remedy = unreachable.some(isOnLoopback)
     ? 'run that server here too, or give the hive a host name for it'
     : 'check its DNS and the firewalls there'
-  return `this machine cannot reach ${closed.map((one) => describe(one, tester)).join(', ')}, where the hive sends notifications or samples, so ${remedy}`
+  const listed = unreachable.map((endpoint) => describe(endpoint, tester)).join(', ')
+  return `this machine cannot reach ${listed}, where the hive sends notifications or samples, so ${remedy}`
 }
 
 function isOnLoopback(endpoint: Endpoint): boolean {
@@ -67,7 +67,7 @@ function describe(endpoint: Endpoint, tester: RouteTester): string {
 }
 
 /** The endpoints that accept no connection. */
-async function closedAmong(endpoints: readonly Endpoint[], tester: RouteTester): Promise<Endpoint[]> {
+async function findUnreachable(endpoints: readonly Endpoint[], tester: RouteTester): Promise<Endpoint[]> {
   const areOpen = await Promise.all(endpoints.map((endpoint) => tester.isOpen(routeOf(endpoint))))
   return endpoints.filter((_, i) => !areOpen[i])
 }

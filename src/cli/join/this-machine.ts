@@ -6,12 +6,12 @@ import { checkProgramCanServe } from '../init/service.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { NodeService, type CommandDependencies } from './node-service.ts'
 
-/** @param unanswered the error message if the input ends before a question is answered. */
-export function thisMachine(io: ToolIo, unanswered: string): CommandDependencies {
+/** @param noAnswerMessage the error message if the input ends before a question is answered. */
+export function thisMachine(io: ToolIo, noAnswerMessage: string): CommandDependencies {
   return {
     service: new NodeService(nodeHost(toolPorts)),
     io,
-    dialog: terminalDialog(process.stdout, () => io.flush(), unanswered),
+    dialog: terminalDialog(process.stdout, () => io.flush(), noAnswerMessage),
     isInteractive: process.stdin.isTTY && process.stdout.isTTY,
     checkProgram: checkProgramCanServe,
     checkNats: findNatsServer,

@@ -5,13 +5,14 @@ import type { NamedPaths } from '../../../protocols/bus/member-messages.ts'
 import { isWithin } from './outside-files.ts'
 
 const unprivilegedPortMin = 1024
+/** A path below /var/log or /var/lib/prometheus, without `..` or hidden names. */
+const usualLogPath = /^\/var\/(log|lib\/prometheus)(\/\w[\w.-]*)+$/
 
 /**
  * The log files that `join` creates for the service. The member chooses the paths, and root creates the files, so only
  * the usual directories are accepted. Other logs are left to the operator.
  */
-export const creatableLogs = ({ logs }: NamedPaths): string[] =>
-  logs.filter((path) => /^\/var\/(log|lib\/prometheus)(\/\w[\w.-]*)+$/.test(path))
+export const creatableLogs = ({ logs }: NamedPaths): string[] => logs.filter((path) => usualLogPath.test(path))
 
 /** `named` has the paths that the configuration names, and `ports` are those on which the service listens. */
 export function unitSettingsFor(named: NamedPaths, ports: readonly number[]): string[] {

@@ -7,13 +7,19 @@ type Network = Pick<Sockets, 'lookUp' | 'ownAddresses'>
 
 /** `localUrl` is that of this machine's Alertmanager, and `urls` are those that Prometheus has discovered. */
 export async function sendsAlertsTo(localUrl: string, urls: readonly string[], network: Network): Promise<boolean> {
-  // The third part of `scheme://host:port/path`
-  const addressOf = (url: string) => splitHostPort(url.split('/')[2] ?? '')
-  const isOwn = (ip: string): boolean => ip.startsWith('127.') || ip === '::1' || network.ownAddresses().includes(ip)
+  const isLocalIp = (ip: string): boolean =>
+    ip.startsWith('127.') || ip === '::1' || network.ownAddresses().includes(ip)
 
   for (const { host, port } of urls.map(addressOf)) {
     if (port !== addressOf(localUrl).port) continue
-    if (isWildcard(host) || host === 'localhost' || (await network.lookUp(host)).some(isOwn)) return true
+    if (isWildcard(host) || host === 'localhost') return true
+    const ips = await network.lookUp(host)
+    if (ips.some(isLocalIp)) return true
   }
   return false
+}
+
+function addressOf(url: string): Readonly<{ host: string; port: string }> {
+  const [_scheme, _empty, hostAndPort = ''] = url.split('/')
+  return splitHostPort(hostAndPort)
 }

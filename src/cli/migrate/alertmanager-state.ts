@@ -9,19 +9,20 @@ import type { OldService } from './plan.ts'
 
 export const stateFiles = ['silences', 'nflog'] as const
 
-/** Entries with the same `key` are versions of one silence or notification. `atNs` is the time of this version. */
-type Version = Readonly<{ key: string; atNs: bigint }>
+/** Entries with the same `key` are versions of one silence or notification. `timeNs` is the time of this version. */
+type Version = Readonly<{ key: string; timeNs: bigint }>
+/** Where an Alertmanager has its files, and the user that owns them. */
 type Side = Pick<OldService, 'account' | 'dataDirectory'>
 
 /** By file name. `nflog` is the notification log. */
 const versionReaders = {
   silences(message: Uint8Array): Version {
     const { silence, updatedAtNs } = decodeSilence(message)
-    return { key: silence.id, atNs: updatedAtNs }
+    return { key: silence.id, timeNs: updatedAtNs }
   },
   nflog(message: Uint8Array): Version {
     const { groupKey, receiver, sentAtNs } = decodeNotification(message)
-    return { key: notificationKey(groupKey, receiver), atNs: sentAtNs }
+    return { key: notificationKey(groupKey, receiver), timeNs: sentAtNs }
   },
 }
 
@@ -33,17 +34,18 @@ export function mergeEntries(
   name: keyof typeof versionReaders,
   files: readonly Uint8Array[],
 ): { bytes: Uint8Array; isDamaged: boolean } {
-  const newest = new Map<string, Readonly<{ atNs: bigint; whole: Uint8Array }>>()
+  const newestByKey = new Map<string, Readonly<{ timeNs: bigint; entry: Uint8Array }>>()
   let isDamaged = false
   for (const file of files) {
-    // `whole` is the message with its length prefix, and `end` the position after the last readable entry
-    const end = splitDelimited(file, ({ message, whole }) => {
-      const { key, atNs } = versionReaders[name](message)
-      if (atNs >= (newest.get(key)?.atNs ?? atNs)) newest.set(key, { atNs, whole })
+    // An entry is a message with its length prefix
+    const readableBytes = splitDelimited(file, ({ message, whole: entry }) => {
+      const { key, timeNs } = versionReaders[name](message)
+      const newest = newestByKey.get(key)
+      if (newest === undefined || timeNs >= newest.timeNs) newestByKey.set(key, { timeNs, entry })
     })
-    isDamaged ||= end < file.length
+    isDamaged ||= readableBytes < file.length
   }
-  return { bytes: Buffer.concat(Array.from(newest.values(), ({ whole }) => whole)), isDamaged }
+  return { bytes: Buffer.concat(Array.from(newestByKey.values(), ({ entry }) => entry)), isDamaged }
 }
 
 /** Merges the files of `from` into those of `to`. Each side is accessed as its own user. */

@@ -17,14 +17,14 @@ import { serverOf } from '../tool/api-client.ts'
 import { refuseHive } from '../tool/tsdb/export.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
 import type { Context } from './context.ts'
-import { hasPromhiveRun, ownDirectories, ownEntries, setAside, stateDirectory } from './directories.ts'
+import { hasPromhiveRun, promhiveDirectories, serverEntries, setAside, stateDirectory } from './directories.ts'
 import { readAlertmanagerUrls } from './observation.ts'
 import {
   enterPhase,
   forgetMigration,
   oldServices,
   oldUnitsText,
-  ownUnit,
+  promhiveUnit,
   refusal,
   type Migration,
   type Plan,
@@ -33,9 +33,11 @@ import { restorePrivateFiles } from './private-files.ts'
 import { shortRetentionWarnings } from './short-retention.ts'
 import { checkSpaceForReturn, retentionBytesOf } from './space.ts'
 import type { Step } from './steps.ts'
-import { startOld, stopOld, stopPromhive } from './switching.ts'
+import { startOldServices, stopOldServices, stopPromhive } from './switching.ts'
 
+/** How long a restarted Prometheus may take to discover its Alertmanager. */
 const discoveryMsMax = 30_000
+const pollEveryMs = 500
 
 /** Only warns if the phase cannot be recorded: a full disk must not keep the old services down. */
 export function enterPhaseIfPossible(context: Context, migration: Migration, phase: Migration['phase']): void {
@@ -49,27 +51,29 @@ export function enterPhaseIfPossible(context: Context, migration: Migration, pha
 /** Throws if the old services could not take over. Changes nothing. */
 export async function checkWayBack(context: Context, plan: Plan): Promise<void> {
   for (const service of oldServices(plan)) {
-    if (!existsSync(service.executable) || (await context.systemd.properties(service.unit))['LoadState'] !== 'loaded')
-      throw refusal(`${service.unit} is masked or no longer installed. Restore it first`)
+    const isInstalled =
+      existsSync(service.executable) && (await context.systemd.properties(service.unit))['LoadState'] === 'loaded'
+    if (!isInstalled) throw refusal(`${service.unit} is masked or no longer installed. Restore it first`)
     // Throws if the client settings are unusable
     serverOf(service, nodeConfigFiles)
   }
 
-  const { samples } = ownDirectories(context, plan)
+  const { samples } = promhiveDirectories(context, plan)
   // Throws if the data directory belongs to a node of a hive
   refuseHive(samples)
   if (context.disk.list(`${samples}/saved`).length > 0)
     context.print(
       `WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`,
     )
+
   try {
     for (const warning of shortRetentionWarnings(context.disk, samples, argumentsAtMove(plan))) context.print(warning)
     const retentionBytes = retentionBytesOf(argumentsAtMove(plan))
-    for (const line of await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes))
-      context.print(line)
+    const spaceNotes = await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes)
+    for (const line of spaceNotes) context.print(line)
   } catch (thrown) {
-    // If nothing monitors, the old services are needed even without the newest samples
-    if (await isRunning(context.systemd, ownUnit)) throw thrown
+    // While Promhive is down, nothing monitors. The old services must then start even without the newest samples
+    if (await isRunning(context.systemd, promhiveUnit)) throw thrown
     context.print(`WARNING: ${messageOf(thrown)}`)
   }
 }
@@ -85,11 +89,11 @@ function argumentsAtMove({ files }: Plan): string[] {
  * is done before monitoring stops. If it fails, nothing has changed.
  */
 export function preparingSteps(context: Context, plan: Plan): Step[] {
-  if (!hasDenseBlocks(context.disk, ownDirectories(context, plan).samples)) return []
+  if (!hasDenseBlocks(context.disk, promhiveDirectories(context, plan).samples)) return []
 
   const run = async (): Promise<void> => {
-    if (await isRunning(context.systemd, ownUnit)) await runExport(context, plan, '--prepare')
-    else context.print(`${ownUnit} does not run, so this is left to the next steps.`)
+    if (await isRunning(context.systemd, promhiveUnit)) await runExport(context, plan, '--prepare')
+    else context.print(`${promhiveUnit} does not run, so this is left to the next steps.`)
   }
   return [{ title: "Copy the dense blocks in Prometheus' format, while Promhive still runs", run }]
 }
@@ -99,7 +103,7 @@ export function preparingSteps(context: Context, plan: Plan): Step[] {
  * start if it runs out of memory.
  */
 function runExport(context: Context, plan: Plan, ...flags: string[]): ReturnType<Context['run']> {
-  const directories = [ownDirectories(context, plan).samples, plan.prometheus.dataDirectory]
+  const directories = [promhiveDirectories(context, plan).samples, plan.prometheus.dataDirectory]
   return context.run([...program, 'tool', 'tsdb', 'export', ...flags, ...directories], { account: plan.account })
 }
 
@@ -109,7 +113,7 @@ export function backSteps(context: Context, migration: Migration): Step[] {
   let isHandedOver = false
   return [
     {
-      title: `Stop ${ownUnit}`,
+      title: `Stop ${promhiveUnit}`,
       async run() {
         enterPhaseIfPossible(context, migration, 'returning')
         await stopPromhive(context)
@@ -129,7 +133,7 @@ export function backSteps(context: Context, migration: Migration): Step[] {
     {
       title: `Start ${oldUnitsText(plan)}, and disable Promhive`,
       async run() {
-        await startOld(context, plan)
+        await startOldServices(context, plan)
         await checkAlerting(context, migration)
         if (isHandedOver) enterPhaseIfPossible(context, migration, 'returned')
       },
@@ -141,12 +145,13 @@ export function backSteps(context: Context, migration: Migration): Step[] {
 export async function handOver(context: Context, plan: Plan): Promise<void> {
   const { alertmanager, account } = plan
   if (!hasPromhiveRun(context, plan)) return context.print('Promhive has stored nothing.')
-  const own = ownDirectories(context, plan)
+  const directories = promhiveDirectories(context, plan)
 
   // A reboot, a person or an interrupted command may have started the old services
-  await stopOld(context, plan)
+  await stopOldServices(context, plan)
 
-  if (alertmanager) transferAlertmanagerState(context, { account, dataDirectory: own.alertmanager }, alertmanager)
+  if (alertmanager)
+    transferAlertmanagerState(context, { account, dataDirectory: directories.alertmanager }, alertmanager)
   const { stdout, stderr } = await runExport(context, plan)
   context.print((stderr + stdout).trimEnd())
 }
@@ -161,12 +166,14 @@ async function checkAlerting(context: Context, { plan, before }: Migration): Pro
   const deadlineMs = context.clock.monotonicMs() + discoveryMsMax
   while (context.clock.monotonicMs() < deadlineMs) {
     try {
-      if ((await readAlertmanagerUrls(context, plan.prometheus)).length > 0) return
+      const urls = await readAlertmanagerUrls(context, plan.prometheus)
+      if (urls.length > 0) return
     } catch (thrown) {
       return context.print(`WARNING: check yourself that Prometheus knows its Alertmanager: ${messageOf(thrown)}`)
     }
-    await context.sleep(500)
+    await context.sleep(pollEveryMs)
   }
+
   const addresses = before.alertmanagerUrls.map((url) => new URL(url).host).join(', ')
   throw new PromhiveError(
     'UNAVAILABLE',
@@ -190,7 +197,7 @@ export async function cleanUp(
     if (areHardLinks(`${dataDirectory}/${ulid}/index`, `${plan.prometheus.dataDirectory}/${ulid}/index`))
       context.asUser(account, () => deleteBlock(disk, dataDirectory, ulid))
 
-  const entries = ownEntries(context, dataDirectory)
+  const entries = serverEntries(context, dataDirectory)
   if (keepsData && entries.length > 0) {
     const folder = setAside(context, plan, entries)
     for (const { path } of files.filter((file) => existsSync(file.path))) {
@@ -212,7 +219,9 @@ export async function cleanUp(
   forgetMigration(context)
 }
 
-function areHardLinks(a: string, b: string): boolean {
-  const [first, second] = [a, b].map((path) => statSync(path, { bigint: true, throwIfNoEntry: false }))
-  return first !== undefined && first.nlink > 1n && first.dev === second?.dev && first.ino === second.ino
+function areHardLinks(firstPath: string, secondPath: string): boolean {
+  const first = statSync(firstPath, { bigint: true, throwIfNoEntry: false })
+  const second = statSync(secondPath, { bigint: true, throwIfNoEntry: false })
+  if (first === undefined || second === undefined) return false
+  return first.nlink > 1n && first.dev === second.dev && first.ino === second.ino
 }

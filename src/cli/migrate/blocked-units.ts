@@ -7,14 +7,14 @@
 import { dirname } from 'node:path'
 import { makeDurableDirectory, replaceFile } from '../../core/ports/disk.ts'
 import type { Host } from '../../core/ports/host.ts'
-import { backCommand, oldServices, ownUnit, type Plan } from './plan.ts'
+import { backCommand, oldServices, promhiveUnit, type Plan } from './plan.ts'
 
 // `systemctl status` and the journal show the description. The assertion (with `!`) fails while the link exists that
 // enables Promhive
 const dropIn = `# Written by promhive migrate: this service would take the ports of Promhive.
 [Unit]
-Description=Blocked: ${ownUnit} has replaced %n. To return: ${backCommand}
-AssertPathExists=!/etc/systemd/system/multi-user.target.wants/${ownUnit}
+Description=Blocked: ${promhiveUnit} has replaced %n. To return: ${backCommand}
+AssertPathExists=!/etc/systemd/system/multi-user.target.wants/${promhiveUnit}
 `
 
 const dropInFiles = ({ root }: Host, plan: Plan): string[] =>

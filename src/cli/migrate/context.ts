@@ -11,8 +11,7 @@ import { toolPorts } from '../tool/tool-io.ts'
 export type Context = Host &
   Readonly<{
     print: (text: string) => void
-    /** `otherwise` is the default answer. */
-    ask: (question: string, otherwise: string) => Promise<string>
+    ask: (question: string, defaultAnswer: string) => Promise<string>
     /** From this call on, the process ignores a closed terminal and the first Ctrl-C. */
     outliveTerminal: () => void
     /** Throws if a service could not run this installation of Promhive. */
@@ -25,18 +24,22 @@ export function processContext(): Context {
   return { ...nodeHost(toolPorts), print, ask, outliveTerminal, checkProgramCanServe }
 }
 
+const stdoutDescriptor = 1
+
 function print(text: string): void {
   try {
-    // 1 is standard output. `forTerminal` makes control characters harmless
-    writeSync(1, forTerminal(`${text}\n`))
+    // `forTerminal` makes control characters harmless
+    writeSync(stdoutDescriptor, forTerminal(`${text}\n`))
   } catch {
     // The terminal is gone, but the migration must continue
   }
 }
 
-function ask(question: string, otherwise: string): Promise<string> {
-  const dialog = terminalDialog(process.stdout, () => {}, 'Nothing was changed. In a script, give --yes')
-  return dialog.ask(question, otherwise).finally(() => dialog.close())
+function ask(question: string, defaultAnswer: string): Promise<string> {
+  // `print` does not buffer
+  const flushNothing = (): void => {}
+  const dialog = terminalDialog(process.stdout, flushNothing, 'Nothing was changed. In a script, give --yes')
+  return dialog.ask(question, defaultAnswer).finally(() => dialog.close())
 }
 
 function outliveTerminal(): void {

@@ -9,50 +9,56 @@ import { isIntactBlock } from '../../storage/tsdb/block/verify.ts'
 import { hasSourcesOf, readableMetas } from '../../storage/offline/export/block-sources.ts'
 
 /**
- * Returns a test of whether a block in Prometheus' directory `old` has an intact copy in Promhive's directory `own`, or
+ * Returns a test of whether a block in Prometheus' `oldDirectory` has an intact copy in Promhive's `newDirectory`, or
  * has expired there.
  */
-export function dispensableTest(disk: Disk, old: string, own: string): (ulid: string) => boolean {
-  const isHive = disk.exists(`${own}/promhive/member.json`)
-  const verified = new Map<string, boolean>()
+export function dispensableTest(disk: Disk, oldDirectory: string, newDirectory: string): (ulid: string) => boolean {
+  const isHive = disk.exists(`${newDirectory}/promhive/member.json`)
+  const isIntactByUlid = new Map<string, boolean>()
   // Reads the whole block, because a block with damaged chunks still opens
   const isIntact = ({ ulid }: BlockMeta): boolean => {
-    if (!verified.has(ulid)) verified.set(ulid, isIntactBlock(disk, `${own}/${ulid}`))
-    return verified.get(ulid)!
+    if (!isIntactByUlid.has(ulid)) isIntactByUlid.set(ulid, isIntactBlock(disk, `${newDirectory}/${ulid}`))
+    return isIntactByUlid.get(ulid)!
   }
 
   return function isDispensable(ulid): boolean {
-    const original = ifUsable(() => readMeta(disk, `${old}/${ulid}`))
+    const original = ifUsable(() => readMeta(disk, `${oldDirectory}/${ulid}`))
     // Promhive renames a block that it has found damaged to `damaged-‹ULID›`. The original is then still needed
-    if (original === null || disk.exists(`${own}/damaged-${ulid}`)) return false
+    if (original === null || disk.exists(`${newDirectory}/damaged-${ulid}`)) return false
 
-    const copies = disk.exists(`${own}/${ulid}`) ? [original] : successorsOf(original, readableMetas(disk, own), isHive)
+    const hasSameName = disk.exists(`${newDirectory}/${ulid}`)
+    const copies = hasSameName ? [original] : findSuccessors(original, readableMetas(disk, newDirectory), isHive)
     // Without a copy, Promhive must have recorded that it expired the block or removed all of its samples
-    if (copies.length === 0) return original.maxTime <= expiredUntilMs(disk, own) || wasEmptied(disk, own, original)
+    if (copies.length === 0)
+      return original.maxTime <= expiredUntilMs(disk, newDirectory) || wasEmptied(disk, newDirectory, original)
 
-    const failed = copies.find((copy) => !isIntact(copy))
-    // The server may have replaced the block while it was read
-    return failed === undefined || (!disk.exists(`${own}/${failed.ulid}`) && isDispensable(ulid))
+    const failedCopy = copies.find((copy) => !isIntact(copy))
+    if (failedCopy === undefined) return true
+    // If the running server has replaced the copy while it was read, check again
+    const wasReplaced = !disk.exists(`${newDirectory}/${failedCopy.ulid}`)
+    return wasReplaced && isDispensable(ulid)
   }
 }
 
 /**
- * The blocks in `old` that are older than all blocks in `own`, and have left no trace there. Release 0.7 did not record
- * an expiry, and a full disk may prevent the record, so only the operator can tell whether they have expired.
+ * The blocks in `oldDirectory` that are older than all blocks in `newDirectory`, and have left no trace there. Release
+ * 0.7 did not record an expiry, and a full disk may prevent the record, so only the operator can tell whether they have
+ * expired.
  */
-export function probablyExpired(disk: Disk, old: string, own: string): string[] {
-  const fromMs = smallest(readableMetas(disk, own).map(({ minTime }) => minTime))
-  // Infinity means that `own` has no blocks
-  if (fromMs === Infinity) return []
+export function probablyExpired(disk: Disk, oldDirectory: string, newDirectory: string): string[] {
+  const newMetas = readableMetas(disk, newDirectory)
+  const oldestMs = smallest(newMetas.map(({ minTime }) => minTime))
+  // The minimum of no blocks is Infinity
+  if (oldestMs === Infinity) return []
 
-  const names = disk.list(own)
-  return readableMetas(disk, old)
-    .filter(({ ulid, maxTime }) => maxTime <= fromMs && !names.some((name) => name.endsWith(ulid)))
+  const names = disk.list(newDirectory)
+  return readableMetas(disk, oldDirectory)
+    .filter(({ ulid, maxTime }) => maxTime <= oldestMs && !names.some((name) => name.endsWith(ulid)))
     .map(({ ulid }) => ulid)
 }
 
 /** The blocks that have replaced the copy of `original`. They are recognized by the sources in their meta.json. */
-function successorsOf(original: BlockMeta, blocks: readonly BlockMeta[], isHive: boolean): BlockMeta[] {
+function findSuccessors(original: BlockMeta, blocks: readonly BlockMeta[], isHive: boolean): BlockMeta[] {
   const rewritten = blocks.filter((block) => hasSourcesOf(block, original))
   if (rewritten.length > 0 || !isHive) return rewritten
 

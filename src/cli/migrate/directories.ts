@@ -32,13 +32,15 @@ export const isTemporary = ({ root }: Pick<Host, 'root'>, path: string): boolean
  * Prometheus' mount, and otherwise a directory beside or within Prometheus'.
  */
 export async function defaultDataDirectory(host: Host, oldDirectory: string): Promise<string> {
-  const usual = stateDirectory(host)
-  const hasOwnDisk = !(await shareMount(host, usual, dirname(usual)))
-  if (hasOwnDisk || (await shareMount(host, usual, oldDirectory))) return usual
+  const usualDirectory = stateDirectory(host)
+  const hasOwnDisk = !(await shareMount(host, usualDirectory, dirname(usualDirectory)))
+  if (hasOwnDisk || (await shareMount(host, usualDirectory, oldDirectory))) return usualDirectory
 
-  const old = realpathSync(oldDirectory)
-  // A mount point has no sibling on its file system. Within it, the name `promhive` would mark it as Promhive's own
-  return (await shareMount(host, old, dirname(old))) ? resolve(old, '../promhive') : `${old}/promhive-data`
+  const realOldDirectory = realpathSync(oldDirectory)
+  const isMountPoint = !(await shareMount(host, realOldDirectory, dirname(realOldDirectory)))
+  // A mount point has no sibling on its file system, so use a folder within it. That folder cannot be named `promhive`,
+  // which would mark Prometheus' directory as one that Promhive has run on
+  return isMountPoint ? `${realOldDirectory}/promhive-data` : resolve(realOldDirectory, '../promhive')
 }
 
 /** Throws if the service could not start on this directory. */
@@ -51,31 +53,32 @@ export function checkDataDirectory(host: Host, directory: string): void {
 }
 
 /** What a server has left in a data directory. */
-export const ownEntries = ({ disk }: Host, directory: string): string[] =>
+export const serverEntries = ({ disk }: Host, directory: string): string[] =>
   disk.list(directory).filter((name) => !name.startsWith(formerPrefix))
 
 /**
  * Where Promhive has its data now. Its flags may have been edited since the move, and may be invalid, so they are
  * searched instead of parsed.
  */
-export function ownDirectories(host: Host, plan: Plan): Readonly<{ samples: string; alertmanager: string }> {
-  const given = serviceArguments({ readFile: (path) => host.disk.read(host.root + path) }) ?? []
-  const pathOf = (flag: string, otherwise: string): string => {
-    const path = resolve(stateDirectory(host), findFlagValue(given, flag) || otherwise)
-    return host.disk.exists(path) ? path : otherwise
+export function promhiveDirectories(host: Host, plan: Plan): Readonly<{ samples: string; alertmanager: string }> {
+  const serviceFlags = serviceArguments({ readFile: (path) => host.disk.read(host.root + path) }) ?? []
+  const pathFromFlag = (flag: string, defaultPath: string): string => {
+    const path = resolve(stateDirectory(host), findFlagValue(serviceFlags, flag) || defaultPath)
+    return host.disk.exists(path) ? path : defaultPath
   }
-  const samples = pathOf('storage.tsdb.path', plan.dataDirectory)
-  return { samples, alertmanager: pathOf('alertmanager.storage.path', `${samples}/alertmanager`) }
+  const samples = pathFromFlag('storage.tsdb.path', plan.dataDirectory)
+  return { samples, alertmanager: pathFromFlag('alertmanager.storage.path', `${samples}/alertmanager`) }
 }
 
 /** A server creates the folder `promhive` in its data directory at its first start. */
 export const hasPromhiveRun = (host: Host, plan: Plan): boolean =>
-  host.disk.exists(`${ownDirectories(host, plan).samples}/promhive`)
+  host.disk.exists(`${promhiveDirectories(host, plan).samples}/promhive`)
 
 /** Moves these entries of the data directory, in this order, to a dated folder in it. Returns that folder. */
 export function setAside(host: Host, plan: Plan, names: readonly string[]): string {
   const { disk, clock } = host
-  const folder = `${plan.dataDirectory}/${formerPrefix}${new Date(clock.nowMs()).toISOString().replaceAll(':', '')}`
+  const timestamp = new Date(clock.nowMs()).toISOString().replaceAll(':', '')
+  const folder = `${plan.dataDirectory}/${formerPrefix}${timestamp}`
   host.asUser(plan.account, () => {
     disk.makeDirectory(folder)
     disk.makePrivate?.(folder)

@@ -4,10 +4,10 @@ import { migrationSourceFile } from '../../storage/data-directory/migration-sour
 import { isRunning } from '../../core/ports/systemd.ts'
 import type { Context } from './context.ts'
 import { dispensableTest, probablyExpired } from './copies.ts'
-import { formerPrefix, ownDirectories } from './directories.ts'
-import { entryOf, isAmong, sampleFolders } from './old-data.ts'
+import { formerPrefix, promhiveDirectories } from './directories.ts'
+import { takeFingerprint, isAmong, sampleFolders } from './old-data.ts'
 import { inferCopied } from './older-records.ts'
-import { enterPhase, ownUnit, refusal, type MigrateFlags, type Migration } from './plan.ts'
+import { enterPhase, promhiveUnit, refusal, type MigrateFlags, type Migration } from './plan.ts'
 import { headFolders } from './samples.ts'
 import { mebibytes, sharedBytes, sizeOf } from './space.ts'
 import { confirm, runSteps } from './steps.ts'
@@ -21,48 +21,61 @@ export async function finish(context: Context, migration: Migration | null, opti
   const { plan } = migration
   if (await isRunning(systemd, plan.prometheus.unit)) throw refusal(`${plan.prometheus.unit} runs on the old data`)
 
-  const old = plan.prometheus.dataDirectory
-  const own = ownDirectories(context, plan).samples
-  const unchanged = takenOver(context, migration)
-  if (unchanged.length > 0) print(`Checking the copies in ${own} …`)
-  const isDispensable = dispensableTest(disk, old, own)
-  // The folders to remove: those of the head, and the blocks that have an intact copy or have expired in Promhive
-  const names = unchanged.filter((name) => headFolders.includes(name) || isDispensable(name))
-  const kept = sampleFolders(disk, old).filter((name) => !names.includes(name))
-  if (kept.length > 0)
+  const oldDirectory = plan.prometheus.dataDirectory
+  const newDirectory = promhiveDirectories(context, plan).samples
+  const unchanged = unchangedFolders(context, migration)
+  if (unchanged.length > 0) print(`Checking the copies in ${newDirectory} …`)
+  const isDispensable = dispensableTest(disk, oldDirectory, newDirectory)
+  // A block is dispensable if it has an intact copy, or has expired in Promhive
+  const removable = unchanged.filter((name) => headFolders.includes(name) || isDispensable(name))
+
+  const staying = sampleFolders(disk, oldDirectory).filter((name) => !removable.includes(name))
+  if (staying.length > 0) {
+    const size = mebibytes(sizeOf(oldDirectory, staying))
     print(
-      `Promhive may lack the samples in these folders of ${old}, so they stay (${mebibytes(sizeOf(old, kept))}): ${kept.join(', ')}`,
+      `Promhive may lack the samples in these folders of ${oldDirectory}, so they stay (${size}): ` +
+        staying.join(', '),
     )
-  const expired = probablyExpired(disk, old, own).filter((name) => unchanged.includes(name) && kept.includes(name))
+  }
+
+  const expired = probablyExpired(disk, oldDirectory, newDirectory).filter(
+    (name) => unchanged.includes(name) && staying.includes(name),
+  )
   if (expired.length > 0)
     print(
       "These are older than all of Promhive's blocks, so they have probably expired. " +
         `If you no longer need them, remove them by hand: ${expired.join(' ')}`,
     )
-  for (const name of disk.list(own).filter((one) => one.startsWith(formerPrefix)))
-    print(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)
+
+  const formerFolders = disk.list(newDirectory).filter((name) => name.startsWith(formerPrefix))
+  for (const name of formerFolders)
+    print(`${newDirectory}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(newDirectory, [name]))}).`)
+
   // `migrationSourceFile` marks Promhive's directory as a copy of the old one, until this command removes the marker
-  if (names.length === 0 && !disk.exists(`${old}/${trashName}`) && !disk.exists(migrationSourceFile(own)))
-    return print('There is nothing to remove.')
+  const hasWork =
+    removable.length > 0 ||
+    disk.exists(`${oldDirectory}/${trashName}`) ||
+    disk.exists(migrationSourceFile(newDirectory))
+  if (!hasWork) return print('There is nothing to remove.')
 
   // Only warn, because Promhive may have stopped for lack of the space that this command frees
-  if (!(await isRunning(systemd, ownUnit))) print(`WARNING: ${ownUnit} does not run.`)
+  if (!(await isRunning(systemd, promhiveUnit))) print(`WARNING: ${promhiveUnit} does not run.`)
   // Files that are hard-linked with Promhive's blocks free no space yet
-  const laterBytes = sharedBytes(old, names)
+  const linkedBytes = sharedBytes(oldDirectory, removable)
+  const freedBytes = sizeOf(oldDirectory, removable) - linkedBytes
   print(
-    `This frees ${mebibytes(sizeOf(old, names) - laterBytes)} now, and ${mebibytes(laterBytes)} as Promhive rewrites or expires the blocks that it shares.`,
+    `This frees ${mebibytes(freedBytes)} now, ` +
+      `and ${mebibytes(linkedBytes)} as Promhive rewrites or expires the blocks that it shares.`,
   )
   print('Samples that Promhive has expired or deleted since the move are then gone for good.')
 
   const step = {
-    title: `Remove the ${names.length} folders that Promhive has taken over from ${old}`,
-    // Checks again that the folders are unchanged, because the confirmation may have taken long
-    run: () =>
-      remove(
-        context,
-        migration,
-        takenOver(context, migration).filter((name) => names.includes(name)),
-      ),
+    title: `Remove the ${removable.length} folders that Promhive has taken over from ${oldDirectory}`,
+    run(): void {
+      // Check again that the folders are unchanged, because the confirmation may have taken long
+      const stillRemovable = unchangedFolders(context, migration).filter((name) => removable.includes(name))
+      removeFolders(context, migration, stillRemovable)
+    },
   }
   if (!(await confirm(context, [step], options))) return
   await runSteps(context, [step])
@@ -70,20 +83,21 @@ export async function finish(context: Context, migration: Migration | null, opti
 }
 
 /** The folders in Prometheus' directory that are still as they were copied. */
-function takenOver(context: Context, migration: Migration): string[] {
+function unchangedFolders(context: Context, migration: Migration): string[] {
   const { disk } = context
-  const old = migration.plan.prometheus.dataDirectory
-  const own = ownDirectories(context, migration.plan).samples
+  const oldDirectory = migration.plan.prometheus.dataDirectory
+  const newDirectory = promhiveDirectories(context, migration.plan).samples
   // Promhive's flags may have been changed to the old directory
-  if (disk.exists(`${old}/promhive`)) throw refusal(`a Promhive has run on ${old} itself, and may need its files`)
+  if (disk.exists(`${oldDirectory}/promhive`))
+    throw refusal(`a Promhive has run on ${oldDirectory} itself, and may need its files`)
   // If Promhive's directory has been emptied or replaced since the move, the old one may have the only copy
-  if (migration.copied !== undefined && !disk.exists(migrationSourceFile(own))) return []
+  if (migration.copied !== undefined && !disk.exists(migrationSourceFile(newDirectory))) return []
 
   // `copied` has a fingerprint of each copied folder. Release 0.7 did not record it, so it is inferred then
   const copied = migration.copied ?? inferCopied(context, migration)
-  const isUnchanged = (name: string): boolean => isAmong(copied, entryOf(disk, `${old}/${name}`))
+  const isUnchanged = (name: string): boolean => isAmong(copied, takeFingerprint(disk, `${oldDirectory}/${name}`))
 
-  const { head = [], blocks = [] } = Object.groupBy(sampleFolders(disk, old), (name) =>
+  const { head = [], blocks = [] } = Object.groupBy(sampleFolders(disk, oldDirectory), (name) =>
     headFolders.includes(name) ? 'head' : 'blocks',
   )
   // The folders of the head refer to each other, so they stay or go together
@@ -91,11 +105,11 @@ function takenOver(context: Context, migration: Migration): string[] {
 }
 
 /** Writes nothing before it has made room, because the disk may be full. */
-function remove(context: Context, migration: Migration, names: readonly string[]): void {
+function removeFolders(context: Context, migration: Migration, names: readonly string[]): void {
   const { disk } = context
   const { prometheus, account } = migration.plan
   const trash = `${prometheus.dataDirectory}/${trashName}`
-  const marker = migrationSourceFile(ownDirectories(context, migration.plan).samples)
+  const marker = migrationSourceFile(promhiveDirectories(context, migration.plan).samples)
 
   context.asUser(account, () => {
     disk.remove(trash)
@@ -106,6 +120,6 @@ function remove(context: Context, migration: Migration, names: readonly string[]
     }
     disk.remove(marker)
   })
-  // The phase stays. This records that nothing is left to remove
+  // The phase stays `moved`. The empty list `copied` records that nothing is left to remove
   enterPhase(context, { ...migration, copied: [] }, 'moved')
 }

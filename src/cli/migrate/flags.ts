@@ -9,10 +9,10 @@ import type { RunningService } from './running-services.ts'
 /** `value` is null for a switch. */
 export type Flag = Readonly<{ name: string; value: string | null }>
 /**
- * `words` are the arguments for `promhive serve`. `dropped` are flags without a counterpart, whose absence changes
+ * `args` are the arguments for `promhive serve`. `dropped` are flags without a counterpart, whose absence changes
  * neither samples nor notifications.
  */
-export type Translation = Readonly<{ words: string[]; dropped: string[] }>
+export type Translation = Readonly<{ args: string[]; dropped: string[] }>
 
 /** Their values are made absolute, because Promhive's service has another working directory. */
 const pathFlags = [
@@ -41,7 +41,7 @@ const needlessInAlertmanager = new Set([
   'web.ui-path',
 ])
 
-/** What has become of the features of Prometheus 2: a flag, or null for the default behaviour. */
+/** The flag that has replaced each feature of Prometheus 2, or null if the feature has become the default behaviour. */
 const formerFeatures = new Map([
   ['remote-write-receiver', '--web.enable-remote-write-receiver'],
   ['otlp-write-receiver', '--web.enable-otlp-receiver'],
@@ -54,21 +54,26 @@ const formerFeatures = new Map([
   ['promql-negative-offset', null],
 ])
 
-const wordOf = ({ name, value }: Flag): string => (value === null ? `--${name}` : `--${name}=${value}`)
+const printFlag = ({ name, value }: Flag): string => (value === null ? `--${name}` : `--${name}=${value}`)
 
-export const hasFlag = (flags: readonly Flag[], wanted: string): boolean => flags.some(({ name }) => name === wanted)
+export const hasFlag = (flags: readonly Flag[], flagName: string): boolean =>
+  flags.some(({ name }) => name === flagName)
 
 /** '' if the flag is missing. */
-export const valueOf = (flags: readonly Flag[], wanted: string): string =>
-  flags.find(({ name }) => name === wanted)?.value ?? ''
+export const flagValue = (flags: readonly Flag[], flagName: string): string =>
+  flags.find(({ name }) => name === flagName)?.value ?? ''
 
-export const featuresOf = (flags: readonly Flag[]): string[] =>
-  flags.flatMap(({ name, value }) => (name === 'enable-feature' ? (value?.match(/[^,]+/g) ?? []) : []))
+/** The values of all --enable-feature flags, each of which is a list with commas. */
+export function featuresOf(flags: readonly Flag[]): string[] {
+  const lists = flags.filter(({ name }) => name === 'enable-feature').map(({ value }) => value ?? '')
+  return lists.flatMap((list) => list.split(',')).filter((feature) => feature !== '')
+}
 
 /** The path below which the server has its API: '' or `/name`. */
 export function routePrefixOf(flags: readonly Flag[]): string {
-  const path = valueOf(flags, 'web.route-prefix') || (URL.parse(valueOf(flags, 'web.external-url'))?.pathname ?? '')
-  return ['', ...path.split('/').filter(Boolean)].join('/')
+  const path = flagValue(flags, 'web.route-prefix') || (URL.parse(flagValue(flags, 'web.external-url'))?.pathname ?? '')
+  const segments = path.split('/').filter(Boolean)
+  return segments.map((segment) => `/${segment}`).join('')
 }
 
 /** The given flags, and the program's default paths. All paths are absolute. */
@@ -78,13 +83,19 @@ export function readFlags({
   workingDirectory,
 }: Pick<RunningService, 'argv' | 'help' | 'workingDirectory'>): Flag[] {
   const flags: Flag[] = []
-  for (const word of argv) {
-    const [, name, value = null] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
-    if (name !== undefined) flags.push({ name, value })
+  for (const arg of argv) {
+    const [, name, value = null] = /^--([^=]+)(?:=(.*))?$/s.exec(arg) ?? []
+    if (name !== undefined) {
+      flags.push({ name, value })
+      continue
+    }
+
     // Neither program has positional arguments, so this is the value in `--name value`. Only `@file`, which stands for
     // the flags in that file, is not supported
-    else if (flags.at(-1)?.value === null && !word.startsWith('@')) flags.push({ name: flags.pop()!.name, value: word })
-    else throw refusal(`the argument ${JSON.stringify(word)} is not a flag`)
+    const previous = flags.pop()
+    if (previous === undefined || previous.value !== null || arg.startsWith('@'))
+      throw refusal(`the argument ${JSON.stringify(arg)} is not a flag`)
+    flags.push({ name: previous.name, value: arg })
   }
 
   // The output of --help shows defaults as `--name="value"`
@@ -104,32 +115,36 @@ export function translatePrometheus(flags: readonly Flag[], configFile: string, 
     throw refusal('Prometheus runs as an agent. Use `promhive serve --agent`')
 
   // Thanos' sidecar needs compaction to be delayed, or switched off by equal block durations
-  const blockDurationMin = valueOf(flags, 'storage.tsdb.min-block-duration') || '2h'
-  if (
-    valueOf(flags, 'storage.tsdb.max-block-duration') === blockDurationMin ||
-    hasFlag(flags, 'storage.tsdb.delay-compact-file.path')
-  )
+  const blockDurationMin = flagValue(flags, 'storage.tsdb.min-block-duration') || '2h'
+  const isCompactionOff = flagValue(flags, 'storage.tsdb.max-block-duration') === blockDurationMin
+  if (isCompactionOff || hasFlag(flags, 'storage.tsdb.delay-compact-file.path'))
     throw refusal(
       'Prometheus has the flags for a Thanos sidecar, which would find no new blocks in the old directory. See docs/migration.md',
     )
 
-  const words = [`--config.file=${configFile}`, `--storage.tsdb.path=${dataDirectory}`]
+  const args = [`--config.file=${configFile}`, `--storage.tsdb.path=${dataDirectory}`]
   const dropped: string[] = []
   for (const flag of flags) {
     if (['config.file', 'storage.tsdb.path', 'enable-feature'].includes(flag.name)) continue
-    if (needlessInPrometheus.has(flag.name)) dropped.push(wordOf(flag))
-    // The deprecated `storage.tsdb.retention` becomes `storage.tsdb.retention.time`, unless that is given too
-    else if (flag.name !== 'storage.tsdb.retention') words.push(wordOf(flag))
-    else if (hasFlag(flags, 'storage.tsdb.retention.time')) dropped.push(wordOf(flag))
-    else words.push(`--storage.tsdb.retention.time=${flag.value}`)
+
+    if (flag.name === 'storage.tsdb.retention') {
+      // This deprecated flag becomes `storage.tsdb.retention.time`, unless that is given too
+      if (hasFlag(flags, 'storage.tsdb.retention.time')) dropped.push(printFlag(flag))
+      else args.push(`--storage.tsdb.retention.time=${flag.value}`)
+    } else if (needlessInPrometheus.has(flag.name)) {
+      dropped.push(printFlag(flag))
+    } else {
+      args.push(printFlag(flag))
+    }
   }
 
   for (const feature of features) {
-    const successor = formerFeatures.get(feature)
-    if (successor === null) dropped.push(`--enable-feature=${feature}`)
-    else words.push(successor ?? `--enable-feature=${feature}`)
+    const replacement = formerFeatures.get(feature)
+    if (replacement === undefined) args.push(`--enable-feature=${feature}`)
+    else if (replacement === null) dropped.push(`--enable-feature=${feature}`)
+    else args.push(replacement)
   }
-  return { words: [...new Set(words)], dropped }
+  return { args: [...new Set(args)], dropped }
 }
 
 /** `hasPeers`: other Alertmanagers have joined this one, which its own flags need not show. */
@@ -137,29 +152,31 @@ export function translateAlertmanager(
   flags: readonly Flag[],
   { hasPeers }: Readonly<{ hasPeers: boolean }>,
 ): Translation {
-  const words: string[] = []
+  const args: string[] = []
   const dropped: string[] = []
   for (const flag of flags) {
     // The embedded Alertmanager keeps its data in Promhive's directory
     if (flag.name === 'storage.path') continue
     const name = embeddedAlertmanagerFlagNames.find((embedded) => embedded === `alertmanager.${flag.name}`)
-    if (name !== undefined) words.push(wordOf({ ...flag, name }))
-    else if (needlessInAlertmanager.has(flag.name) || repeatsDefault(flag)) dropped.push(wordOf(flag))
+    if (name !== undefined) args.push(printFlag({ ...flag, name }))
+    else if (needlessInAlertmanager.has(flag.name) || repeatsDefault(flag)) dropped.push(printFlag(flag))
     else
-      throw refusal(`the embedded Alertmanager has no ${wordOf(flag)}. With --keep-alertmanager, yours keeps running`)
+      throw refusal(
+        `the embedded Alertmanager has no ${printFlag(flag)}. With --keep-alertmanager, yours keeps running`,
+      )
   }
 
   // Unlike Alertmanager, the embedded one does not listen for peers by default
   if ((hasPeers || hasFlag(flags, 'cluster.peer')) && !hasFlag(flags, 'cluster.listen-address'))
-    words.push('--alertmanager.cluster.listen-address=0.0.0.0:9094')
-  return { words, dropped }
+    args.push('--alertmanager.cluster.listen-address=0.0.0.0:9094')
+  return { args, dropped }
 }
 
 /** Whether Alertmanager would behave the same without this flag. */
 function repeatsDefault(flag: Flag): boolean {
-  const valuesOf = (argv: string[]): string | null => {
+  const parsedAsJson = (argv: string[]): string | null => {
     const parsed = parseFlags(alertmanagerFlagTable, argv)
     return parsed.kind === 'flags' ? JSON.stringify(parsed.flags) : null
   }
-  return valuesOf([wordOf(flag)]) === valuesOf([])
+  return parsedAsJson([printFlag(flag)]) === parsedAsJson([])
 }

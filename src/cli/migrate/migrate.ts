@@ -20,7 +20,7 @@ import {
   finishCommand,
   oldServices,
   oldUnitsText,
-  ownUnit,
+  promhiveUnit,
   readMigration,
   refusal,
   type MigrateFlags,
@@ -30,7 +30,10 @@ import {
 import { prepare } from './preparation.ts'
 import { missingProtections } from './protections.ts'
 import { confirm, runSteps } from './steps.ts'
-import { startOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
+import { startOldServices, startPromhive, stopOldServices, stopPromhive } from './switching.ts'
+
+const unavailable = (message: string, cause: unknown): PromhiveError =>
+  new PromhiveError('UNAVAILABLE', message, {}, cause)
 
 export async function migrate(context: Context, options: MigrateFlags): Promise<void> {
   if (!context.systemd.isBooted())
@@ -43,8 +46,8 @@ export async function migrate(context: Context, options: MigrateFlags): Promise<
     await lock.settled
     // Null unless an earlier command has begun a migration
     const recorded = readMigration(context)
-    updateLogin(recorded?.plan.prometheus, options['http.config.file'])
-    updateLogin(recorded?.plan.alertmanager, options['alertmanager.http.config.file'])
+    updateHttpConfigFile(recorded?.plan.prometheus, options['http.config.file'])
+    updateHttpConfigFile(recorded?.plan.alertmanager, options['alertmanager.http.config.file'])
     if (options.back) await goBack(context, recorded, options)
     else if (options.finish) await finish(context, recorded, options)
     else await move(context, recorded, options)
@@ -54,20 +57,25 @@ export async function migrate(context: Context, options: MigrateFlags): Promise<
 }
 
 /** Updates the recorded file with HTTP client settings: the one that was given for the move may be gone by now. */
-function updateLogin(service: OldService | undefined, given: string | undefined): void {
+function updateHttpConfigFile(service: OldService | undefined, givenFile: string | undefined): void {
   if (service === undefined) return
-  if (given !== undefined) service.httpConfigFile = resolve(given)
-  // Without TLS, the way back can do without the file: its readiness check also accepts the status 401
-  else if (service.url.startsWith('http:') && !existsSync(service.httpConfigFile)) service.httpConfigFile = ''
+  if (givenFile !== undefined) {
+    service.httpConfigFile = resolve(givenFile)
+    return
+  }
+
+  // Without TLS, the way back can do without the file, because its readiness check also accepts the status 401
+  const noFile = ''
+  if (service.url.startsWith('http:') && !existsSync(service.httpConfigFile)) service.httpConfigFile = noFile
 }
 
 /** Replaces the old services, or continues an interrupted attempt. If a step fails, the old services run again. */
 async function move(context: Context, recorded: Migration | null, options: MigrateFlags): Promise<void> {
-  const chosen = options['storage.tsdb.path']
-  if (recorded !== null && chosen && resolve(chosen) !== recorded.plan.dataDirectory)
+  const chosenDirectory = options['storage.tsdb.path']
+  if (recorded !== null && chosenDirectory && resolve(chosenDirectory) !== recorded.plan.dataDirectory)
     throw refusal(`the data has gone to ${recorded.plan.dataDirectory}. To choose again, first run: ${backCommand}`)
 
-  if (recorded?.phase === 'moved') return confirmMoved(context, recorded, options)
+  if (recorded?.phase === 'moved') return handleRepeatedMove(context, recorded, options)
   if (recorded?.phase === 'returning') throw refusal(`the way back is not complete. Run: ${backCommand}`)
   if (recorded?.phase === 'returned') {
     context.print('The way back to the old services was interrupted, and has to be completed first.')
@@ -78,8 +86,8 @@ async function move(context: Context, recorded: Migration | null, options: Migra
 
   // Only `copying` and `checking` remain. Once Promhive has run, it has data of its own, which a copy must not replace
   const hasNewData =
-    recorded !== null && (hasPromhiveRun(context, recorded.plan) || (await isRunning(context.systemd, ownUnit)))
-  const migration = hasNewData ? recorded : await fromTheStart(context, recorded, options)
+    recorded !== null && (hasPromhiveRun(context, recorded.plan) || (await isRunning(context.systemd, promhiveUnit)))
+  const migration = hasNewData ? recorded : await planMigration(context, recorded, options)
   if (recorded !== null) context.print('Continuing the interrupted migration.')
 
   // If the old services may have stored data since the copy too, both sides are merged and then copied again
@@ -99,13 +107,9 @@ async function move(context: Context, recorded: Migration | null, options: Migra
     context.print(`${messageOf(thrown)}\n\nGoing back.`)
     // If Promhive ran before this command, it may have days of samples and silences, which the old services must get
     await (hasNewData ? returnWithData(context, migration) : abandon(context, migration))
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `The migration failed. Running again: ${oldUnitsText(migration.plan)}.`,
-      {},
-      thrown,
-    )
+    throw unavailable(`The migration failed. Running again: ${oldUnitsText(migration.plan)}.`, thrown)
   }
+
   context.print(
     `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
   )
@@ -113,7 +117,10 @@ async function move(context: Context, recorded: Migration | null, options: Migra
   context.print(blindSpotOffer(migration.plan.prometheus.url))
 }
 
-/** Only suggests the rule for blind spots. The move adds no rule itself, so that it cannot cause a new page. */
+/**
+ * Suggests the rule that alerts on blind spots: things that have stopped being monitored unnoticed. The move adds no
+ * rule itself, so that it cannot cause a new page.
+ */
 function blindSpotOffer(url: string): string {
   return `
 Promhive lists blind spots, such as a dead agent or a job that has lost its targets. To be notified of them, let a job
@@ -123,10 +130,11 @@ ${blindSpotRuleFile}`
 }
 
 /** Responds to a repeated command after a completed move. */
-async function confirmMoved(context: Context, migration: Migration, options: MigrateFlags): Promise<void> {
-  if (!(await isRunning(context.systemd, ownUnit)))
+async function handleRepeatedMove(context: Context, migration: Migration, options: MigrateFlags): Promise<void> {
+  if (!(await isRunning(context.systemd, promhiveUnit)))
     throw refusal(
-      `the move is complete, but ${ownUnit} does not run. Stop ${oldUnitsText(migration.plan)} and start it, or run: ${backCommand}`,
+      `the move is complete, but ${promhiveUnit} does not run. ` +
+        `Stop ${oldUnitsText(migration.plan)} and start it, or run: ${backCommand}`,
     )
   context.print(`Promhive has already replaced ${oldUnitsText(migration.plan)}. To return: ${backCommand}`)
 
@@ -139,13 +147,14 @@ async function confirmMoved(context: Context, migration: Migration, options: Mig
  * A migration in its first phase. The plan is made anew, because the flags of the old services may have changed since
  * an interruption. Planning needs these services to run, so if one of them is down, the recorded plan is used.
  */
-async function fromTheStart(context: Context, recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
+async function planMigration(context: Context, recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
   if (recorded !== null) {
     for (const { unit } of oldServices(recorded.plan))
       if (!(await isRunning(context.systemd, unit))) return { ...recorded, phase: 'copying' }
   }
 
-  return { version: 1, phase: 'copying', copied: [], ...(await prepare(context, options, recorded?.plan)) }
+  const { plan, before } = await prepare(context, options, recorded?.plan)
+  return { version: 1, phase: 'copying', copied: [], plan, before }
 }
 
 /** Starts the old services after a failed move, without giving them any of Promhive's data. */
@@ -157,14 +166,9 @@ async function abandon(context: Context, migration: Migration): Promise<void> {
   const keepsData = hasPromhiveRun(context, migration.plan)
   if (keepsData) enterPhaseIfPossible(context, migration, 'returned')
   try {
-    await startOld(context, migration.plan)
+    await startOldServices(context, migration.plan)
   } catch (thrown) {
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `${messageOf(thrown)}\nMONITORING IS DOWN. Correct this, and run: ${backCommand}`,
-      {},
-      thrown,
-    )
+    throw unavailable(`${messageOf(thrown)}\nMONITORING IS DOWN. Correct this, and run: ${backCommand}`, thrown)
   }
   await cleanUp(context, migration.plan, { keepsData })
 }
@@ -179,7 +183,7 @@ async function goBack(context: Context, migration: Migration | null, options: Mi
     const steps = [
       {
         title: 'Make sure that the old services run',
-        run: () => stopPromhive(context).then(() => startOld(context, plan)),
+        run: () => stopPromhive(context).then(() => startOldServices(context, plan)),
       },
     ]
     if (!(await confirm(context, steps, options))) return
@@ -187,9 +191,9 @@ async function goBack(context: Context, migration: Migration | null, options: Mi
     await cleanUp(context, plan, { keepsData: true })
   } else {
     await checkWayBack(context, plan)
-    const preparing = preparingSteps(context, plan)
-    if (!(await confirm(context, [...preparing, ...backSteps(context, migration)], options))) return
-    await runSteps(context, preparing)
+    const preparations = preparingSteps(context, plan)
+    if (!(await confirm(context, [...preparations, ...backSteps(context, migration)], options))) return
+    await runSteps(context, preparations)
     context.outliveTerminal()
     await returnWithData(context, migration)
   }
@@ -203,15 +207,9 @@ async function returnWithData(context: Context, migration: Migration): Promise<v
     await runSteps(context, backSteps(context, migration))
   } catch (thrown) {
     context.print(messageOf(thrown))
-    const outcome = (await restartPromhive(context, migration))
-      ? 'Promhive runs again'
-      : 'Promhive does not start either: MONITORING IS DOWN'
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `The old services do not work. ${outcome}. Correct this, and run: ${backCommand}`,
-      {},
-      thrown,
-    )
+    const hasRestarted = await restartPromhive(context, migration)
+    const outcome = hasRestarted ? 'Promhive runs again' : 'Promhive does not start either: MONITORING IS DOWN'
+    throw unavailable(`The old services do not work. ${outcome}. Correct this, and run: ${backCommand}`, thrown)
   }
 
   // The steps update `migration.phase`, and leave it at `returning` if they could not hand the data over
@@ -226,14 +224,14 @@ async function returnWithData(context: Context, migration: Migration): Promise<v
 /** Returns whether Promhive has started. If not, tries the old services once more: one of them is better than none. */
 async function restartPromhive(context: Context, migration: Migration): Promise<boolean> {
   try {
-    await stopOld(context, migration.plan)
+    await stopOldServices(context, migration.plan)
     await startPromhive(context, migration.plan)
     enterPhaseIfPossible(context, migration, 'moved')
     return true
   } catch (thrown) {
     context.print(messageOf(thrown))
     await stopPromhive(context)
-    await startOld(context, migration.plan).catch(() => {})
+    await startOldServices(context, migration.plan).catch(() => {})
     return false
   }
 }

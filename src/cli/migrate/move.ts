@@ -12,14 +12,17 @@ import { differencesOf, untriedCount } from './differences.ts'
 import { setAside, stateDirectory } from './directories.ts'
 import { observe } from './observation.ts'
 import { listOldData, markAsCopy } from './old-data.ts'
-import { enterPhase, oldUnitsText, ownUnit, type MigrateFlags, type Migration, type Plan } from './plan.ts'
-import { copyBlocks, copyRest } from './samples.ts'
+import { enterPhase, oldUnitsText, promhiveUnit, type MigrateFlags, type Migration, type Plan } from './plan.ts'
+import { copyBlocks, completeCopy } from './samples.ts'
 import type { Step } from './steps.ts'
-import { enableOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
+import { enableOldServices, startPromhive, stopOldServices, stopPromhive } from './switching.ts'
 
 /** The time that Promhive gets to discover its targets, before their scrape intervals count. */
 const discoveryMs = 20_000
 const comparisonMsMax = 3 * 60_000
+const pollEveryMs = 2_000
+/** A target shows its health shortly before its samples are visible, so one matching observation is not enough. */
+const matchesNeeded = 2
 /** After a longer interruption, differences are more likely to be real changes than faults of the move. */
 const observationAgeMsMax = 3_600_000
 const shownDifferencesMax = 20
@@ -29,7 +32,7 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
   const { plan } = migration
   const { prometheus, alertmanager, account, dataDirectory } = plan
 
-  const copying: Step[] = [
+  const copyingSteps: Step[] = [
     {
       title: `Copy the blocks to ${dataDirectory}`,
       async run() {
@@ -47,7 +50,7 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
         migration.before = await observe(context, plan).catch(() => migration.before)
         // The phase is the same, but this saves the observation
         enterPhase(context, migration, 'copying')
-        await stopOld(context, plan)
+        await stopOldServices(context, plan)
       },
     },
     {
@@ -55,7 +58,7 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
       async run() {
         // Listed first, so that a change during the copy does not count as copied
         migration.copied = listOldData(context.disk, plan)
-        context.asUser(account, () => copyRest(context.disk, prometheus.dataDirectory, dataDirectory))
+        context.asUser(account, () => completeCopy(context.disk, prometheus.dataDirectory, dataDirectory))
         if (alertmanager)
           transferAlertmanagerState(context, alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` })
         // This marker makes the server remind the operator to run --finish
@@ -66,9 +69,9 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
     },
   ]
 
-  const checking: Step[] = [
+  const checkingSteps: Step[] = [
     {
-      title: `Start ${ownUnit}, and enable it instead of the old services`,
+      title: `Start ${promhiveUnit}, and enable it instead of the old services`,
       run: () => startPromhive(context, plan),
     },
     {
@@ -79,8 +82,11 @@ export function moveSteps(context: Context, migration: Migration, options: Migra
       },
     },
   ]
-  if (migration.phase === 'copying') return [...copying, ...checking]
-  return [{ title: 'Make sure that the old services are stopped', run: () => stopOld(context, plan) }, ...checking]
+  if (migration.phase === 'copying') return [...copyingSteps, ...checkingSteps]
+  return [
+    { title: 'Make sure that the old services are stopped', run: () => stopOldServices(context, plan) },
+    ...checkingSteps,
+  ]
 }
 
 /**
@@ -94,19 +100,20 @@ export function mergeStep(context: Context, migration: Migration): Step {
   return {
     title: "Stop all services, and add Promhive's data to the old directories, which may have changed since the copy",
     async run() {
-      await enableOld(context, plan)
+      await enableOldServices(context, plan)
       await stopPromhive(context)
       migration.before = await observe(context, plan).catch(() => migration.before)
       enterPhase(context, migration, 'copying')
       await handOver(context, plan)
 
       // The blocks that only Promhive's directory has are set aside, in a dated folder
-      const ownBlocks = blockNames(disk, plan.dataDirectory).filter(
+      const promhiveOnlyBlocks = blockNames(disk, plan.dataDirectory).filter(
         (ulid) => !disk.exists(`${plan.prometheus.dataDirectory}/${ulid}`),
       )
-      // The folder `promhive` goes first. Without it, a repeated command treats the directory as a mere copy
-      const names = ['promhive', ...ownBlocks].filter((name) => disk.exists(`${plan.dataDirectory}/${name}`))
-      context.print(`The storage of the interrupted attempt is in ${setAside(context, plan, names)}.`)
+      // The folder `promhive` is moved first. Without it, a repeated command assumes that Promhive has never run here
+      const names = ['promhive', ...promhiveOnlyBlocks].filter((name) => disk.exists(`${plan.dataDirectory}/${name}`))
+      const folder = setAside(context, plan, names)
+      context.print(`The storage of the interrupted attempt is in ${folder}.`)
     },
   }
 }
@@ -131,11 +138,12 @@ async function compare(
   const deadlineMs = clock.monotonicMs() + waitMs
 
   let after = await observe(context, plan, before)
-  // A target shows its health shortly before its samples are visible, so the result must hold twice in a row
-  for (let agreements = 0; agreements < 2 && clock.monotonicMs() < deadlineMs;) {
-    await context.sleep(2_000)
+  let matchesInRow = 0
+  while (matchesInRow < matchesNeeded && clock.monotonicMs() < deadlineMs) {
+    await context.sleep(pollEveryMs)
     after = await observe(context, plan, before)
-    agreements = differencesOf(before, after).length + untriedCount(after) === 0 ? agreements + 1 : 0
+    const isMatch = differencesOf(before, after).length === 0 && untriedCount(after) === 0
+    matchesInRow = isMatch ? matchesInRow + 1 : 0
   }
 
   if (untriedCount(after) > 0)

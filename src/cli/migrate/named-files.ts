@@ -12,22 +12,42 @@ import { refusal } from './plan.ts'
 export type NamedFile = Readonly<{ key: string; path: string }>
 type Service = Readonly<{ configFile: string; account: Account }>
 
-/** Other keys that end in `_file` may be logs that do not exist yet. */
+/** The keys that name files with secrets. Other keys that end in `_file` may name logs that do not exist yet. */
 const secretKey = /(^|_)(username|password|credentials|token|secret|key|cert|ca|kubeconfig)_file$/
 
 /** The keys of these maps are names that the user chooses, such as those of labels, and not settings. */
-const freeFormMap =
-  /^((external_)?labels|(endpoint_)?params|((source|target)_)?match(_re)?|attributes|claims|details|fields|headers|node_meta|payload|proxy_connect_header)$/
+const freeFormMaps = new Set([
+  'attributes',
+  'claims',
+  'details',
+  'endpoint_params',
+  'external_labels',
+  'fields',
+  'headers',
+  'labels',
+  'match',
+  'match_re',
+  'node_meta',
+  'params',
+  'payload',
+  'proxy_connect_header',
+  'source_match',
+  'source_match_re',
+  'target_match',
+  'target_match_re',
+])
 
 /** The values of all settings that end in `_file`. */
 export function namedFiles(configFile: string): NamedFile[] {
-  const within = (node: YamlNode | null, key: string): NamedFile[] => {
-    if (node === null || freeFormMap.test(key)) return []
-    if (node.kind === 'list') return node.items.flatMap((item) => within(item, key))
-    if (node.kind === 'map') return node.pairs.flatMap((pair) => within(pair.value, pair.key.text))
+  // `key` is the nearest key above the node. The root has none
+  const filesWithin = (node: YamlNode | null, key = ''): NamedFile[] => {
+    if (node === null || freeFormMaps.has(key)) return []
+    if (node.kind === 'list') return node.items.flatMap((item) => filesWithin(item, key))
+    if (node.kind === 'map') return node.pairs.flatMap((pair) => filesWithin(pair.value, pair.key.text))
     return key.endsWith('_file') && node.text !== '' ? [{ key, path: resolve(dirname(configFile), node.text) }] : []
   }
-  return within(parseYaml(decodeText(readFileSync(configFile)), configFile).root, '')
+  const { root } = parseYaml(decodeText(readFileSync(configFile)), configFile)
+  return filesWithin(root)
 }
 
 /**
@@ -35,12 +55,11 @@ export function namedFiles(configFile: string): NamedFile[] {
  * secrets that the old configuration does not name.
  */
 export function checkNamedFiles(host: Pick<Host, 'asUser'>, before: Service, after: Service): void {
-  // `ifUsable` gives null if the file cannot be opened. O_NONBLOCK keeps a named pipe from blocking
+  // O_NONBLOCK keeps a named pipe from blocking
+  const openAndClose = (path: string): void => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
+  // `ifUsable` gives null if the file cannot be opened
   const canRead = (account: Account, path: string): boolean =>
-    host.asUser(
-      account,
-      () => ifUsable(() => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))) !== null,
-    )
+    host.asUser(account, () => ifUsable(() => openAndClose(path)) !== null)
 
   const oldPaths = new Set(namedFiles(before.configFile).map(({ path }) => path))
   for (const { key, path } of namedFiles(after.configFile)) {

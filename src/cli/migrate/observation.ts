@@ -16,10 +16,12 @@ import { ApiClient, secondsText } from '../tool/api-client.ts'
 import type { Observation, OldService, Plan } from './plan.ts'
 
 type Query = Readonly<Record<string, string>>
-type Sample = Readonly<{ metric: Record<string, string>; value: [number, string] }>
+type Sample = Readonly<{ metric: Record<string, string>; value: [seconds: number, text: string] }>
 
 /** Queries that show whether the samples have moved. The last one reads a block, and the others Prometheus' head. */
 const oldQueries = ['timestamp(up)', 'up', 'up offset 4h']
+/** Added to the scrape timeout, to be sure that a scrape has ended. */
+const scrapeMarginMs = 5_000
 
 export async function getText(host: Host, service: OldService, path: string, query: Query = {}): Promise<string> {
   const client = new ApiClient({ ...service, headers: {} }, host.http, nodeConfigFiles)
@@ -70,7 +72,9 @@ export async function observe(
   const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
     largest([0, ...activeTargets.map((target) => parseDuration(target[key] ?? '1m').ms)])
   // Scrapes that began before this time have ended, so query results at this time no longer change
-  const pastMs = before?.pastMs ?? atMs - longestMs('scrapeTimeout') - 5_000
+  const pastMs = before?.pastMs ?? atMs - longestMs('scrapeTimeout') - scrapeMarginMs
+  const groupIntervalsMs = groups.map(({ interval }) => Math.ceil(interval * 1000))
+
   const rules = groups.flatMap((group) =>
     group.rules.map(({ name, health, lastError = '', query }) => ({
       name: `${group.name} › ${name}`,
@@ -79,11 +83,12 @@ export async function observe(
       query,
     })),
   )
+  const selectors = before?.selectors.map(({ selector }) => selector) ?? requiredSelectors(rules)
 
   return {
     atMs,
     pastMs,
-    intervalMsMax: largest([longestMs('scrapeInterval'), ...groups.map(({ interval }) => Math.ceil(interval * 1000))]),
+    intervalMsMax: largest([longestMs('scrapeInterval'), ...groupIntervalsMs]),
     targets: activeTargets.map(({ labels, health, lastError }) => ({
       name: printLabels(labelsFromObject(labels)),
       job: labels['job'] ?? '',
@@ -91,11 +96,7 @@ export async function observe(
       error: lastError,
     })),
     rules,
-    selectors: await readSelectors(
-      host,
-      prometheus,
-      before?.selectors.map(({ selector }) => selector) ?? selectorsOf(rules),
-    ),
+    selectors: await readSelectors(host, prometheus, selectors),
     silences: silences.map(({ id, status }) => ({ id, isExpired: status.state === 'expired' })),
     oldResults: await readOldResults(host, prometheus, pastMs),
     alertmanagerUrls: await readAlertmanagerUrls(host, prometheus),
@@ -104,9 +105,13 @@ export async function observe(
 
 async function readOldResults(host: Host, prometheus: OldService, pastMs: number): Promise<string[]> {
   const results: string[] = []
-  for (const query of oldQueries)
-    for (const { metric, value } of await evaluate(host, prometheus, { query, time: secondsText(pastMs) }))
-      results.push(`${query}: ${printLabels(labelsFromObject(metric))} ${value[1]}`)
+  for (const query of oldQueries) {
+    const samples = await evaluate(host, prometheus, { query, time: secondsText(pastMs) })
+    for (const { metric, value } of samples) {
+      const [, valueText] = value
+      results.push(`${query}: ${printLabels(labelsFromObject(metric))} ${valueText}`)
+    }
+  }
   return results
 }
 
@@ -114,7 +119,7 @@ async function readOldResults(host: Host, prometheus: OldService, pastMs: number
  * The selectors that the rules depend on. Those without an exact metric name are left out, because `timestamp` in
  * `readSelectors` fails on series that differ only in their names.
  */
-function selectorsOf(rules: Observation['rules']): string[] {
+function requiredSelectors(rules: Observation['rules']): string[] {
   // `needOf` finds the selectors without which the expression has no result, and `selectorNeeds` lists them
   const needs = rules.flatMap(({ query }) => {
     const { expr } = parseExpr(query, allFeatures)
@@ -135,12 +140,14 @@ async function readSelectors(
   selectors: readonly string[],
 ): Promise<Observation['selectors']> {
   const latestScrapeTimes = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
-  const found: Observation['selectors'] = []
+  const jobsBySelector: Observation['selectors'] = []
   for (const selector of selectors) {
     // A sample is from its target's latest scrape if it has the same timestamp as that target's `up`
-    const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${latestScrapeTimes}))`
-    const jobs = (await evaluate(host, prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
-    if (jobs.length > 0) found.push({ selector, jobs })
+    const latestScrapeByTarget = `max by (job, instance) (${latestScrapeTimes})`
+    const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () ${latestScrapeByTarget})`
+    const samples = await evaluate(host, prometheus, { query })
+    const jobs = samples.map(({ metric }) => metric['job'] ?? '')
+    if (jobs.length > 0) jobsBySelector.push({ selector, jobs })
   }
-  return found
+  return jobsBySelector
 }

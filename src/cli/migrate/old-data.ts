@@ -18,14 +18,14 @@ export const sampleFolders = (disk: Disk, directory: string): string[] => [
 ]
 
 /** The fingerprint covers the names, sizes and modification times of all files. */
-export function entryOf(disk: Disk, path: string): DataEntry {
-  const describe = (one: string): string[] => {
-    const { isDirectory, sizeBytes, modifiedMs } = disk.stat(one)
+export function takeFingerprint(disk: Disk, path: string): DataEntry {
+  const describeFiles = (entryPath: string): string[] => {
+    const { isDirectory, sizeBytes, modifiedMs } = disk.stat(entryPath)
     return isDirectory
-      ? disk.list(one).flatMap((name) => describe(`${one}/${name}`))
-      : [`${one} ${sizeBytes} ${modifiedMs}`]
+      ? disk.list(entryPath).flatMap((name) => describeFiles(`${entryPath}/${name}`))
+      : [`${entryPath} ${sizeBytes} ${modifiedMs}`]
   }
-  return { path, fingerprint: hash('sha256', describe(path).join('\n')) }
+  return { path, fingerprint: hash('sha256', describeFiles(path).join('\n')) }
 }
 
 export function listOldData(disk: Disk, { prometheus, alertmanager }: Plan): DataEntry[] {
@@ -33,7 +33,7 @@ export function listOldData(disk: Disk, { prometheus, alertmanager }: Plan): Dat
     ...sampleFolders(disk, prometheus.dataDirectory).map((name) => `${prometheus.dataDirectory}/${name}`),
     ...(alertmanager ? stateFiles.map((name) => `${alertmanager.dataDirectory}/${name}`) : []),
   ]
-  return paths.filter((path) => disk.exists(path)).map((path) => entryOf(disk, path))
+  return paths.filter((path) => disk.exists(path)).map((path) => takeFingerprint(disk, path))
 }
 
 export const isAmong = (entries: readonly DataEntry[], { path, fingerprint }: DataEntry): boolean =>

@@ -3,24 +3,26 @@
 import { statSync } from 'node:fs'
 import { hasTakenOver } from '../../storage/data-directory/takeover.ts'
 import type { Host } from '../../core/ports/host.ts'
-import { ownDirectories } from './directories.ts'
-import { entryOf, sampleFolders } from './old-data.ts'
+import { promhiveDirectories } from './directories.ts'
+import { takeFingerprint, sampleFolders } from './old-data.ts'
 import type { DataEntry, Migration } from './plan.ts'
 import { headFolders } from './samples.ts'
 
 export function inferCopied(host: Host, { plan, before }: Migration): DataEntry[] {
   const { disk } = host
-  const old = plan.prometheus.dataDirectory
-  const own = ownDirectories(host, plan).samples
+  const oldDirectory = plan.prometheus.dataDirectory
+  const newDirectory = promhiveDirectories(host, plan).samples
   // Promhive writes this file when it imports Prometheus' head. Without it, Promhive's directory has been emptied or
   // replaced since the move
-  if (!disk.exists(`${own}/promhive/takeover.json`)) return []
+  if (!disk.exists(`${newDirectory}/promhive/takeover.json`)) return []
 
   // The copy was completed after the old services were last observed (`before`), so it had every block that has not
   // changed since then. The head counts if it is still the one that Promhive has imported (`hasTakenOver`)
   const wasCopied = (name: string): boolean =>
-    headFolders.includes(name) ? hasTakenOver(disk, own, old) : statSync(`${old}/${name}`).ctimeMs < before.atMs
-  return sampleFolders(disk, old)
+    headFolders.includes(name)
+      ? hasTakenOver(disk, newDirectory, oldDirectory)
+      : statSync(`${oldDirectory}/${name}`).ctimeMs < before.atMs
+  return sampleFolders(disk, oldDirectory)
     .filter(wasCopied)
-    .map((name) => entryOf(disk, `${old}/${name}`))
+    .map((name) => takeFingerprint(disk, `${oldDirectory}/${name}`))
 }

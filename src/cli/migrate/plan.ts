@@ -1,5 +1,6 @@
 // The plan of `promhive migrate`, which replaces Prometheus and Alertmanager (the old services) by Promhive, and the
-// record of its phase, from which an interrupted command continues. The shapes validate that record when it is read.
+// record of its phase, from which an interrupted command continues. The `…Shape` constants are schemas that validate
+// this record when it is read.
 //
 //   (none) ─▶ copying ─▶ checking ─▶ moved ─▶ returning ─▶ returned ─▶ (none)
 //                └──────────┴── failure ─────────────────────▲
@@ -29,7 +30,7 @@ export type MigrateFlags = Readonly<{
   'alertmanager.http.config.file'?: string
 }>
 
-export const ownUnit = 'promhive.service'
+export const promhiveUnit = 'promhive.service'
 export const backCommand = 'sudo promhive migrate --back'
 export const finishCommand = 'sudo promhive migrate --finish'
 /** Outside the directories of the package, because the way back must survive a purge. Only root may read it. */
@@ -66,6 +67,7 @@ export type Plan = ReturnType<typeof planShape>
 
 /** What the APIs show, for the comparison before and after the move (observation.ts). */
 const observationShape = object({
+  /** The time of the observation. */
   atMs: count,
   /** The time at which `oldResults` are evaluated. All scrapes that began before it had ended. */
   pastMs: count,
@@ -123,8 +125,9 @@ export function readMigration(host: Host): Migration | null {
 /** Sets the phase, and saves the whole record durably. So it is also called to save other changes. */
 export function enterPhase(host: Host, migration: Migration, phase: Phase): void {
   migration.phase = phase
-  mkdirSync(dirname(recordFile(host)), { recursive: true, mode: 0o700 })
-  host.disk.syncDirectory(dirname(dirname(recordFile(host))))
+  const recordDirectory = dirname(recordFile(host))
+  mkdirSync(recordDirectory, { recursive: true, mode: 0o700 })
+  host.disk.syncDirectory(dirname(recordDirectory))
   writeState(host.disk, recordFile(host), format, migration)
 }
 

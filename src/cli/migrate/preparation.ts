@@ -7,12 +7,12 @@ import { decodeText } from '../../core/base/text-file.ts'
 import { applicableChanges } from '../../config/version-changes/applicable.ts'
 import { isBefore } from '../../config/version-changes/changes.ts'
 import { nodeSockets } from '../../core/ports/node/sockets.ts'
-import { reachable } from '../init/addresses.ts'
+import { reachableAddress } from '../init/addresses.ts'
 import { program, unitFile } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
 import { sendsAlertsTo } from './alert-destination.ts'
 import type { Context } from './context.ts'
-import { checkDataDirectory, defaultDataDirectory, ownEntries, stateDirectory } from './directories.ts'
+import { checkDataDirectory, defaultDataDirectory, serverEntries, stateDirectory } from './directories.ts'
 import {
   featuresOf,
   hasFlag,
@@ -20,7 +20,7 @@ import {
   routePrefixOf,
   translateAlertmanager,
   translatePrometheus,
-  valueOf,
+  flagValue,
   type Flag,
   type Translation,
 } from './flags.ts'
@@ -43,13 +43,21 @@ import {
 } from './unit-settings.ts'
 
 /** A running service with its parsed flags. `service` is the part that the plan records. */
-type Found = RunningService & Readonly<{ flags: readonly Flag[]; service: OldService }>
+type FoundService = RunningService & Readonly<{ flags: readonly Flag[]; service: OldService }>
 
 /** For each program: its default address, its flag for the data directory, and our flag for its client settings. */
-const kinds = {
+const programDefaults = {
   prometheus: { address: ':9090', dataFlag: 'storage.tsdb.path', loginFlag: 'http.config.file' },
   alertmanager: { address: ':9093', dataFlag: 'storage.path', loginFlag: 'alertmanager.http.config.file' },
 } as const
+
+const rootUid = 0
+
+/** These find a certificate, and the bcrypt hash of a user's password, in a web configuration outside its comments. */
+const certificateSetting = /^[^#\n]*\bcert(_file)?["']? *:/m
+const passwordHash = /^[^#\n]*\$2[abxy]?\$/m
+/** Matches the Alertmanager's count of alerts that it has received by /api/v1/, unless that is zero. */
+const receivedV1Alerts = /^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m
 
 const readText = (path: string): string => decodeText(readFileSync(path))
 
@@ -70,36 +78,38 @@ export async function prepare(
 ): Promise<Readonly<{ plan: Plan; before: Observation }>> {
   if (interrupted === undefined) refuseExistingSetup(context)
   context.checkProgramCanServe()
-  const prometheus = await find(context, 'prometheus', options)
+
+  const prometheus = await findOldService(context, 'prometheus', options)
   if (prometheus === null)
     throw refusal('no systemd service runs Prometheus. For containers and other setups, see docs/migration.md')
-  const alertmanager = options.keepAlertmanager ? null : await find(context, 'alertmanager', options)
-  const found = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
-  checkUnits(found)
-  for (const one of found) checkTemporaryDirectories(one, settingsOf(one))
+  const alertmanager = options.keepAlertmanager ? null : await findOldService(context, 'alertmanager', options)
+  const replacedServices = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
+  checkUnits(replacedServices)
+  for (const replaced of replacedServices) checkTemporaryDirectories(replaced, readSettingTexts(replaced))
   const oldDirectory = prometheus.service.dataDirectory
-  const dataDirectory = interrupted?.dataDirectory ?? (await newDataDirectory(context, oldDirectory, options))
+  const dataDirectory = interrupted?.dataDirectory ?? (await chooseDataDirectory(context, oldDirectory, options))
 
-  // Translate the flags of both programs into `words`, the arguments of `promhive serve`
-  const configFile = resolve(options['config.file'] ?? valueOf(prometheus.flags, 'config.file'))
-  const translations = [translatePrometheus(prometheus.flags, configFile, dataDirectory)]
+  // Translate the flags of both programs into the arguments of `promhive serve`
+  const configFile = resolve(options['config.file'] ?? flagValue(prometheus.flags, 'config.file'))
+  const prometheusTranslation = translatePrometheus(prometheus.flags, configFile, dataDirectory)
+  const translations = [prometheusTranslation]
   const services = { prometheus: prometheus.service, alertmanager: alertmanager?.service }
   const before = await observe(context, services)
   if (alertmanager !== null) translations.push(await embeddedAlertmanagerFlags(context, alertmanager, before))
-  const words = translations.flatMap((translation) => translation.words)
+  const args = translations.flatMap((translation) => translation.args)
   await checkVersion(context, prometheus, configFile, before)
 
   // Promhive runs as Prometheus' user with the groups of both services, so that it can read the secrets of both
   const account = {
     ...prometheus.account,
-    groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))],
+    groups: [...new Set(replacedServices.flatMap((replaced) => [replaced.account.gid, ...replaced.account.groups]))],
   }
-  const environment = sharedEnvironment(found)
+  const environment = sharedEnvironment(replacedServices)
   const variableNotes = checkSharedVariables(
-    found.map((one) => ({
-      unit: one.unit,
-      variables: sharedEnvironment([one]),
-      configuration: settingsOf(one).join('\n'),
+    replacedServices.map((replaced) => ({
+      unit: replaced.unit,
+      variables: sharedEnvironment([replaced]),
+      configuration: readSettingTexts(replaced).join('\n'),
     })),
   )
 
@@ -107,23 +117,27 @@ export async function prepare(
   const privateFiles =
     alertmanager === null
       ? []
-      : privateFilesOf(valueOf(alertmanager.flags, 'config.file'), alertmanager.account, account)
+      : privateFilesOf(flagValue(alertmanager.flags, 'config.file'), alertmanager.account, account)
+  const checkOptions = { account, environment, oldDirectory }
   if (privateFiles.length === 0) {
-    await checkPromhiveWouldStart(context, words, { account, environment, oldDirectory })
+    await checkPromhiveWouldStart(context, args, checkOptions)
   } else {
     // Until the move, only root can read the files of both services. So check Prometheus' flags alone as the future
     // user, and all flags as root
-    await checkPromhiveWouldStart(context, translations[0]!.words, { account, environment, oldDirectory })
-    await checkPromhiveWouldStart(context, words, { account: { ...account, uid: 0 }, environment, oldDirectory })
+    await checkPromhiveWouldStart(context, prometheusTranslation.args, checkOptions)
+    await checkPromhiveWouldStart(context, args, { ...checkOptions, account: { ...account, uid: rootUid } })
   }
-  for (const one of found) {
-    const old = { configFile: valueOf(one.flags, 'config.file'), account: one.account }
-    checkNamedFiles(context, old, { configFile: one === prometheus ? configFile : old.configFile, account })
+
+  for (const replaced of replacedServices) {
+    const oldService = { configFile: flagValue(replaced.flags, 'config.file'), account: replaced.account }
+    const newService = { configFile: replaced === prometheus ? configFile : oldService.configFile, account }
+    checkNamedFiles(context, oldService, newService)
   }
-  const move = { from: oldDirectory, to: dataDirectory, owner: account.uid, retentionBytes: retentionBytesOf(words) }
+
+  const move = { from: oldDirectory, to: dataDirectory, owner: account.uid, retentionBytes: retentionBytesOf(args) }
   for (const line of await checkSpaceForMove(context, move)) context.print(line)
 
-  printSettings(context, found, translations)
+  printSettings(context, replacedServices, translations)
   for (const line of variableNotes) context.print(line)
   for (const { path } of privateFiles) context.print(`The Alertmanager's group will be allowed to read ${path}.`)
 
@@ -136,7 +150,7 @@ export async function prepare(
   )
   // The unit runs these before each start, to let the Alertmanager's group read the private files
   const commands = grantCommands({ ...services, privateFiles })
-  const files = serviceFilesFor(found, { account, words, writableDirectories, commands }).map((file) => ({
+  const files = serviceFilesFor(replacedServices, { account, args, writableDirectories, commands }).map((file) => ({
     ...file,
     path: context.root + file.path,
   }))
@@ -144,17 +158,19 @@ export async function prepare(
 }
 
 /** The values of a service's flags, and its configuration files without comments. */
-function settingsOf({ flags }: Found): string[] {
-  const files = ['config.file', 'web.config.file'].map((name) => valueOf(flags, name)).filter(Boolean)
-  return [...flags.map(({ value }) => value ?? ''), ...files.map((path) => readText(path).replace(/^\s*#.*/gm, ''))]
+function readSettingTexts({ flags }: FoundService): string[] {
+  const flagValues = flags.map(({ value }) => value ?? '')
+  const files = ['config.file', 'web.config.file'].map((name) => flagValue(flags, name)).filter(Boolean)
+  const fileTexts = files.map((path) => readText(path).replace(/^\s*#.*/gm, ''))
+  return [...flagValues, ...fileTexts]
 }
 
-async function newDataDirectory(context: Context, oldDirectory: string, options: MigrateFlags): Promise<string> {
+async function chooseDataDirectory(context: Context, oldDirectory: string, options: MigrateFlags): Promise<string> {
   const directory = resolve(options['storage.tsdb.path'] || (await defaultDataDirectory(context, oldDirectory)))
   checkDataDirectory(context, directory)
   if (directory === `${oldDirectory}/promhive`)
     throw refusal(`the name ${directory} is reserved within a data directory. Choose another one`)
-  if (ownEntries(context, directory).length > 0)
+  if (serverEntries(context, directory).length > 0)
     throw refusal(
       `${directory} is not empty. Choose another directory with --storage.tsdb.path, or move its contents away`,
     )
@@ -169,11 +185,11 @@ type CheckOptions = Readonly<{ account: Plan['account']; environment: Record<str
  */
 async function checkPromhiveWouldStart(
   context: Context,
-  words: readonly string[],
+  args: readonly string[],
   { account, environment, oldDirectory }: CheckOptions,
 ): Promise<void> {
-  const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
-  const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${oldDirectory}`]
+  const checkedArgs = args.filter((arg) => !arg.startsWith('--storage.tsdb.path='))
+  const check = [...program, 'tool', 'check', 'service', '--', ...checkedArgs, `--storage.tsdb.path=${oldDirectory}`]
   const { stderr } = await context.run(check, { account, environment }).catch((thrown: unknown) => {
     throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
   })
@@ -181,33 +197,38 @@ async function checkPromhiveWouldStart(
 }
 
 /** Finds the running service of this kind, with the URL of its API. Null if none runs. */
-async function find(context: Context, kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
+async function findOldService(
+  context: Context,
+  kind: keyof typeof programDefaults,
+  options: MigrateFlags,
+): Promise<FoundService | null> {
   const running = await findService(context, kind, options[`${kind}Unit`])
   if (running === null) return null
 
   const { unit, executable, account, properties } = running
-  const { address, dataFlag, loginFlag } = kinds[kind]
+  const { address, dataFlag, loginFlag } = programDefaults[kind]
   const flags = readFlags(running)
   for (const name of ['config.file', dataFlag])
-    if (!existsSync(valueOf(flags, name)))
-      throw refusal(`--${name} of ${unit} does not exist: ${JSON.stringify(valueOf(flags, name))}`)
+    if (!existsSync(flagValue(flags, name)))
+      throw refusal(`--${name} of ${unit} does not exist: ${JSON.stringify(flagValue(flags, name))}`)
 
-  const webFile = valueOf(flags, 'web.config.file')
+  const webFile = flagValue(flags, 'web.config.file')
   const webConfig = webFile === '' ? '' : readText(webFile)
-  const hasTls = /^[^#\n]*\bcert(_file)?["']? *:/m.test(webConfig)
-  // Users are recognized by the bcrypt hashes of their passwords
-  const hasUsers = /^[^#\n]*\$2[abxy]?\$/m.test(webConfig)
+  const hasTls = certificateSetting.test(webConfig)
+  const hasUsers = passwordHash.test(webConfig)
   const loginFile = options[loginFlag]
   if ((hasTls || hasUsers) && loginFile === undefined)
     throw refusal(`${unit} has TLS or users. Give its client settings with --${loginFlag}`)
 
+  const scheme = hasTls ? 'https' : 'http'
+  const listenAddress = flagValue(flags, 'web.listen-address') || address
   const service = {
     unit,
     executable,
     account,
     isEnabled: properties['UnitFileState'] === 'enabled',
-    dataDirectory: valueOf(flags, dataFlag),
-    url: `${hasTls ? 'https' : 'http'}://${reachable(valueOf(flags, 'web.listen-address') || address)}${routePrefixOf(flags)}`,
+    dataDirectory: flagValue(flags, dataFlag),
+    url: `${scheme}://${reachableAddress(listenAddress)}${routePrefixOf(flags)}`,
     httpConfigFile: loginFile === undefined ? '' : resolve(loginFile),
   }
   context.print(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
@@ -217,7 +238,7 @@ async function find(context: Context, kind: keyof typeof kinds, options: Migrate
 /** Returns the flags for the embedded Alertmanager. Throws if it cannot replace the running one. */
 async function embeddedAlertmanagerFlags(
   context: Context,
-  { service, flags }: Found,
+  { service, flags }: FoundService,
   { alertmanagerUrls }: Observation,
 ): Promise<Translation> {
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
@@ -226,7 +247,8 @@ async function embeddedAlertmanagerFlags(
       `Prometheus sends no alerts to the address of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`,
     )
 
-  if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(context, service, '/metrics')))
+  const metrics = await getText(context, service, '/metrics')
+  if (receivedV1Alerts.test(metrics))
     throw refusal(
       `${service.unit} has received alerts by /api/v1/, which Promhive refuses. ` +
         'Change their sender to /api/v2/ and restart the Alertmanager, or give --keep-alertmanager',
@@ -243,7 +265,7 @@ async function embeddedAlertmanagerFlags(
  */
 async function checkVersion(
   context: Context,
-  { service, flags }: Found,
+  { service, flags }: FoundService,
   configFile: string,
   { rules }: Observation,
 ): Promise<void> {
@@ -276,26 +298,30 @@ async function checkVersion(
   )
 }
 
-function printSettings(context: Context, found: readonly Found[], translations: readonly Translation[]): void {
-  context.print(
-    `\nPromhive will run as the user ${found[0]!.properties['User'] || 'root'}, with these flags in ${flagsFile}:`,
-  )
-  for (const word of translations.flatMap(({ words }) => words)) context.print(`  ${word}`)
+function printSettings(
+  context: Context,
+  replacedServices: readonly FoundService[],
+  translations: readonly Translation[],
+): void {
+  const [prometheus] = replacedServices
+  const user = prometheus!.properties['User'] || 'root'
+  context.print(`\nPromhive will run as the user ${user}, with these flags in ${flagsFile}:`)
+  for (const arg of translations.flatMap(({ args }) => args)) context.print(`  ${arg}`)
 
-  const variables = Object.keys(sharedEnvironment(found))
+  const variables = Object.keys(sharedEnvironment(replacedServices))
   if (variables.length > 0) context.print(`It also gets the variables ${variables.join(', ')}.`)
 
-  const dependencies = inheritedDependencies(found)
+  const dependencies = inheritedDependencies(replacedServices)
   if (dependencies.length > 0) context.print('Its unit gets these lines for the dependencies of the old ones:')
   for (const line of dependencies) context.print(`  ${line}`)
 
-  const goVariables = found
+  const goVariables = replacedServices
     .flatMap(({ environment }) => Object.keys(environment))
     .filter((name) => goVariable.test(name))
   const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...goVariables])
   if (dropped.size > 0) context.print(`Not carried over: ${[...dropped].join(', ')}.`)
 
-  for (const service of found) {
+  for (const service of replacedServices) {
     const names = droppedDirectives(service).map((name) => `${name}=`)
     if (names.length > 0) context.print(`Not carried over from ${service.unit}: ${names.join(', ')}.`)
   }

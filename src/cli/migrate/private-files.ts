@@ -9,15 +9,25 @@ import type { Plan } from './plan.ts'
 
 /** The ids of the groups `users` and `nogroup`, whose many members must not get the receivers' secrets. */
 const commonGroups = [100, 65_534]
+const rootUid = 0
 
-/** The file and its directory, if they are private to `owner`. */
+/** Masks for the mode of a file. */
+const groupAndOthersBits = 0o077
+const permissionBits = 0o7777
+
+/**
+ * The file and its directory, if they are private to `owner`. Each comes with its group and mode, so that these can be
+ * restored on the way back.
+ */
 export function privateFilesOf(configFile: string, owner: Account, reader: Account): Plan['privateFiles'] {
-  if (reader.uid === 0 || reader.uid === owner.uid || commonGroups.includes(owner.gid)) return []
+  const canReadAlready = reader.uid === rootUid || reader.uid === owner.uid
+  if (canReadAlready || commonGroups.includes(owner.gid)) return []
+
   const file = realpathSync(configFile)
   return [dirname(file), file].flatMap((path) => {
     const { uid, gid, mode } = statSync(path)
-    // 0o077 are the rights of group and others. The group and the mode are recorded, to restore them on the way back
-    return uid === owner.uid && (mode & 0o077) === 0 ? [{ path, gid, mode: mode & 0o7777 }] : []
+    const isPrivate = uid === owner.uid && (mode & groupAndOthersBits) === 0
+    return isPrivate ? [{ path, gid, mode: mode & permissionBits }] : []
   })
 }
 

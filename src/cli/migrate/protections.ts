@@ -2,33 +2,37 @@
 // `--finish`. They can be missing if release 0.7 made the migration, or if the package was removed and reinstalled.
 import type { Host } from '../../core/ports/host.ts'
 import { areOldUnitsBlocked } from './blocked-units.ts'
-import { ownDirectories } from './directories.ts'
+import { promhiveDirectories } from './directories.ts'
 import { markAsCopy } from './old-data.ts'
 import { inferCopied } from './older-records.ts'
 import { enterPhase, oldUnitsText, type Migration } from './plan.ts'
 import type { Step } from './steps.ts'
-import { enablePromhive, stopOld } from './switching.ts'
+import { enablePromhive, stopOldServices } from './switching.ts'
 
 export function missingProtections(host: Host, migration: Migration): Step[] {
   const { plan } = migration
-  const block: Step = {
+  const blockingStep: Step = {
     title: `Keep ${oldUnitsText(plan)} from starting`,
     async run() {
       // With Restart=always, a unit may be waiting for Promhive's ports already
-      await stopOld(host, plan)
+      await stopOldServices(host, plan)
       // This also writes the drop-ins that block the old units
       await enablePromhive(host, plan)
     },
   }
-  const remind: Step = {
+  const reminderStep: Step = {
     title: 'Let Promhive remind you of the old data before the disk is full',
     async run() {
       // `copied` lists the old data that Promhive has. It is undefined only if release 0.7 made the migration
       migration.copied = inferCopied(host, migration)
-      await markAsCopy(host, plan, ownDirectories(host, plan).samples)
-      // The phase stays. This saves the list
+      await markAsCopy(host, plan, promhiveDirectories(host, plan).samples)
+      // The phase is `moved` already. The call only saves `copied`
       enterPhase(host, migration, 'moved')
     },
   }
-  return [...(areOldUnitsBlocked(host, plan) ? [] : [block]), ...(migration.copied === undefined ? [remind] : [])]
+
+  const steps: Step[] = []
+  if (!areOldUnitsBlocked(host, plan)) steps.push(blockingStep)
+  if (migration.copied === undefined) steps.push(reminderStep)
+  return steps
 }

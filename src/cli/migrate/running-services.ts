@@ -21,30 +21,33 @@ const programNames = { prometheus: /^prometheus[23]?$/, alertmanager: /^(prometh
 /** RHEL 8's `systemctl show` omits these properties. */
 const unprintedProperties = ['BindPaths', 'BindReadOnlyPaths', 'IPAddressAllow', 'IPAddressDeny']
 
-/** Null if none runs. @param chosen the unit that the user has named. */
+/**
+ * Null if no service runs this program.
+ * @param chosenUnit the unit that the user has named.
+ */
 export async function findService(
   host: Host,
   kind: keyof typeof programNames,
-  chosen: string | undefined,
+  chosenUnit: string | undefined,
 ): Promise<RunningService | null> {
-  const processes = await host.systemd.mainProcesses(chosen)
+  const processes = await host.systemd.mainProcesses(chosenUnit)
   const candidates = processes.filter(({ executable }) => programNames[kind].test(basename(executable)))
 
   if (candidates.length > 1)
     throw refusal(`${candidates.map(({ unit }) => unit).join(' and ')} run ${kind}. Choose one with --${kind}-unit`)
-  const [found] = candidates
-  if (found !== undefined) return describe(host, found)
-  if (chosen !== undefined) throw refusal(`${chosen} does not run ${kind} as its main process`)
+  const [mainProcess] = candidates
+  if (mainProcess !== undefined) return inspectService(host, mainProcess)
+  if (chosenUnit !== undefined) throw refusal(`${chosenUnit} does not run ${kind} as its main process`)
   return null
 }
 
-async function describe(host: Host, main: MainProcess): Promise<RunningService> {
-  const { unit, executable, account } = main
+async function inspectService(host: Host, mainProcess: MainProcess): Promise<RunningService> {
+  const { unit, executable, account } = mainProcess
   if (!host.disk.exists(executable)) throw refusal(`${executable} is missing, so ${unit} could not be started again`)
   const { stdout, stderr } = await host.run([executable, '--help'], { account })
 
   const directives = parseUnitFile(await host.systemd.unitText(unit))
   const properties = { ...(await host.systemd.properties(unit)) }
   for (const name of unprintedProperties) properties[name] ??= directives.get(name)?.join(' ') ?? ''
-  return { ...main, properties, directives, help: stdout + stderr }
+  return { ...mainProcess, properties, directives, help: stdout + stderr }
 }

@@ -12,19 +12,23 @@ import { mebibytes, sizeOf } from './space.ts'
 const dayMs = 86_400_000
 
 /**
- * `samples` is Promhive's data directory. `words` are its first flags, which were translated from those of Prometheus,
- * and so still have Prometheus' retention. A limit of 0 means none.
+ * @param dataDirectory Promhive's data directory.
+ * @param args Promhive's first flags, which were translated from those of Prometheus, and so still have Prometheus'
+ * retention.
  */
-export function shortRetentionWarnings(disk: Disk, samples: string, words: readonly string[]): string[] {
-  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+export function shortRetentionWarnings(disk: Disk, dataDirectory: string, args: readonly string[]): string[] {
+  const parsed = parseServeFlags(args, { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags') return []
+
+  // A limit of 0 means none
   const { retentionTimeMs, retentionSizeBytes } = storageOptionsOf(parsed.flags, nodeConfigFiles.readFile)
-  const metas = readableMetas(disk, samples)
+  const metas = readableMetas(disk, dataDirectory)
   const newestMs = largest(metas.map(({ maxTime }) => maxTime))
   const warnings: string[] = []
 
   if (retentionTimeMs > 0 && metas.some(({ maxTime }) => newestMs - maxTime >= retentionTimeMs)) {
-    const days = Math.ceil((newestMs - smallest(metas.map(({ minTime }) => minTime))) / dayMs)
+    const oldestMs = smallest(metas.map(({ minTime }) => minTime))
+    const days = Math.ceil((newestMs - oldestMs) / dayMs)
     warnings.push(
       `WARNING: Promhive has ${days} days of samples, but Prometheus had a retention of ` +
         `${printDuration(retentionTimeMs)} before the move. Raise its --storage.tsdb.retention.time first, or it ` +
@@ -32,13 +36,11 @@ export function shortRetentionWarnings(disk: Disk, samples: string, words: reado
     )
   }
 
-  const bytes = sizeOf(
-    samples,
-    metas.map(({ ulid }) => ulid),
-  )
-  if (retentionSizeBytes > 0 && bytes > retentionSizeBytes)
+  const ulids = metas.map(({ ulid }) => ulid)
+  const blockBytes = sizeOf(dataDirectory, ulids)
+  if (retentionSizeBytes > 0 && blockBytes > retentionSizeBytes)
     warnings.push(
-      `WARNING: Promhive has ${mebibytes(bytes)} of blocks, but Prometheus had a retention size of ` +
+      `WARNING: Promhive has ${mebibytes(blockBytes)} of blocks, but Prometheus had a retention size of ` +
         `${mebibytes(retentionSizeBytes)} before the move. Raise it first, or Prometheus deletes its oldest blocks.`,
     )
   return warnings

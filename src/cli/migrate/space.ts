@@ -27,14 +27,14 @@ export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20
 export function sizeOf(
   directory: string,
   names: readonly string[],
-  counts: (file: Stats) => boolean = () => true,
+  shouldCount: (file: Stats) => boolean = () => true,
 ): number {
   let bytes = 0
   for (const name of names) {
     const path = `${directory}/${name}`
     const stat = unlessAbsent(() => statSync(path))
-    if (stat?.isDirectory()) bytes += sizeOf(path, unlessAbsent(() => readdirSync(path)) ?? [], counts)
-    else if (stat !== null && counts(stat)) bytes += stat.size
+    if (stat?.isDirectory()) bytes += sizeOf(path, unlessAbsent(() => readdirSync(path)) ?? [], shouldCount)
+    else if (stat !== null && shouldCount(stat)) bytes += stat.size
   }
   return bytes
 }
@@ -45,10 +45,16 @@ export const sharedBytes = (
   names: readonly string[] = readdirSync(directory).filter(isUlid),
 ): number => sizeOf(directory, names, ({ nlink }) => nlink > 1)
 
-/** `owner` is the user who copies, and `retentionBytes` Prometheus' size limit; 0 if it has none. */
-type Move = Readonly<{ from: string; to: string; owner: number; retentionBytes: number }>
+type Move = Readonly<{
+  from: string
+  to: string
+  /** The id of the user who copies. */
+  owner: number
+  /** Prometheus' size limit; 0 if it has none. */
+  retentionBytes: number
+}>
 
-/** Returns lines for the plan, or throws if the move itself lacks space. */
+/** Returns lines to print with the plan, or throws if the move itself lacks space. */
 export async function checkSpaceForMove(host: Host, { from, to, owner, retentionBytes }: Move): Promise<string[]> {
   const isOneMount = await shareMount(host, from, to)
   const owners = { source: statSync(from).uid, target: owner }
@@ -56,18 +62,17 @@ export async function checkSpaceForMove(host: Host, { from, to, owner, retention
   const blocks = blockNames(host.disk, from)
   const missingBlocks = blocks.filter((ulid) => !host.disk.exists(`${to}/${ulid}`))
   const copiedBytes = sizeOf(from, missingBlocks, isCopied)
+
   // The head is stored three times: as a copy, in Promhive's log, and in its snapshots
-  const { summary, neededBytes, freeBytes } = estimate(host, to, copiedBytes, 3 * sizeOf(from, headFolders))
-  const ownerNote =
-    isOneMount && copiedBytes > 0
-      ? [
-          `${mebibytes(copiedBytes)} of blocks are copied instead of linked, because Prometheus' user does not own them.`,
-        ]
-      : []
-  if (neededBytes > freeBytes)
-    throw refusal(
-      [summary, ...ownerNote, 'Make room there, or choose another directory with --storage.tsdb.path'].join(' '),
+  const headBytes = 3 * sizeOf(from, headFolders)
+  const { summary, neededBytes, freeBytes } = estimateSpace(host, to, copiedBytes, headBytes)
+  const lines = [summary]
+  if (isOneMount && copiedBytes > 0)
+    lines.push(
+      `${mebibytes(copiedBytes)} of blocks are copied instead of linked, because Prometheus' user does not own them.`,
     )
+  if (neededBytes > freeBytes)
+    throw refusal([...lines, 'Make room there, or choose another directory with --storage.tsdb.path'].join(' '))
 
   if (!isOneMount) {
     const warning = `WARNING: that is less than the retention size of ${mebibytes(retentionBytes)}, so the disk can fill up.`
@@ -76,18 +81,18 @@ export async function checkSpaceForMove(host: Host, { from, to, owner, retention
 
   const linkedBytes = sizeOf(from, blocks, (file) => !isCopied(file))
   // The linked blocks will take their space twice, once Promhive has replaced its own with newer ones
-  const laterBytes = Math.max(neededBytes + linkedBytes, retentionBytes)
-  return [
-    summary,
-    ...ownerNote,
+  const eventualBytes = Math.max(neededBytes + linkedBytes, retentionBytes)
+  lines.push(
     `${copiedBytes > 0 ? 'Any other blocks' : 'Blocks'} are shared by hard links, but the old ones never expire. ` +
-      `Until you run \`${finishCommand}\`, the need grows to about ${mebibytes(laterBytes)} within one retention period.`,
-    ...(laterBytes > freeBytes ? ['WARNING: that is more than is free. Finish soon after the move.'] : []),
-  ]
+      `Until you run \`${finishCommand}\`, ` +
+      `the need grows to about ${mebibytes(eventualBytes)} within one retention period.`,
+  )
+  if (eventualBytes > freeBytes) lines.push('WARNING: that is more than is free. Finish soon after the move.')
+  return lines
 }
 
 /**
- * Returns lines for the plan, or throws if the space is short.
+ * Returns lines to print with the plan, or throws if the space is short.
  * @param retentionBytes Prometheus' size limit; 0 if it has none.
  */
 export async function checkSpaceForReturn(
@@ -101,7 +106,7 @@ export async function checkSpaceForReturn(
   // Promhive's log and snapshots become blocks, which are smaller
   const headBytes = sizeOf(from, ['promhive/shards', 'promhive/log'])
   const blockBytes = bytesToCopy(plan, { canLink: await shareMount(host, from, to) })
-  const { summary, neededBytes, freeBytes } = estimate(host, to, blockBytes, headBytes)
+  const { summary, neededBytes, freeBytes } = estimateSpace(host, to, blockBytes, headBytes)
   if (neededBytes > freeBytes) throw refusal(`${summary} Make room there`)
   // Dense blocks have Promhive's own, smaller format, and are rewritten for Prometheus
   if (!plan.some(({ block }) => isDense(block.meta))) return [summary]
@@ -125,17 +130,17 @@ function plannedBlocks(disk: Disk, from: string, to: string): PlannedBlock[] {
 }
 
 /** The needed and the free space at `to`. The need includes a reserve. Unknown free space counts as Infinity. */
-function estimate(host: Host, to: string, blockBytes: number, headBytes: number) {
+function estimateSpace(host: Host, to: string, blockBytes: number, headBytes: number) {
   const space = host.disk.space(nearestExisting(host, to))
   const copyBytes = space === null ? 0 : neededFreeBytes(space, { kind: 'addition', bytes: blockBytes })
   const neededBytes = Math.max(copyBytes, blockBytes + marginBytes) + headBytes
-  const free = space === null ? 'its file system does not say how much is' : `has ${mebibytes(space.freeBytes)}`
-  const summary = `${to} needs about ${mebibytes(neededBytes)}, and ${free} free.`
+  const freeText = space === null ? 'its file system does not say how much is' : `has ${mebibytes(space.freeBytes)}`
+  const summary = `${to} needs about ${mebibytes(neededBytes)}, and ${freeText} free.`
   return { summary, neededBytes, freeBytes: space?.freeBytes ?? Infinity }
 }
 
 /** The size limit among the arguments of `promhive serve`; 0 if there is none. */
-export function retentionBytesOf(words: readonly string[]): number {
-  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+export function retentionBytesOf(args: readonly string[]): number {
+  const parsed = parseServeFlags(args, { program: 'promhive serve', version: '' })
   return parsed.kind === 'flags' ? parsed.flags['storage.tsdb.retention.size'] : 0
 }

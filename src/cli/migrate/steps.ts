@@ -1,5 +1,6 @@
 // Shows the steps of `promhive migrate`, asks for confirmation, and runs them.
 import { PromhiveError } from '../../core/base/errors.ts'
+import { isYes } from '../init/dialog.ts'
 import type { Context } from './context.ts'
 import type { MigrateFlags } from './plan.ts'
 
@@ -11,13 +12,17 @@ export async function confirm(
   steps: readonly Step[],
   { dryRun, yes, finish }: MigrateFlags,
 ): Promise<boolean> {
-  print(`\nThe plan:\n${steps.map(({ title }, i) => `  ${i + 1}. ${title}\n`).join('')}`)
-  if (dryRun) print('This was a dry run: nothing was changed.')
-  if (dryRun || yes) return !dryRun
+  const numberedTitles = steps.map(({ title }, i) => `  ${i + 1}. ${title}\n`)
+  print(`\nThe plan:\n${numberedTitles.join('')}`)
+  if (dryRun) {
+    print('This was a dry run: nothing was changed.')
+    return false
+  }
+  if (yes) return true
 
   // The default answer is no only for --finish, which cannot be undone
   const answer = await ask('Go ahead?', finish ? 'no' : 'yes')
-  if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
+  if (!isYes(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
   return true
 }
 

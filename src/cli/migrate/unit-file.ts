@@ -5,19 +5,20 @@
 export type Directives = ReadonlyMap<string, readonly string[]>
 
 /** An empty value clears the earlier values of a directive, except for these dependency directives. */
-const dependency = /^(After|Before|OnFailure|Requires|RequiresMountsFor|Wants)$/
+const dependencyDirective = /^(After|Before|OnFailure|Requires|RequiresMountsFor|Wants)$/
 
 export function parseUnitFile(text: string): Directives {
   const withoutComments = text.replace(/^[ \t]*[#;].*\n?/gm, '')
+  // A backslash at the end of a line continues it
   const lines = withoutComments.replace(/\\\r?\n/g, ' ').split('\n')
 
   const directives = new Map<string, readonly string[]>()
   for (const line of lines) {
     const [, name, value = ''] = /^([\w-]+)\s*=\s*(.*)$/.exec(line.trim()) ?? []
     if (name === undefined) continue
-    const earlier = directives.get(name) ?? []
-    if (value !== '') directives.set(name, [...earlier, value])
-    else if (!dependency.test(name)) directives.set(name, [])
+    const earlierValues = directives.get(name) ?? []
+    if (value !== '') directives.set(name, [...earlierValues, value])
+    else if (!dependencyDirective.test(name)) directives.set(name, [])
   }
   return directives
 }

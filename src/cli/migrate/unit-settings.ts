@@ -7,11 +7,11 @@ import { argumentsText, escapeForFile } from '../init/systemd-words.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
 import { isTemporary } from './directories.ts'
-import { ownUnit, refusal, type Plan } from './plan.ts'
+import { promhiveUnit, refusal, type Plan } from './plan.ts'
 import type { RunningService } from './running-services.ts'
 import { dependencyDirectives, inheritedDependencies } from './unit-dependencies.ts'
 
-export const dropInFile = `/etc/systemd/system/${ownUnit}.d/migration.conf`
+export const dropInFile = `/etc/systemd/system/${promhiveUnit}.d/migration.conf`
 
 type Unit = Pick<RunningService, 'unit' | 'properties' | 'directives' | 'environment'>
 
@@ -29,11 +29,11 @@ const unsupportedSettings = [
 ]
 /**
  * Commands that can be dropped: Promhive checks its files itself, and the directories exist by now. systemd prints a
- * command as `{ path=… ; argv[]=… }`.
+ * command as `{ path=… ; argv[]=… }`. `install` counts only with -d, with which it creates directories.
  */
 const needlessCommand = /^\{ path=(\S*\/)?(promtool|amtool|mkdir|chown|chgrp|chmod|install ; argv\[\]=[^;]* -d) /
 /** Properties that list dependent units, which would stop with the old service or start it again. */
-const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'UpheldBy', 'WantedBy']
+const dependentProperties = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'UpheldBy', 'WantedBy']
 /** Settings whose values are copied from all old units to Promhive's unit. */
 const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny']
 
@@ -54,10 +54,16 @@ const keptDirectives = new Set([
 /** Variables that tune Go's runtime. */
 export const goVariable = /^GO(DEBUG|GC|MAXPROCS|MEMLIMIT)$/
 /** Variables that systemd or a shell sets, or that hold the old flags. */
-const unwantedVariable =
-  /^(ARGS|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|RUNTIME|STATE)_DIRECTORY)$/
+const unwantedVariables = [
+  /^ARGS$/,
+  /^(HOME|LANG|LOGNAME|PATH|PWD|SHELL|SHLVL|USER|_)$/,
+  /^(INVOCATION_ID|JOURNAL_STREAM|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PIDFILE|SYSTEMD_\w+)$/,
+  /^(CACHE|CONFIGURATION|LOGS|RUNTIME|STATE)_DIRECTORY$/,
+]
 
 export function checkUnits(units: readonly Unit[]): void {
+  const isReplaced = (name: string): boolean => units.some(({ unit }) => unit === name)
+
   for (const { unit, properties, environment } of units) {
     for (const name of unsupportedSettings) {
       const values = (properties[name] ?? '').split('\n').filter((value) => !needlessCommand.test(value))
@@ -69,16 +75,18 @@ export function checkUnits(units: readonly Unit[]): void {
     if (!['enabled', 'disabled', 'static'].includes(properties['UnitFileState'] ?? ''))
       throw refusal(`${unit} is ${properties['UnitFileState']}, so it could not be disabled and started again`)
 
-    for (const name of dependents) {
-      const others = properties[name]?.match(/\S+/g) ?? []
-      const other = others.find((one) => !one.endsWith('.target') && !units.some((moved) => moved.unit === one))
-      if (other !== undefined) throw refusal(`${other} depends on ${unit} (${name}). Remove that dependency first`)
+    for (const name of dependentProperties) {
+      const dependents = properties[name]?.match(/\S+/g) ?? []
+      const blocker = dependents.find((dependent) => !dependent.endsWith('.target') && !isReplaced(dependent))
+      if (blocker !== undefined) throw refusal(`${blocker} depends on ${unit} (${name}). Remove that dependency first`)
     }
   }
 
   // In one process, Prometheus' IP filter could block notifications. The check after the move would not notice that,
   // because it sends none
-  const filters = new Set(units.map(({ properties }) => (properties['IPAddressDeny'] ?? '').split(/\s+/).sort().join()))
+  const sortedDenyList = ({ properties }: Unit): string =>
+    (properties['IPAddressDeny'] ?? '').split(/\s+/).sort().join()
+  const filters = new Set(units.map(sortedDenyList))
   if (filters.size > 1)
     throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
 }
@@ -89,20 +97,24 @@ export function checkUnits(units: readonly Unit[]): void {
  */
 export function checkTemporaryDirectories(service: Unit, settings: readonly string[]): void {
   const { RuntimeDirectory = '', ExecStartPre = '', ExecStartPost = '' } = service.properties
-  const created = [
-    ...(RuntimeDirectory.match(/\S+/g) ?? []).map((name) => `/run/${name}`),
-    ...`${ExecStartPre} ${ExecStartPost}`.split(/\s/).filter((word) => isTemporary({ root: '' }, word)),
-  ]
+  const runtimeDirectories = (RuntimeDirectory.match(/\S+/g) ?? []).map((name) => `/run/${name}`)
+  const commandWords = `${ExecStartPre} ${ExecStartPost}`.split(/\s/)
+  // The paths in a unit are not below a test's root directory
+  const temporaryPaths = commandWords.filter((path) => isTemporary({ root: '' }, path))
+  const createdDirectories = [...runtimeDirectories, ...temporaryPaths]
+
   const texts = [...settings, ...Object.values(sharedEnvironment([service]))]
   // Everything in these texts that looks like an absolute path
-  const named = texts.flatMap((text) => text.match(/\/[^\s"',\]}]+/g) ?? [])
+  const namedPaths = texts.flatMap((text) => text.match(/\/[^\s"',\]}]+/g) ?? [])
   // Gives a path one slash at each end, and replaces /var/run by /run, to which it is a link
   const asPrefix = (path: string): string => path.replace(/^\/+(var\/(?=run))?/, '/').replace(/\/*$/, '/')
 
-  const used = created.find((directory) => named.some((path) => asPrefix(path).startsWith(asPrefix(directory))))
-  if (used !== undefined)
+  const usedDirectory = createdDirectories.find((directory) =>
+    namedPaths.some((path) => asPrefix(path).startsWith(asPrefix(directory))),
+  )
+  if (usedDirectory !== undefined)
     throw refusal(
-      `${service.unit} uses ${used}, which only its own unit creates. Move those files to a lasting directory`,
+      `${service.unit} uses ${usedDirectory}, which only its own unit creates. Move those files to a lasting directory`,
     )
 }
 
@@ -110,8 +122,9 @@ export function checkTemporaryDirectories(service: Unit, settings: readonly stri
 export function sharedEnvironment(units: readonly Unit[]): Record<string, string> {
   const shared: Record<string, string> = {}
   for (const [name, value] of units.flatMap(({ environment }) => Object.entries(environment))) {
-    if (unwantedVariable.test(name) || goVariable.test(name)) continue
-    if ((shared[name] ?? value) !== value)
+    if (unwantedVariables.some((pattern) => pattern.test(name)) || goVariable.test(name)) continue
+    const earlierValue = shared[name]
+    if (earlierValue !== undefined && earlierValue !== value)
       throw refusal(`the services have different values of $${name}. With --keep-alertmanager, they stay separate`)
     shared[name] = value
   }
@@ -126,18 +139,18 @@ export function droppedDirectives({ directives }: Unit): string[] {
   return [...directives.keys()].filter((name) => !keptDirectives.has(name) && !isUsualTarget(name)).sort()
 }
 
-export function flagsText(words: readonly string[], environment: Readonly<Record<string, string>>): string {
+export function flagsText(args: readonly string[], environment: Readonly<Record<string, string>>): string {
   return [
     '# The flags of promhive serve. After a change: systemctl restart promhive',
     ...Object.entries(environment).map(([name, value]) => `${name}="${escapeForFile(value)}"`),
-    `${argumentsText(words)}\n`,
+    `${argumentsText(args)}\n`,
   ].join('\n')
 }
 
 type NewService = Readonly<{
   account: Account
   /** The arguments of `promhive serve`. */
-  words: readonly string[]
+  args: readonly string[]
   /** The directories of the service's data and logs. */
   writableDirectories: readonly string[]
   /** Commands that run as root before each start of the service. Their failure is ignored. */
@@ -145,15 +158,16 @@ type NewService = Readonly<{
 }>
 
 /** In a unit, % is special. */
-const quoted = (word: string): string => JSON.stringify(word).replaceAll('%', '%%')
+const quoted = (arg: string): string => JSON.stringify(arg).replaceAll('%', '%%')
 
 export function serviceFilesFor(
   units: readonly Unit[],
-  { account, words, writableDirectories, commands }: NewService,
+  { account, args, writableDirectories, commands }: NewService,
 ): Plan['files'] {
-  const valuesOf = (name: string): string[] => units.map(({ properties }) => properties[name] ?? '').filter(Boolean)
+  const propertyValues = (name: string): string[] =>
+    units.map(({ properties }) => properties[name] ?? '').filter(Boolean)
   const needsHome =
-    valuesOf('ProtectHome').some((value) => value !== 'yes') ||
+    propertyValues('ProtectHome').some((value) => value !== 'yes') ||
     writableDirectories.some((path) => /^\/(home|root)\//.test(path))
   // In ExecStartPre=, the prefix `-` ignores a failure, and `+` runs the command as root
   const dropIn = [
@@ -166,7 +180,7 @@ export function serviceFilesFor(
     `Group=${account.gid}`,
     `SupplementaryGroups=${account.groups.join(' ')}`,
     ...(needsHome ? ['ProtectHome=read-only'] : []),
-    ...inheritedLists.flatMap((name) => valuesOf(name).map((value) => `${name}=${value}`)),
+    ...inheritedLists.flatMap((name) => propertyValues(name).map((value) => `${name}=${value}`)),
     ...writableDirectories.map((path) => `ReadWritePaths=${quoted(path)}`),
     ...commands.map((command) => `ExecStartPre=-+/usr/bin/env ${command.map(quoted).join(' ')}`),
   ]
@@ -174,6 +188,6 @@ export function serviceFilesFor(
     ...unitFiles().map(({ path, text }) => ({ path, text, mode: 0o644 })),
     { path: dropInFile, text: `${dropIn.join('\n')}\n`, mode: 0o644 },
     // The environment may have secrets
-    { path: flagsFile, text: flagsText(words, sharedEnvironment(units)), mode: 0o600 },
+    { path: flagsFile, text: flagsText(args, sharedEnvironment(units)), mode: 0o600 },
   ]
 }

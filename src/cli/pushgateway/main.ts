@@ -14,6 +14,11 @@ import { PushgatewayServer } from '../../server/pushgateway/server.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 
+/** V8 normally collects garbage once the heap has grown by this much, and earlier near the memory limit. */
+const heapGrowthPercent = 50
+/** The share of the memory of the container or machine that may be used, unless GOMEMLIMIT is set. */
+const memoryShare = 1
+
 export async function pushgateway(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
   const parsed = parsePushgatewayFlags(
@@ -28,31 +33,36 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     console.log(parsed.text)
     return 0
   }
+
   const { flags } = parsed
   loadMachineZones()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
-  const ended = Promise.withResolvers<void>()
-  // GOMEMLIMIT, or else all (a share of 1) of the memory of the container or machine
-  const limitBytes = memoryLimit(1)
+  const stopRequested = Promise.withResolvers<void>()
+
+  const limitBytes = memoryLimit(memoryShare)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'pushes') }
-  const server = new PushgatewayServer(flags, logger, () => ended.resolve(), { memory })
+  const server = new PushgatewayServer(flags, logger, () => stopRequested.resolve(), { memory })
+
   onShutdownSignal((signal) => {
     logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
-    ended.resolve()
+    stopRequested.resolve()
   })
+
   try {
     if (flags['persistence.file'] !== '') warnOfTemporaryStorage(flags['persistence.file'], logger)
     await server.start()
     logger.info({ address: server.addresses.join(', '), version: buildInfo.version }, 'Pushgateway is ready')
     setSmallHeapFlags()
-    // V8 normally collects garbage once the heap has grown by 50 %, and earlier near the memory limit
-    limitGarbage(limitBytes, 50)
-    await ended.promise
+    limitGarbage(limitBytes, heapGrowthPercent)
+
+    await stopRequested.promise
     await server.stop()
     return 0
   } catch (thrown) {
-    const expected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
-    logger.error(expected ? {} : { err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
+    // Only a bug is logged with its stack
+    const isExpected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
+    const details = thrown instanceof Error ? thrown.stack : String(thrown)
+    logger.error(isExpected ? {} : { err: details }, messageOf(thrown))
     await server.stop().catch(() => {})
     return 1
   }

@@ -2,7 +2,7 @@
 import { limitGarbage } from '../../core/ports/node/garbage/garbage-limit.ts'
 import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../core/ports/node/heap-flags.js'
 
-const smallLimitBytes = 2 ** 31
+const smallLimitBytes = 2 * 1024 ** 3
 
 export function tuneHeap({ limitBytes }: Readonly<{ limitBytes: number }>): void {
   setHeapFlags()

@@ -37,12 +37,17 @@ import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
-import { startOf } from './start.ts'
+import { planStart } from './start.ts'
 import { tuneHeap } from './heap.ts'
 import { listenForReloads, type ReloadResult } from '../../server/reload-socket.ts'
 
+const exitCodes = { success: 0, failure: 1, invalidConfiguration: 2 } as const
+
+/** How long after the start the profiler begins, and the compile cache is written. */
+const afterStartDelayMs = 15_000
+
 /** The values of --enable-feature that `serve` supports. */
-const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
+const supportedFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'auto-recording-metadata', 'auto-reload-config', 'concurrent-rule-eval', 'created-timestamp-zero-ingestion',
   'exemplar-storage', 'extra-scrape-metrics', 'histograms-st-encoding', 'st-storage', 'st-synthesis',
   'metadata-default-time-range', 'metadata-relabeling', 'native-histograms', 'ooo-native-histograms', 'openmetrics2',
@@ -58,11 +63,15 @@ const needlessFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
 ]) // prettier-ignore
 
 /** `promhive start`. */
-export async function start(given: readonly string[], threads: readonly Worker[] = []): Promise<number> {
-  const found = startOf(given, process.cwd())
-  if (found.kind === 'serve') return serve(found.argv, threads)
-  console[found.kind === 'help' ? 'log' : 'error'](found.text)
-  return found.kind === 'help' ? 0 : 2
+export async function start(commandLine: readonly string[], threads: readonly Worker[] = []): Promise<number> {
+  const decision = planStart(commandLine, process.cwd())
+  if (decision.kind === 'serve') return serve(decision.argv, threads)
+  if (decision.kind === 'help') {
+    console.log(decision.text)
+    return exitCodes.success
+  }
+  console.error(decision.text)
+  return exitCodes.invalidConfiguration
 }
 
 /** @param threads threads for the storage workers, which program.js has started. */
@@ -78,13 +87,13 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   }
   if (parsed.kind !== 'flags') {
     console.log(parsed.text)
-    return 0
+    return exitCodes.success
   }
 
-  const refused = refusedFlags(parsed)
-  if (refused.length > 0) {
-    for (const line of refused) console.error(line)
-    return 2
+  const refusals = refusedFlags(parsed)
+  if (refusals.length > 0) {
+    for (const line of refusals) console.error(line)
+    return exitCodes.invalidConfiguration
   }
 
   loadMachineZones()
@@ -95,12 +104,11 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = workersOf(parsed.flags, compute.cores)
-  // `workers.first` is the expected number at the start, but there are never more workers than shards. `preparing`
-  // resolves to a function that releases the unused threads. A failure is ignored here: the start of the worker reports
-  // it
-  const preparing = compute
-    .prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards']))
-    .catch(() => () => {})
+  // There are never more workers than shards
+  const firstWorkerCount = Math.min(workers.first, parsed.flags['storage.shards'])
+  // Resolves to a function that releases the unused threads. A failure is ignored here: the worker's start reports it
+  const releaseNothing = (): void => {}
+  const preparingThreads = compute.prepare(storageWorker, firstWorkerCount).catch(() => releaseNothing)
 
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
@@ -111,14 +119,16 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
 
   // A SIGHUP between reading the files and starting the server must not be lost
   let isReloadPending = false
-  const deferReload = (): void => void (isReloadPending = true)
+  const deferReload = (): void => {
+    isReloadPending = true
+  }
   process.on('SIGHUP', deferReload)
 
   // Load and check all configuration before the storage is opened
   let settings: Settings
-  let loaded: Loaded
+  let configuration: Loaded
   // This process as a node of a hive. Stays null for a single server
-  let member: HiveNode | null = null
+  let hiveNode: HiveNode | null = null
   let access: AccessFile | null
   let alertmanager: EmbeddedAlertmanager | null = null
   try {
@@ -128,10 +138,13 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkHiveMode(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     warnOfTemporaryStorage(settings.dataDirectory, logger)
+
     const hasFallback = settings.flags['config.fallback-path'] !== ''
-    loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
+    configuration = hasFallback
+      ? configFiles.loadFirst(() => loadUsable(settings, configFiles))
+      : loadConfiguration(settings)
     // Loads --web.access.file. The hive's secret for login cookies is read later, once the node has joined
-    access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
+    access = await serverAccess(settings, () => hiveNode?.hive.membership.table.secret ?? null, logger)
     // The history is the samples in an object storage bucket
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history.ts')
@@ -143,41 +156,40 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     }
   } catch (thrown) {
     for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
-    return 2
+    return exitCodes.invalidConfiguration
   }
 
   // Open the storage. A node joins its hive first, to learn which shards it has
   const { openNodeStorage } = await import('../../server/storage/node-storage.ts')
   const storageLogger = logger.child({ component: 'tsdb' })
-  const openStorage = (member: HiveNode | null): OpeningStorage =>
-    openNodeStorage(
-      settings,
-      loaded,
-      { compute, ...workers },
-      storageLogger,
-      member === null ? undefined : { part: member.storage, shards: member.storage.firstShards },
-    )
+  const openStorage = (node: HiveNode | null = null): OpeningStorage => {
+    const hiveStorage = node === null ? undefined : { part: node.storage, shards: node.storage.firstShards }
+    return openNodeStorage(settings, configuration, { compute, ...workers }, storageLogger, hiveStorage)
+  }
   if (isInHive(settings.flags)) {
     const { openHiveNode } = await import('../../server/hive/open.ts')
     try {
-      member = await openHiveNode(
+      hiveNode = await openHiveNode(
         settings,
-        loaded,
+        configuration,
         // A former single server first opens its storage alone, to apply its local log
-        () => openStorage(null).storage,
+        () => openStorage().storage,
         logger.child({ component: 'hive' }),
       )
     } catch (thrown) {
       logger.error({}, messageOf(thrown))
-      return thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID' ? 2 : 1
+      const isConfigInvalid = thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID'
+      return isConfigInvalid ? exitCodes.invalidConfiguration : exitCodes.failure
     }
   }
 
-  const opening = openStorage(member)
-  // Release the prepared threads that the storage has not needed
-  void Promise.allSettled([opening.storage]).then(async () => (await preparing)())
+  const openingStorage = openStorage(hiveNode)
+  void Promise.allSettled([openingStorage.storage]).then(async () => {
+    const releaseUnusedThreads = await preparingThreads
+    releaseUnusedThreads()
+  })
   // Waits only until the recovery has begun
-  await opening.recovering
+  await openingStorage.recovering
 
   // Loading code blocks this thread, which also feeds the log to the recovering workers. So the server's largest
   // imports are loaded one by one, with a turn of the event loop in between
@@ -189,26 +201,27 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const { nodeProfiler } = await import('../../core/ports/node/profiler.ts')
 
   const profiler = nodeProfiler(compute, logger.child({ component: 'web' }))
-  const pushgateway = await pushgatewayOf(settings, { access, member }, logger)
-  const ended = Promise.withResolvers<void>()
+  const pushgateway = await openPushgateway(settings, { access, member: hiveNode }, logger)
+  const stopRequested = Promise.withResolvers<void>()
   const server = new Server(settings, logger, {
-    loaded,
+    loaded: configuration,
     configFiles,
-    opening,
-    member,
+    opening: openingStorage,
+    member: hiveNode,
     alertmanager,
     pushedGroups: pushgateway?.groupsForBackup.bind(pushgateway),
     access,
     compute,
     profiler,
-    onQuit: () => ended.resolve(),
+    onQuit: () => stopRequested.resolve(),
     setLogLevel: (level) => logger.setLevel(level),
   })
 
   onShutdownSignal((signal) => {
     logger.warn({ signal }, 'Received an OS signal, exiting gracefully...')
-    ended.resolve()
+    stopRequested.resolve()
   })
+
   // Reloads log their own failures
   const reload = async (): Promise<ReloadResult> => {
     const results = await Promise.allSettled([server.reload(), alertmanager?.reload()])
@@ -231,24 +244,24 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     if (socket !== '') void listenForReloads(socket, reload, logger)
   }
 
-  // A node also stops when it is fenced: a newer process has superseded it, or an older hive has displaced its hive
-  const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
-  const code = await run(server, settings.memory, pushgateway, exit, onStarted, logger)
-  if (code !== 0) return code
+  // A node also stops when it is fenced: a newer process of the same node has superseded it, or its hive has been
+  // displaced by an older hive, which the node must then join
+  const stopTrigger =
+    hiveNode === null ? stopRequested.promise : Promise.race([stopRequested.promise, hiveNode.storage.fenced])
+  const exitCode = await runServers(server, settings.memory, pushgateway, stopTrigger, onStarted, logger)
+  if (exitCode !== exitCodes.success) return exitCode
 
   // Undefined after an ordinary shutdown
-  const fence = await exit
-  if (fence === 'displaced') return startAgain(logger)
-  if (fence === undefined) return 0
-  logger.error(
-    {},
-    `This process has ended, because ${member!.hive.membership.fence!.why}. All samples that it acknowledged are in the hive`,
-  )
-  return 1
+  const fence = await stopTrigger
+  if (fence === 'displaced') return restartProcess(logger)
+  if (fence === undefined) return exitCodes.success
+  const { why } = hiveNode!.hive.membership.fence!
+  logger.error({}, `This process has ended, because ${why}. All samples that it acknowledged are in the hive`)
+  return exitCodes.failure
 }
 
 /** The embedded Pushgateway; null if it has no listen address. */
-async function pushgatewayOf(
+async function openPushgateway(
   { flags, dataDirectory }: Settings,
   host: Readonly<{ access: AccessFile | null; member: HiveNode | null }>,
   logger: Logger,
@@ -262,23 +275,24 @@ async function pushgatewayOf(
  * Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do
  * that.
  */
-function startAgain(logger: Logger): number {
+function restartProcess(logger: Logger): number {
   logger.warn({}, 'This node starts again, to join the older hive with its samples')
   flushLogs()
   if (process.platform !== 'win32')
     process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], process.env)
-  return 1
+  return exitCodes.failure
 }
 
 type ParsedFlags = Extract<ReturnType<typeof parseServeFlags>, { kind: 'flags' }>
 
 /** A message for each flag or feature that `serve` would have to ignore. */
 function refusedFlags(parsed: ParsedFlags): string[] {
+  const unsupportedFeatures = [...parsed.features].filter(
+    (name) => !supportedFeatures.has(name) && !needlessFeatures.has(name),
+  )
   return [
     ...unsupportedFlags(parsed, actedOnFlags),
-    ...[...parsed.features]
-      .filter((name) => !actedOnFeatures.has(name) && !needlessFeatures.has(name))
-      .map((name) => `--enable-feature=${name} is not supported yet by this program`),
+    ...unsupportedFeatures.map((name) => `--enable-feature=${name} is not supported yet by this program`),
   ]
 }
 
@@ -292,12 +306,12 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   }
 }
 
-/** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
-async function run(
+/** Starts the servers, and stops them when `stopTrigger` resolves or one fails. Returns the exit code. */
+async function runServers(
   server: PrometheusServer,
   memory: Settings['memory'],
   pushgateway: PushgatewayServer | null,
-  ended: Promise<unknown>,
+  stopTrigger: Promise<unknown>,
   onStarted: () => void,
   logger: Logger,
 ): Promise<number> {
@@ -307,17 +321,19 @@ async function run(
     await server.start()
     await pushgateway?.start()
     onStarted()
-    await ended
+    await stopTrigger
     await pushgateway?.stop()
     await server.stop()
     logger.info({}, 'See you next time!')
-    return 0
+    return exitCodes.success
   } catch (thrown) {
-    const expected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
-    logger.error(expected ? {} : { err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
+    // Only a bug is logged with its stack
+    const isExpected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
+    const details = thrown instanceof Error ? thrown.stack : String(thrown)
+    logger.error(isExpected ? {} : { err: details }, messageOf(thrown))
     await pushgateway?.stop().catch(() => {})
     await server.stop().catch(() => {})
-    return 1
+    return exitCodes.failure
   }
 }
 
@@ -328,5 +344,5 @@ function startProfilerAndCacheCodeLater(startProfiler: () => Promise<void>): voi
   setTimeout(() => {
     // The profiler starts first, so that the code which it loads is cached too
     void startProfiler().finally(() => module.flushCompileCache())
-  }, 15_000).unref()
+  }, afterStartDelayMs).unref()
 }

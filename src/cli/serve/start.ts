@@ -23,11 +23,12 @@ export const startDescription = `Runs the server that \`promhive init\` has set 
 A flag on the command line replaces the one of the same name. \`promhive serve --help\` lists all flags.`
 
 export type Start =
-  Readonly<{ kind: 'serve'; argv: readonly string[] }> | Readonly<{ kind: 'help' | 'problem'; text: string }>
+  | Readonly<{ kind: 'serve'; argv: readonly string[] }>
+  | Readonly<{ kind: 'help' | 'problem'; text: string }>
 
-/** @param given the command line after `start`. */
-export function startOf(given: readonly string[], directory: string): Start {
-  if (given.includes('--help') || given.includes('-h'))
+/** @param commandLine the arguments after `start`. */
+export function planStart(commandLine: readonly string[], directory: string): Start {
+  if (commandLine.includes('--help') || commandLine.includes('-h'))
     return { kind: 'help', text: `usage: promhive start [<flags>]\n\n${startDescription}` }
 
   const text = readIfPresent(join(directory, startFile))
@@ -43,17 +44,19 @@ export function startOf(given: readonly string[], directory: string): Start {
     return { kind: 'problem', text: `${startFile} in ${directory} belongs to another user: ${advice}` }
   }
 
-  const argv = withOverrides(flagsIn(text), given)
+  const argv = withOverrides(flagsIn(text), commandLine)
   const parsed = parseServeFlags(argv, { program: 'promhive start', version: '' })
   // If the flags are invalid, `serve` parses them again and reports the error
   if (parsed.kind !== 'flags') return { kind: 'serve', argv }
 
   // `init` has enabled the `writingFlags` for an address that only this machine reaches. Refuse them if the server has
   // since become reachable by others without a login, unless they are given on the command line
-  const ofFile = writingFlags.filter((name) => parsed.flags[name] && !given.some((word) => flagName(word) === name))
-  if (ofFile.length === 0 || isPrivate(parsed.flags) || needsLogin(parsed.flags)) return { kind: 'serve', argv }
+  const namesOnCommandLine = commandLine.map((word) => flagName(word))
+  const writingFlagsOfFile = writingFlags.filter((name) => parsed.flags[name] && !namesOnCommandLine.includes(name))
+  const isSafe = writingFlagsOfFile.length === 0 || isPrivate(parsed.flags) || needsLogin(parsed.flags)
+  if (isSafe) return { kind: 'serve', argv }
 
-  const flags = ofFile.map((name) => `--${name}`).join(' ')
+  const flags = writingFlagsOfFile.map((name) => `--${name}`).join(' ')
   return {
     kind: 'problem',
     text:
@@ -75,5 +78,6 @@ function needsLogin(flags: ServeFlags): boolean {
   const webConfig = flags['web.config.file'] === '' ? null : readIfPresent(flags['web.config.file'])
   const { root } = parseYaml(webConfig ?? '', flags['web.config.file'])
   const users = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'basic_auth_users')?.value : undefined
-  return flags['web.access.file'] !== '' || (users?.kind === 'map' && users.pairs.length > 0)
+  const hasUsers = users?.kind === 'map' && users.pairs.length > 0
+  return flags['web.access.file'] !== '' || hasUsers
 }

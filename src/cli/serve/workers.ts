@@ -5,21 +5,23 @@ import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'
 import type { StorageOptions } from '../../server/storage/storage-options.ts'
 import { readWorkerCount } from '../../storage/data-directory/worker-count.ts'
 
-/**
- * `workers` is the number of workers or, with `scaling`, the maximum up to which it follows the load. `first` is the
- * number that the storage will probably start with, so that their threads can load their code in advance.
- */
-export function workersOf(
-  flags: Settings['flags'],
-  cores: number,
-): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
+type WorkerCounts = Pick<StorageOptions, 'workers' | 'scaling'> & {
+  /** The number that the storage will probably start with, so that their threads can load their code in advance. */
+  first: number
+}
+
+/** Without `scaling`, `workers` is a fixed number. With it, `workers` is the maximum, and the load sets the number. */
+export function workersOf(flags: Settings['flags'], cores: number): WorkerCounts {
   if (flags.agent) return { workers: 1, first: 1 }
 
-  const fixed = flags['storage.workers']
-  if (fixed > 0) return { workers: fixed, first: fixed }
+  // The flag's default, 0, turns scaling on
+  const fixedCount = flags['storage.workers']
+  if (fixedCount > 0) return { workers: fixedCount, first: fixedCount }
 
-  // By default (0), cores and memory set the maximum, and the storage starts with the number that it has recorded.
-  // `scaling: {}` turns scaling on with its default settings
-  const workers = Math.min(cores, workersWithin(budgetOf(flags)))
-  return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
+  const maximumByMemory = workersWithin(budgetOf(flags))
+  const maximum = Math.min(cores, maximumByMemory)
+  // The storage starts with the number that it has recorded in its last run
+  const recordedCount = readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])
+  const defaultScaling = {}
+  return { workers: maximum, first: Math.min(maximum, recordedCount), scaling: defaultScaling }
 }

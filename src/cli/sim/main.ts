@@ -1,6 +1,6 @@
 // `promhive sim`: simulates whole hives in virtual time, from a seed or a script.
-// It checks the hive's guarantees, which are called promises here. Exit codes: 0 if all were kept; 1 if one was broken,
-// or if the command line is invalid.
+// It checks the hive's guarantees, which the output and the simulator's results call "promises". Exit codes: 0 if all
+// were kept; 1 if one was broken, or if the command line is invalid.
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import { messageOf } from '../../core/base/errors.ts'
@@ -10,9 +10,13 @@ import { liveManagedHive } from '../../simulation/managed/managed-life.ts'
 import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../simulation/plan.ts'
 import { parseScripts, printScript } from '../../simulation/script.ts'
 
-/** Events are shown from this long before a broken promise until this long after it. */
+/** Events are shown from this long before a broken guarantee until this long after it. */
 const shownSeconds = 15
-const linesMax = 60
+const shownEventsMax = 60
+
+const defaultSeed = 1
+const defaultRuns = 1
+const defaultHours = 0
 
 type Options = Readonly<{
   seed: number
@@ -27,19 +31,19 @@ type Options = Readonly<{
   script?: Readonly<{ path: string; scripts: ReturnType<typeof parseScripts> }>
 }>
 
-function wholeNumber(text: string): number {
+function readWholeNumber(text: string): number {
   const number = Number(text)
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(number)) throw new InvalidArgumentError('It must be a whole number.')
   return number
 }
 
-function aboveZero(text: string): number {
-  const number = wholeNumber(text)
+function readPositiveNumber(text: string): number {
+  const number = readWholeNumber(text)
   if (number === 0) throw new InvalidArgumentError('It must be above 0.')
   return number
 }
 
-function scriptFile(path: string): Options['script'] {
+function readScriptFile(path: string): Options['script'] {
   try {
     return { path, scripts: parseScripts(readFileSync(path, 'utf8').replace(/^\uFEFF/, '')) }
   } catch (thrown) {
@@ -52,9 +56,9 @@ export function commandLine(): Command {
     .description(
       'Simulates hives of three nodes and two Alertmanagers in virtual time. They run the code of the server; the seed determines the faults. Nothing outside this process is affected.',
     )
-    .option('--seed <number>', 'seed of the first run; the same seed gives the same run', wholeNumber, 1)
-    .option('--runs <number>', 'number of runs, each with the next seed', aboveZero, 1)
-    .option('--hours <number>', 'hours of virtual time with faults; 0: about a minute', wholeNumber, 0)
+    .option('--seed <number>', 'seed of the first run; the same seed gives the same run', readWholeNumber, defaultSeed)
+    .option('--runs <number>', 'number of runs, each with the next seed', readPositiveNumber, defaultRuns)
+    .option('--hours <number>', 'hours of virtual time with faults; 0: about a minute', readWholeNumber, defaultHours)
     .option('--nats-away', 'the only fault is that all NATS servers are unavailable for an hour')
     .option(
       '--sending',
@@ -63,7 +67,7 @@ export function commandLine(): Command {
     .option('--large', 'every run has thousands of series and native histograms, instead of one in twenty')
     .addOption(
       new Option('--script <file>', 'take the faults from the scripts in this file')
-        .argParser(scriptFile)
+        .argParser(readScriptFile)
         .conflicts(['hours', 'natsAway', 'sending', 'large']),
     )
     .addOption(
@@ -103,34 +107,40 @@ export async function sim(argv: readonly string[]): Promise<number> {
     if (thrown instanceof CommanderError) return thrown.exitCode
     throw thrown
   }
+
   const startMs = performance.now()
   let runs = 0
-  let failed = 0
-  let written = 0
-  for (const { name, plan } of plansOf(options)) {
-    // Runs one simulation. `life` has its events, the broken promises, and the number of acknowledged samples
+  let failedRuns = 0
+  let acknowledgedSamples = 0
+  for (const { name, plan } of generatePlans(options)) {
+    // Runs one simulation. `life` has its events, the `broken` guarantees, and the number of samples `written`
     const life = options.joined ? await liveManagedHive({ seed: plan.seed }) : await liveHive(plan)
     runs++
-    written += life.written
+    acknowledgedSamples += life.written
     if (options.events) console.log(life.events.join('\n'))
     if (life.broken.length === 0) continue
-    failed++
-    if (!options.events) console.log(around(life).join('\n'))
+
+    failedRuns++
+    if (!options.events) console.log(relevantEvents(life).join('\n'))
     for (const { promise } of life.broken) console.log(`${name}: ${promise}`)
     if (options.shrink) {
       // Repeats the run with fewer faults, to find those that the failure needs
-      const small = await shrink(plan)
-      console.log(`${name}: it takes ${small.faults.length === 0 ? 'no fault' : 'these faults'}\n${printScript(small)}`)
+      const minimalPlan = await shrink(plan)
+      const needed = minimalPlan.faults.length === 0 ? 'no fault' : 'these faults'
+      console.log(`${name}: it takes ${needed}\n${printScript(minimalPlan)}`)
     }
-    console.log(`again, with all that happened: promhive sim --seed ${plan.seed}${flagsOf(options)} --events`)
+    console.log(`again, with all that happened: promhive sim --seed ${plan.seed}${reproducingFlags(options)} --events`)
   }
+
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
-  console.log(`${runs} runs, ${failed} with a broken promise, ${written} samples acknowledged, ${seconds} s`)
-  return failed > 0 ? 1 : 0
+  console.log(
+    `${runs} runs, ${failedRuns} with a broken promise, ${acknowledgedSamples} samples acknowledged, ${seconds} s`,
+  )
+  return failedRuns > 0 ? 1 : 0
 }
 
-function* plansOf({
-  seed: first,
+function* generatePlans({
+  seed: firstSeed,
   runs,
   hours,
   natsAway,
@@ -138,7 +148,7 @@ function* plansOf({
   large,
   script,
 }: Options): Generator<{ name: string; plan: HivePlan }> {
-  for (let seed = first; seed < first + runs; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + runs; seed++) {
     if (script !== undefined)
       yield* script.scripts.map(({ title, plan }) => ({ name: `${title}, seed ${seed}`, plan: { ...plan, seed } }))
     else {
@@ -149,23 +159,29 @@ function* plansOf({
 }
 
 /** The command-line flags that reproduce a run. */
-function flagsOf({ hours, natsAway, sending, large, joined, script }: Options): string {
+function reproducingFlags({ hours, natsAway, sending, large, joined, script }: Options): string {
   if (joined) return ' --joined'
   if (script !== undefined) return ` --script ${script.path}`
-  return `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}${large ? ' --large' : ''}`
+  return [
+    hours > 0 ? ` --hours ${hours}` : '',
+    natsAway ? ' --nats-away' : '',
+    sending ? ' --sending' : '',
+    large ? ' --large' : '',
+  ].join('')
 }
 
-/** The planned faults, and the events around the first broken promise. */
-function around({ broken, events }: HiveLife): string[] {
-  const times = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
-  const at = times.length > 0 ? smallest(times) : Infinity
-  // Each event's line begins with its time in seconds. If no broken promise has a time, the last events are shown
-  const near = events.filter(
-    (line) => Math.abs(Number.parseFloat(line) - at) < shownSeconds && !line.includes(' planned: '),
-  )
-  const planned = events.filter((line) => line.includes(' planned: '))
-  return [
-    ...planned,
-    ...(near.length > 0 ? near : events.filter((line) => !line.includes(' planned: '))).slice(-linesMax),
-  ]
+/** The planned faults, and the events around the first broken guarantee. If there are none, the last events. */
+function relevantEvents({ broken, events }: HiveLife): string[] {
+  const isPlannedFault = (line: string): boolean => line.includes(' planned: ')
+  const plannedFaults = events.filter(isPlannedFault)
+  const otherEvents = events.filter((line) => !isPlannedFault(line))
+
+  // Not every broken guarantee has a time. Without any, no event is near
+  const brokenSeconds = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
+  const firstBrokenSeconds = brokenSeconds.length > 0 ? smallest(brokenSeconds) : Infinity
+  // Each event's line begins with its time in seconds
+  const nearEvents = otherEvents.filter((line) => Math.abs(Number.parseFloat(line) - firstBrokenSeconds) < shownSeconds)
+
+  const shownEvents = nearEvents.length > 0 ? nearEvents : otherEvents
+  return [...plannedFaults, ...shownEvents.slice(-shownEventsMax)]
 }

@@ -9,16 +9,23 @@ import type { ToolIo } from '../tool/tool-io.ts'
 import type { DismissFlags } from './dismiss.ts'
 import type { StatusFlags } from './status.ts'
 
+/** The default of --http.config.file. */
+const noLoginFile = ''
+
 export function statusCommand(io: ToolIo): Command {
   return new Command('promhive status')
     .description('Shows which targets of a running server are down, which alerts fire, and what else is wrong.')
     .exitOverride()
     .showHelpAfterError('Try --help.')
     .option('--url <url>', 'the server', defaultUrl(io))
-    .option('--http.config.file <file>', 'file with the login', '')
-    .action(async (flags: StatusFlags) => (await import('./status.ts')).printStatus(flags, io))
+    .option('--http.config.file <file>', 'file with the login', noLoginFile)
+    .action(async (flags: StatusFlags) => {
+      const { printStatus } = await import('./status.ts')
+      await printStatus(flags, io)
+    })
 }
 
+/** A blind spot is something that has stopped being monitored unnoticed, such as a job that has lost its targets. */
 export function dismissCommand(io: ToolIo): Command {
   return new Command('promhive dismiss')
     .description('Says that what a blind spot misses is gone on purpose. If it returns, it is expected again.')
@@ -27,11 +34,14 @@ export function dismissCommand(io: ToolIo): Command {
     .argument('[id...]', 'the ids that `promhive status` shows')
     .option('--job <job>', 'dismiss all entries with this label job')
     .option('--url <url>', 'the server', defaultUrl(io))
-    .option('--http.config.file <file>', 'file with the login', '')
-    .action(async (ids: string[], flags: DismissFlags) => (await import('./dismiss.ts')).dismiss(ids, flags, io))
+    .option('--http.config.file <file>', 'file with the login', noLoginFile)
+    .action(async (ids: string[], flags: DismissFlags) => {
+      const { dismiss } = await import('./dismiss.ts')
+      await dismiss(ids, flags, io)
+    })
 }
 
-export function checkCommand(io: ToolIo, ended: (code: number) => void): Command {
+export function checkCommand(io: ToolIo, setExitCode: (code: number) => void): Command {
   return new Command('promhive check')
     .description('Checks the flags and all files of the server in this directory, or else those of the service.')
     .exitOverride()
@@ -43,7 +53,8 @@ export function checkCommand(io: ToolIo, ended: (code: number) => void): Command
       if (advice !== null) throw new PromhiveError('NOT_FOUND', `cannot use ${startFile}: ${advice}`)
 
       const { checkService } = await import('../tool/check/service.ts')
-      // Without flags from this directory, the empty list makes it check the service
-      ended(checkService(directoryArguments(io) ?? [], io, { isStrict: true }))
+      // An empty list of flags makes `checkService` check this machine's systemd service
+      const flags = directoryArguments(io) ?? []
+      setExitCode(checkService(flags, io, { isStrict: true }))
     })
 }

@@ -21,24 +21,27 @@ export async function dismiss(ids: readonly string[], flags: DismissFlags, io: T
     io,
   )
   const dismissOne = async (id: string): Promise<void> => {
-    const { data } = await client.request('POST', dismissalPath(encodeURIComponent(id)), [])
+    const { data } = await client.request('POST', dismissalPath(encodeURIComponent(id)))
     const { kind, labels } = data as BlindSpot
     const pairs = Object.entries(labels).map(([name, value]) => `${name}=${quote(value)}`)
     io.print(oneLine(`Dismissed ${kind} {${pairs.join(', ')}}`))
   }
-  const ofJob = async (): Promise<BlindSpot[]> =>
-    ((await client.request('GET', blindSpotsPath, [])).data as BlindSpot[]).filter(
-      ({ labels }) => labels['job'] === job,
-    )
+  const fetchEntriesOfJob = async (): Promise<BlindSpot[]> => {
+    const { data } = await client.request('GET', blindSpotsPath)
+    return (data as BlindSpot[]).filter(({ labels }) => labels['job'] === job)
+  }
 
   try {
     for (const id of ids) await dismissOne(id)
     if (job === undefined) return
 
-    let entries = await ofJob()
+    let entries = await fetchEntriesOfJob()
     if (entries.length === 0) throw new PromhiveError('NOT_FOUND', `no blind spot has the job ${quote(job)}`)
     // The server returns a limited number of entries, so ask again until none of the job is left
-    for (; entries.length > 0; entries = await ofJob()) for (const { id } of entries) await dismissOne(id)
+    while (entries.length > 0) {
+      for (const { id } of entries) await dismissOne(id)
+      entries = await fetchEntriesOfJob()
+    }
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot dismiss: ${messageOf(thrown)}`, {}, thrown)
   } finally {

@@ -13,10 +13,11 @@ import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 export type StatusFlags = Readonly<{ url: string; 'http.config.file': string }>
 
 type Target = Readonly<{ labels: Readonly<Record<string, string>>; health: string; lastError: string }>
-type Probe = Readonly<{ metric: Target['labels']; value: readonly [number, string] }>
+/** A sample of `probe_success`, which the blackbox exporter reports for each web site. */
+type Probe = Readonly<{ metric: Target['labels']; value: readonly [seconds: number, success: string] }>
 type Notice = Readonly<{ text: string; active: boolean }>
 
-const shownMax = 10
+const shownLinesMax = 10
 const timeoutMs = 20_000
 
 export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void> {
@@ -32,48 +33,43 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
   }
   const printSection = (title: string, lines: readonly string[], total = lines.length): void => {
     io.print(title)
-    for (const line of lines.slice(0, shownMax)) io.print(`  ${oneLine(line)}`)
-    if (total > shownMax) io.print(`  and ${total - shownMax} more`)
+    for (const line of lines.slice(0, shownLinesMax)) io.print(`  ${oneLine(line)}`)
+    if (total > shownLinesMax) io.print(`  and ${total - shownLinesMax} more`)
   }
 
   const url = redactUrl(flags.url)
   try {
     const { activeTargets } = await get<{ activeTargets: readonly Target[] }>('/api/v1/targets', { state: 'active' })
     const { result: probes } = await get<{ result: readonly Probe[] }>('/api/v1/query', { query: 'probe_success' })
-    const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownMax) })
+    const firing = await get<IncidentList>(incidentsPath, { state: 'firing', limit: String(shownLinesMax) })
     // Only its `total` is used: the number of firing alerts whose notification has failed
     const undelivered = await get<IncidentList>(incidentsPath, { state: 'firing', undelivered: 'true', limit: '1' })
     const notices = (await get<readonly Notice[] | null>('/api/v1/notifications')) ?? []
-    const blindSpots = await blindSpotsOf(client)
+    const blindSpots = await fetchBlindSpots(client)
 
-    printSection(
-      `The server at ${url} is running.`,
-      notices.flatMap(({ text, active }) => (active ? text : [])),
-    )
+    const activeNotices = notices.filter(({ active }) => active).map(({ text }) => text)
+    printSection(`The server at ${url} is running.`, activeNotices)
 
     const up = activeTargets.filter(({ health }) => health === 'up')
     const down = activeTargets.filter(({ health }) => health === 'down')
     printSection(`Targets: ${up.length} of ${activeTargets.length} up`, down.map(targetLine))
 
-    // The target of a site is up as long as the blackbox exporter is
-    const failed = probes
-      .filter(({ value }) => value[1] === '0')
+    // The target of a web site is up as long as the blackbox exporter is, so only the probe shows whether the site is
+    const downSites = probes
+      .filter(({ value: [, success] }) => success === '0')
       .map(({ metric }) => `${metric['instance'] ?? ''} is down`)
-    if (probes.length > 0) printSection(`Sites: ${probes.length - failed.length} of ${probes.length} up`, failed)
+    if (probes.length > 0) printSection(`Sites: ${probes.length - downSites.length} of ${probes.length} up`, downSites)
 
-    const failures = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
-    printSection(`Alerts: ${firing.total} firing${failures}`, firing.incidents.map(incidentLine), firing.total)
+    const undeliveredNote = undelivered.total === 0 ? '' : `, ${undelivered.total} not delivered`
+    printSection(`Alerts: ${firing.total} firing${undeliveredNote}`, firing.incidents.map(incidentLine), firing.total)
 
     // A blind spot is something that has stopped being monitored unnoticed, such as a job that has lost its targets.
     // `omitted` counts those that the response leaves out
     if (blindSpots !== null && blindSpots.data.length > 0) {
       const { data, omitted, suggestedRule } = blindSpots
       const total = data.length + omitted
-      printSection(
-        `Blind spots: ${total}`,
-        data.map(({ id, message }) => `${id} ${message}`),
-        total,
-      )
+      const lines = data.map(({ id, message }) => `${id} ${message}`)
+      printSection(`Blind spots: ${total}`, lines, total)
       io.print('  If one is gone on purpose: promhive dismiss ID')
       if (suggestedRule !== undefined) io.print('  No rule alerts on this list. The overview offers one.')
     }
@@ -88,7 +84,7 @@ export async function printStatus(flags: StatusFlags, io: ToolIo): Promise<void>
 }
 
 /** Null for a release before 0.10, which has no such list. */
-async function blindSpotsOf(client: ApiClient): Promise<BlindSpotsResponse | null> {
+async function fetchBlindSpots(client: ApiClient): Promise<BlindSpotsResponse | null> {
   try {
     return JSON.parse(decodeJsonText(await client.download(blindSpotsPath, {}))) as BlindSpotsResponse
   } catch (thrown) {
@@ -104,5 +100,6 @@ function targetLine({ labels: { instance = '', job = '' }, lastError }: Target):
 
 function incidentLine({ labels, annotations, failedReceivers }: ListedIncident): string {
   const failure = failedReceivers === undefined ? '' : ` (not delivered to ${failedReceivers.join(', ')})`
-  return `${labels['alertname'] ?? ''} ${annotations['summary'] ?? labels['instance'] ?? ''}${failure}`
+  const summary = annotations['summary'] ?? labels['instance'] ?? ''
+  return `${labels['alertname'] ?? ''} ${summary}${failure}`
 }

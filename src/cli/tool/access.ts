@@ -29,24 +29,31 @@ export function makeToken(name: string, io: CheckIo): ExitCode {
 }
 
 export function checkAccess(files: readonly string[], io: CheckIo): ExitCode {
-  let failed = false
+  let hasFailed = false
   for (const file of files) {
     // If the file cannot be read, `readText` adds the problem to this list and returns null
-    const unread: ConfigProblem[] = []
-    const source = readText(file, io, unread)
-    const { config, problems } = source === null ? { config: null, problems: unread } : parseAccessConfig(source, file)
+    const readProblems: ConfigProblem[] = []
+    const source = readText(file, io, readProblems)
+    const { config, problems } =
+      source === null ? { config: null, problems: readProblems } : parseAccessConfig(source, file)
     for (const problem of problems) io.printError(`${file} FAILED: ${printProblem(problem)}`)
-    failed ||= config === null
-    if (config === null) continue
-    const secrets = [config.oidc?.client_secret_file ?? '', config.oidc?.cookie_secret_file ?? '']
-    for (const path of secrets.filter((path) => path !== '' && !io.exists(path))) {
-      io.printError(`${file} WARNING: the server needs the file ${path}, which is not here`)
+    if (config === null) {
+      hasFailed = true
+      continue
     }
-    const known = new Set(config.tokens.values())
-    for (const name of config.grants.flatMap(({ tokens }) => tokens).filter((name) => !known.has(name))) {
-      io.printError(`${file} WARNING: a grant names the token ${JSON.stringify(name)}, which is not under tokens`)
+
+    for (const path of [config.oidc?.client_secret_file, config.oidc?.cookie_secret_file]) {
+      if (path && !io.exists(path))
+        io.printError(`${file} WARNING: the server needs the file ${path}, which is not here`)
+    }
+
+    const definedTokens = new Set(config.tokens.values())
+    const grantedTokens = config.grants.flatMap(({ tokens }) => tokens)
+    for (const name of grantedTokens) {
+      if (!definedTokens.has(name))
+        io.printError(`${file} WARNING: a grant names the token ${JSON.stringify(name)}, which is not under tokens`)
     }
     io.printError(`${file} SUCCESS`)
   }
-  return failed ? exitCodes.failure : exitCodes.success
+  return hasFailed ? exitCodes.failure : exitCodes.success
 }

@@ -24,17 +24,21 @@ export type ApiServer = Readonly<{
 /** A server as the command line names it. Its URL may lack the scheme, and its headers are optional. */
 type GivenServer = Pick<ApiServer, 'url' | 'httpConfigFile'> & Partial<ApiServer>
 
-const usualTimeoutMs = 120_000
+const defaultTimeoutMs = 120_000
+/** This value of `bodyBytesMax` leaves only the HTTP adapter's own limit for the response. */
+const adapterBodyLimit = 0
+/** How many characters of an unexpected response an error shows. */
+const detailLengthMax = 4096
 
 export class ApiClient {
-  readonly #base: string
+  readonly #baseUrl: string
   readonly #client: HttpClient
   readonly #headers: Readonly<Record<string, string>>
 
   /** The URL may have credentials. Throws PromhiveError CONFIG_INVALID. */
   constructor(server: ApiServer, http: Http, io: Pick<CheckIo, 'readFile'>) {
     const { base, options } = serverOf(server, io)
-    this.#base = base
+    this.#baseUrl = base
     this.#client = http.client(options)
     this.#headers = server.headers
   }
@@ -43,47 +47,34 @@ export class ApiClient {
   async request(
     method: 'GET' | 'POST',
     path: string,
-    parameters: Iterable<readonly [string, string]>,
-    timeoutMs = usualTimeoutMs,
+    parameters: Iterable<readonly [string, string]> = [],
+    timeoutMs = defaultTimeoutMs,
   ): Promise<ApiResponse> {
     const form = new URLSearchParams(
       Array.from(parameters, ([name, value]): [string, string] => [name, value]),
     ).toString()
-    const url = `${this.#base}${path}`
-    // `bodyBytesMax: 0` leaves only the HTTP adapter's limit for the response
-    const send = (sentMethod: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
-      sentMethod === 'GET'
-        ? this.#client.request({
-            method: sentMethod,
-            url: form === '' ? url : `${url}?${form}`,
-            headers: this.#headers,
-            timeoutMs,
-            bodyBytesMax: 0,
-          })
-        : this.#client.request({
-            method: sentMethod,
-            url,
-            headers: { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' },
-            body: utf8Bytes(form),
-            timeoutMs,
-            bodyBytesMax: 0,
-          })
+    const url = `${this.#baseUrl}${path}`
+    const common = { headers: this.#headers, timeoutMs, bodyBytesMax: adapterBodyLimit }
+    const sendGet = (): Promise<HttpResponse> =>
+      this.#client.request({ ...common, method: 'GET', url: form === '' ? url : `${url}?${form}` })
+    if (method === 'GET') return decodeResponse(await sendGet())
 
-    let response = await send(method)
+    const headers = { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' }
+    const response = await this.#client.request({ ...common, method: 'POST', url, headers, body: utf8Bytes(form) })
     // Some servers and proxies allow only GET
-    if (method === 'POST' && (response.status === 405 || response.status === 501)) response = await send('GET')
-    return decodeResponse(response)
+    const isPostRefused = response.status === 405 || response.status === 501
+    return decodeResponse(isPostRefused ? await sendGet() : response)
   }
 
   /** Like `request`, for a response that is not JSON. */
   async download(path: string, parameters: Readonly<Record<string, string>>): Promise<Uint8Array> {
-    const url = `${this.#base}${path}?${new URLSearchParams(parameters).toString()}`
+    const url = `${this.#baseUrl}${path}?${new URLSearchParams(parameters).toString()}`
     const response = await this.#client.request({
       method: 'GET',
       url,
       headers: this.#headers,
-      timeoutMs: usualTimeoutMs,
-      bodyBytesMax: 0,
+      timeoutMs: defaultTimeoutMs,
+      bodyBytesMax: adapterBodyLimit,
     })
     // Decoded only to throw the server's error
     if (response.status !== 200) decodeResponse(response)
@@ -95,7 +86,7 @@ export class ApiClient {
   }
 }
 
-/** The words of client_golang for a response that is not in the API's format. */
+/** The error prefix that client_golang uses for a response that is not in the API's format. */
 function failureKindOf(status: number): string {
   if (status >= 500) return 'server_error: server error'
   if (status >= 400) return 'client_error: client error'
@@ -121,11 +112,9 @@ function decodeResponse(response: HttpResponse): ApiResponse {
 
   if (json === null || (json.status !== 'success' && json.status !== 'error')) {
     const kind = failureKindOf(response.status)
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}${loginAdvice(response.status)}`,
-      { httpStatus: response.status },
-    )
+    const detail = text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, detailLengthMax)})`
+    const message = `${kind}: ${response.status}${detail}${loginAdvice(response.status)}`
+    throw new PromhiveError('UNAVAILABLE', message, { httpStatus: response.status })
   }
   if (json.status === 'error')
     throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`, {

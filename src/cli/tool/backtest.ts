@@ -62,7 +62,7 @@ export async function backtestFiles(
     glob: (file) => [file],
     ...checks,
   })
-  if (problems.length > 0) throw invalid(problems)
+  if (problems.length > 0) throw configError(problems)
   if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
 
   const nowMs = ports.clock.nowMs()
@@ -71,7 +71,7 @@ export async function backtestFiles(
   const client = new ApiClient(flags.server, ports.http, io)
   try {
     const { server, notes } = await describeServer(client, flags.features)
-    const routing = await routingOf(flags, io, ports.http)
+    const routing = await loadRouting(flags, io, ports.http)
     const options = {
       groups,
       startMs: endMs - Math.ceil(flags.lastMs),
@@ -79,23 +79,20 @@ export async function backtestFiles(
       routing,
       evaluationsMax: backtestLimits.toolEvaluationsMax,
     }
-    // An `Allowance` ends the backtest after --timeout
-    const found = await backtest(
-      options,
-      server,
-      new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()),
-    )
+    // The backtest ends with an error once it has used up its allowed time, which is --timeout
+    const timeLimit = new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel())
+    const outcome = await backtest(options, server, timeLimit)
 
-    const result = { ...found, warnings: [...warnings, ...notes, ...found.warnings] }
+    const result = { ...outcome, warnings: [...warnings, ...notes, ...outcome.warnings] }
     if (flags.format === 'json') io.print(JSON.stringify(result))
-    else for (const line of report(result)) io.print(line)
-    return exitCodeOf(result, flags.notificationsMax, io)
+    else for (const line of reportLines(result)) io.print(line)
+    return checkNotificationLimit(result, flags.notificationsMax, io)
   } finally {
     await client.close()
   }
 }
 
-const invalid = (problems: readonly ConfigProblem[]): PromhiveError =>
+const configError = (problems: readonly ConfigProblem[]): PromhiveError =>
   new PromhiveError('CONFIG_INVALID', problems.map(printProblem).join('\n'))
 
 /**
@@ -106,24 +103,22 @@ async function describeServer(
   client: ApiClient,
   features: PromqlFeatures,
 ): Promise<{ server: BacktestedServer; notes: string[] }> {
-  const source = sourceOf(client)
+  const source = serverSource(client)
   // Fail at once if the server answers no queries. The requests below are optional
-  await client.request('POST', '/api/v1/query', [['query', '1']], statusTimeoutMs)
+  await client.request('POST', '/api/v1/query', Object.entries({ query: '1' }), statusTimeoutMs)
 
-  const status = <T>(path: string): Promise<T | null> =>
-    client
-      .request('GET', `/api/v1/${path}`, path === 'rules' ? [['exclude_alerts', 'true']] : [], statusTimeoutMs)
-      .then(
-        ({ data }) => data as T,
-        () => null,
-      )
-  const [printed, flags, rules] = await Promise.all([
-    status<{ yaml: string }>('status/config'),
-    status<Record<string, string>>('status/flags'),
-    status<{ groups: BacktestedServer['groups'] }>('rules'),
+  const getOrNull = <T>(path: string, parameters: Readonly<Record<string, string>> = {}): Promise<T | null> =>
+    client.request('GET', `/api/v1/${path}`, Object.entries(parameters), statusTimeoutMs).then(
+      ({ data }) => data as T,
+      () => null,
+    )
+  const [configResponse, flags, rules] = await Promise.all([
+    getOrNull<{ yaml: string }>('status/config'),
+    getOrNull<Record<string, string>>('status/flags'),
+    getOrNull<{ groups: BacktestedServer['groups'] }>('rules', { exclude_alerts: 'true' }),
   ])
 
-  const config = configOf(printed?.yaml ?? '')
+  const config = parseServerConfig(configResponse?.yaml ?? '')
   const resendDelay = parseDuration(flags?.['rules.alert.resend-delay'] ?? '')
   const server = {
     config,
@@ -136,21 +131,22 @@ async function describeServer(
     // Asks why a query has no result. Only Promhive has this endpoint
     async diagnose(query: string, timeMs: number) {
       const parameters = Object.entries({ query, time: secondsText(timeMs) })
-      const found = (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs))
-        .data as QueryDiagnosis | null
+      const { data } = await client.request('POST', diagnosisPath, parameters, statusTimeoutMs)
+      const diagnosis = data as QueryDiagnosis | null
       // Another server or a proxy may respond to an unknown path with anything
-      return typeof found?.message === 'string' ? found : null
+      return typeof diagnosis?.message === 'string' ? diagnosis : null
     },
   }
 
   const assumed = `groups without an interval are evaluated every ${printDuration(config.global.evaluationIntervalMs)}, and alerts get no external labels`
-  return { server, notes: printed === null ? [`The server does not show its configuration, so ${assumed}`] : [] }
+  const notes = configResponse === null ? [`The server does not show its configuration, so ${assumed}`] : []
+  return { server, notes }
 }
 
 /** Reads only the settings that a backtest uses, because the others may be of any version of Prometheus. */
-function configOf(printed: string): BacktestedServer['config'] {
+function parseServerConfig(configYaml: string): BacktestedServer['config'] {
   type Sections = Partial<Record<'global' | 'alerting', Record<string, unknown>>>
-  const { global = {}, alerting = {} } = (parse(printed) ?? {}) as Sections
+  const { global = {}, alerting = {} } = (parse(configYaml) ?? {}) as Sections
   const { evaluation_interval, rule_query_offset, external_labels } = global
   const text = JSON.stringify({
     global: { evaluation_interval, rule_query_offset },
@@ -161,30 +157,30 @@ function configOf(printed: string): BacktestedServer['config'] {
     glob: () => [],
     env: () => undefined,
   })
-  if (config === null) throw invalid(problems)
+  if (config === null) throw configError(problems)
   // External labels bypass `parseConfig`, which would expand environment variables in them a second time
   const externalLabels = labelsFromObject((external_labels ?? {}) as Record<string, string>)
   return { global: { ...config.global, externalLabels }, alerting: { ...config.alerting, externalLabels } }
 }
 
 /** Runs the queries of rules on the server. A step of 0 means an instant query. */
-function sourceOf(client: ApiClient): Source {
+function serverSource(client: ApiClient): Source {
   return async (query, { startMs, endMs, stepMs }, limit) => {
-    const times =
-      stepMs === 0
-        ? { time: secondsText(startMs) }
-        : { start: secondsText(startMs), end: secondsText(endMs), step: `${stepMs}ms` }
+    const isInstant = stepMs === 0
+    const path = isInstant ? '/api/v1/query' : '/api/v1/query_range'
+    const times = isInstant
+      ? { time: secondsText(startMs) }
+      : { start: secondsText(startMs), end: secondsText(endMs), step: `${stepMs}ms` }
     const parameters = Object.entries({ query, ...times, limit: String(limit), partial_response: 'false' })
     try {
-      return decodeSeries(
-        (await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data,
-      )
+      const { data } = await client.request('POST', path, parameters)
+      return decodeSeries(data)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { errorType, error } = thrown.detail
       // Tell a query that fails, as it would in the real rule, from a failure of the server or the network
-      const isOfQuery = errorType === 'execution' || errorType === 'cost_limit'
-      throw isOfQuery ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
+      const isQueryError = errorType === 'execution' || errorType === 'cost_limit'
+      throw isQueryError ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
     }
   }
 }
@@ -193,7 +189,7 @@ function sourceOf(client: ApiClient): Source {
  * The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. If
  * the latter cannot be read, the problem has advice for the user.
  */
-async function routingOf(
+async function loadRouting(
   { server, alertmanagerFile, alertmanagerUrl, envOf }: BacktestFlags,
   io: CheckIo,
   http: Http,
@@ -204,7 +200,7 @@ async function routingOf(
       mode: 'fallback',
       env: envOf?.(alertmanagerFile),
     })
-    if (config === null) throw invalid(problems)
+    if (config === null) throw configError(problems)
     return success({ config, origin: alertmanagerFile })
   }
 
@@ -215,14 +211,9 @@ async function routingOf(
   const client = http.client(options)
   try {
     const request = { timeoutMs: statusTimeoutMs, headers: isEmbedded ? server.headers : {} }
-    return success({
-      ...(await runningRoutes(
-        `${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`,
-        client,
-        request,
-      )),
-      origin,
-    })
+    const path = isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'
+    const routes = await runningRoutes(`${base}${path}`, client, request)
+    return success({ ...routes, origin })
   } catch (thrown) {
     if (isEmbedded) return failure('give --alertmanager.config.file or --alertmanager.url')
     throw new PromhiveError('UNAVAILABLE', `cannot read the routes of ${origin}: ${messageOf(thrown)}`, {}, thrown)
@@ -231,31 +222,34 @@ async function routingOf(
   }
 }
 
-const columns = (rows: readonly (readonly string[])[]): string[] =>
+const tableLines = (rows: readonly (readonly string[])[]): string[] =>
   layOutColumns(rows.map((row) => row.map(showHidden).join('\t')).join('\n')).split('\n')
 
-const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`
+/** RFC 3339 without the milliseconds. */
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 'yyyy-mm-ddThh:mm:ss'.length)}Z`
 
-function report({ startMs, endMs, rules, notifications, warnings }: Backtest): string[] {
-  const failures = rules.flatMap(({ name, evaluations, failures: failed }) =>
-    failed === null
-      ? []
-      : [
-          `${name}: ${failed.count} of ${evaluations} evaluations fail, first at ${timeText(failed.firstAtMs)}: ${failed.message}`,
-        ],
-  )
+function reportLines({ startMs, endMs, rules, notifications, warnings }: Backtest): string[] {
+  const ruleTable = tableLines([
+    ['RULE', 'FIRED', 'ALERTS', 'FIRING FOR', 'ONLY PENDING', 'LAST FIRED'],
+    ...rules.map((rule) => ruleRow(rule, endMs)),
+  ])
+  const allWarnings = [...rules.flatMap(describeFailures), ...warnings]
+  const warningLines = allWarnings.map((text) => `WARNING: ${showHidden(text)}`)
+
+  // An empty line separates the sections
   return [
     `From ${timeText(startMs)} to ${timeText(endMs)}`,
     '',
-    ...columns([
-      ['RULE', 'FIRED', 'ALERTS', 'FIRING FOR', 'ONLY PENDING', 'LAST FIRED'],
-      ...rules.map((rule) => ruleRow(rule, endMs)),
-    ]),
+    ...ruleTable,
     ...(notifications === null ? [] : ['', ...receiverLines(notifications)]),
-    ...(failures.length + warnings.length === 0
-      ? []
-      : ['', ...[...failures, ...warnings].map((text) => `WARNING: ${showHidden(text)}`)]),
+    ...(warningLines.length === 0 ? [] : ['', ...warningLines]),
   ]
+}
+
+function describeFailures({ name, evaluations, failures }: RuleBacktest): string[] {
+  if (failures === null) return []
+  const { count, firstAtMs, message } = failures
+  return [`${name}: ${count} of ${evaluations} evaluations fail, first at ${timeText(firstAtMs)}: ${message}`]
 }
 
 /**
@@ -266,44 +260,45 @@ function ruleRow({ name, alerts }: RuleBacktest, endMs: number): string[] {
   const periods = alerts.flatMap((alert) => alert.periods)
   const fired = periods.filter(({ firedAtMs }) => firedAtMs !== null)
   const firingMs = fired.reduce((sum, { firedAtMs, endedAtMs }) => sum + (endedAtMs ?? endMs) - firedAtMs!, 0)
-  const lastMs = fired.reduce((last, { firedAtMs }) => Math.max(last, firedAtMs!), -Infinity)
+  const lastFiredMs = fired.reduce((last, { firedAtMs }) => Math.max(last, firedAtMs!), -Infinity)
   const firingAlerts = alerts.filter((alert) => alert.periods.some(({ firedAtMs }) => firedAtMs !== null))
-  const counts = [
-    fired.length,
-    firingAlerts.length,
+
+  const onlyPendingCount = periods.length - fired.length
+  return [
+    name,
+    String(fired.length),
+    String(firingAlerts.length),
     printDuration(Math.round(firingMs / 1000) * 1000),
-    periods.length - fired.length,
+    String(onlyPendingCount),
+    fired.length === 0 ? 'never' : timeText(lastFiredMs),
   ]
-  return [name, ...counts.map(String), fired.length === 0 ? 'never' : timeText(lastMs)]
 }
 
 function receiverLines({ origin, receivers }: NotificationBacktest): string[] {
   if (receivers.length === 0) return ['No notifications.']
-  const rows = receivers.flatMap(({ name, integrations }) =>
-    integrations.length === 0
-      ? [[name, 'none', '0', '0']]
-      : integrations.map(({ integration, notifications, resolved }) => [
-          name,
-          integration,
-          String(notifications),
-          String(resolved),
-        ]),
-  )
-  return [
-    `With the routes of ${origin}:`,
-    ...columns([['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED'], ...rows]),
-  ]
+
+  const rows = [['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED']]
+  for (const { name, integrations } of receivers) {
+    if (integrations.length === 0) rows.push([name, 'none', '0', '0'])
+    for (const { integration, notifications, resolved } of integrations)
+      rows.push([name, integration, String(notifications), String(resolved)])
+  }
+  return [`With the routes of ${origin}:`, ...tableLines(rows)]
 }
 
 /** Applies --max-notifications. Throws if the number of notifications is not known. */
-function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
+function checkNotificationLimit(
+  { rules, notifications, unrecorded }: Backtest,
+  notificationsMax: number,
+  io: CheckIo,
+): ExitCode {
   if (notificationsMax === Infinity) return exitCodes.success
   if (notifications === null)
     throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
 
   const count = notifications.receivers
     .flatMap(({ integrations }) => integrations)
-    .reduce((sum, one) => sum + one.notifications, 0)
+    .reduce((sum, integration) => sum + integration.notifications, 0)
   if (count > notificationsMax) {
     io.printError(`${count} notifications are more than --max-notifications=${notificationsMax}`)
     return exitCodes.lint

@@ -16,58 +16,72 @@ import { groupKey } from '../../ingest/pushgateway/grouping.ts'
 import { readVersionedGroups, writeGroups } from '../../ingest/pushgateway/persistence.ts'
 import { mergeGroups, type VersionedGroup } from '../../ingest/pushgateway/versions.ts'
 
-/** @param parts one directory for each node, with its downloaded files. Files may be moved out of them. */
-export function mergeState(disk: Disk, parts: readonly string[], to: string): void {
-  const existing = (path: string): string[] => parts.map((part) => `${part}/${path}`).filter((one) => disk.exists(one))
+/** @param nodeDirectories one directory for each node, with its downloaded files. Files may be moved out of them. */
+export function mergeState(disk: Disk, nodeDirectories: readonly string[], destination: string): void {
+  const existingCopies = (path: string): string[] =>
+    nodeDirectories.map((directory) => `${directory}/${path}`).filter((copy) => disk.exists(copy))
   const mergeFile = (file: string, merge: (contents: readonly Uint8Array[]) => Uint8Array): void => {
-    const contents = existing(file).map((path) => disk.read(path))
+    const contents = existingCopies(file).map((path) => disk.read(path))
     if (contents.length === 0) return
-    makeDurableDirectory(disk, directoryOf(`${to}/${file}`))
-    replaceFile(disk, `${to}/${file}`, merge(contents))
+    makeDurableDirectory(disk, directoryOf(`${destination}/${file}`))
+    replaceFile(disk, `${destination}/${file}`, merge(contents))
   }
+
   // These files, such as the silences, consist of entries whose readers keep the newest version of each. So they can be
   // concatenated
   for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
+
   // This file says to which node each target on loopback belongs. The first node's copy is taken
   mergeFile(targetOwnersFile, ([first]) => first!)
+
   // The origin file identifies the storage that was backed up. All nodes have the same one, so the first is taken
-  const [origin] = existing(originFile)
-  if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
+  const [origin] = existingCopies(originFile)
+  if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${destination}/${originFile}`))
+
   for (const kind of Object.values(documentKinds))
-    mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
+    mergeDocuments(disk, kind, existingCopies(kind.directory), `${destination}/${kind.directory}`)
 }
 
 /** The result has no versions and no tombstones, because these belong to the hive that was backed up. */
 function mergePushedGroups(contents: readonly Uint8Array[]): Uint8Array {
   const merged = new Map<string, VersionedGroup>()
-  for (const one of contents.flatMap(readVersionedGroups)) {
-    const key = groupKey(new Map(one.versions.labels))
-    const known = merged.get(key)
-    merged.set(key, known === undefined ? one : mergeGroups(known, one))
+  for (const nodeGroup of contents.flatMap(readVersionedGroups)) {
+    const key = groupKey(new Map(nodeGroup.versions.labels))
+    const mergedGroup = merged.get(key)
+    merged.set(key, mergedGroup === undefined ? nodeGroup : mergeGroups(mergedGroup, nodeGroup))
   }
   // `group` is null for a pushed group that has been deleted
   const groups = [...merged.values()].flatMap(({ group }) => group ?? [])
-  return writeGroups(groups, [])
+  const noVersions: [] = []
+  return writeGroups(groups, noVersions)
 }
 
 /**
- * Merges the nodes' folders of one kind of saved documents, such as dashboards. The first folder is moved to `to`, and
- * then gets the versions that only the others have.
+ * Merges the nodes' folders of one kind of saved documents, such as dashboards. The first folder is moved to
+ * `destination`, and then gets the versions that only the others have.
  */
-function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: readonly string[], to: string): void {
+function mergeDocuments(
+  disk: Disk,
+  kind: DocumentKind,
+  [first, ...others]: readonly string[],
+  destination: string,
+): void {
   if (first === undefined) return
-  makeDurableDirectory(disk, directoryOf(to))
-  disk.rename(first, to)
-  disk.syncDirectory(directoryOf(to))
+  makeDurableDirectory(disk, directoryOf(destination))
+  disk.rename(first, destination)
+  disk.syncDirectory(directoryOf(destination))
+
   const deps = { disk, clock: nodeClock(), logger: silentLogger }
-  const merged = new DocumentFolder(kind, to, deps)
-  for (const { history } of others.map((directory) => new DocumentFolder(kind, directory, deps)))
+  const merged = new DocumentFolder(kind, destination, deps)
+  const otherFolders = others.map((directory) => new DocumentFolder(kind, directory, deps))
+  for (const { history } of otherFolders) {
     for (const uid of history.uids()) {
-      const versions = merged.history.lacking(uid, history.versions(uid))
-      const texts = versions.flatMap(({ hash }) =>
-        history.hasText(uid, hash) ? [[hash, history.read(uid, hash)] as const] : [],
-      )
-      merged.merge(uid, versions, new Map(texts))
+      const missingVersions = merged.history.lacking(uid, history.versions(uid))
+      // A folder may know a version without having its text
+      const availableHashes = missingVersions.map(({ hash }) => hash).filter((hash) => history.hasText(uid, hash))
+      const textsByHash = new Map(availableHashes.map((hash) => [hash, history.read(uid, hash)]))
+      merged.merge(uid, missingVersions, textsByHash)
     }
+  }
 }

@@ -14,7 +14,7 @@ import { sleep, type ProgressBar } from './tool-io.ts'
 import { verify } from './verify.ts'
 import { damagedFileOf } from '../../storage/tsdb/block/corrupt.ts'
 
-const path = '/api/promhive/backups'
+const backupsPath = '/api/promhive/backups'
 /** Nodes have ten minutes to write their heads as blocks. */
 const startTimeoutMs = 660_000
 const attemptsMax = 3
@@ -26,9 +26,12 @@ type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory
 export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
 
 /** The blocks that were written, the nodes that were left out, and what the backup may lack. */
-type Written = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped' | 'gaps'>>
+type BackupResult = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped' | 'gaps'>>
 
-export async function backUp(destination: string, deps: BackupDependencies): Promise<Written> {
+/** A block's directory, followed by at least one name that is neither hidden nor `..`. */
+const blockFilePath = /^\w+(\/\w[\w.-]*)+$/
+
+export async function backUp(destination: string, deps: BackupDependencies): Promise<BackupResult> {
   try {
     return await backUpOnce(destination, deps)
   } catch (thrown) {
@@ -40,13 +43,15 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
   }
 }
 
-function backUpOnce(destination: string, deps: BackupDependencies): Promise<Written> {
+function backUpOnce(destination: string, deps: BackupDependencies): Promise<BackupResult> {
   const { client, disk } = deps
   return fillDirectory(disk, destination, 'write a backup', async (directory) => {
     // Each node writes a snapshot, its part of the backup. With `allow_gaps`, that goes ahead even if some samples are
     // unavailable
-    const backup = (await client.request('POST', `${path}/start`, [['allow_gaps', 'true']], startTimeoutMs))
-      .data as Backup
+    const parameters = Object.entries({ allow_gaps: 'true' })
+    const { data } = await client.request('POST', `${backupsPath}/start`, parameters, startTimeoutMs)
+    const backup = data as Backup
+
     try {
       const blocks = distinctBlocks(backup)
       // A node's `state` are its files other than blocks, such as silences. They are merged after the download
@@ -55,25 +60,26 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
         files: state,
         directory: `${directory}/nodes/${i}`,
       }))
-      const odd = states.flatMap(({ files }) => files).find((file) => file.path.split(/[/\\]/).includes('..'))
-      if (odd !== undefined)
-        throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is outside the backup`)
+      const outsideFile = states.flatMap(({ files }) => files).find((file) => file.path.split(/[/\\]/).includes('..'))
+      if (outsideFile !== undefined) {
+        const path = JSON.stringify(outsideFile.path)
+        throw new PromhiveError('DECODE', `the server lists ${path}, which is outside the backup`)
+      }
 
       const downloads = [...states, ...blocks.map((block) => ({ ...block, directory }))]
-      // The destination may be on the disk of a server
-      checkRoom(disk, directory, { kind: 'order', bytes: bytesOf(downloads.flatMap(({ files }) => files)) })
+      // The destination may be on the disk of a server, so some space must stay free. An `order` is work that an
+      // operator waits for
+      checkRoom(disk, directory, { kind: 'order', bytes: totalBytesOf(downloads.flatMap(({ files }) => files)) })
       await download(backup.name, downloads, deps)
       for (const { name } of blocks) checkBlock(disk, `${directory}/${name}`)
-      mergeState(
-        disk,
-        states.map((state) => state.directory),
-        directory,
-      )
+
+      const stateDirectories = states.map((state) => state.directory)
+      mergeState(disk, stateDirectories, directory)
       disk.remove(`${directory}/nodes`)
       return { blocks, skipped: backup.skipped ?? [], gaps: backup.gaps }
     } finally {
       // If this fails, the nodes remove their parts after a while
-      await client.request('POST', `${path}/end`, [['name', backup.name]]).catch(() => {})
+      await client.request('POST', `${backupsPath}/end`, [['name', backup.name]]).catch(() => {})
     }
   })
 }
@@ -94,9 +100,11 @@ export async function fillDirectory<T>(
   const incomplete = `${directory}/incomplete`
   if (disk.list(directory).some((name) => name !== 'lost+found' && name !== 'incomplete'))
     throw new PromhiveError('BAD_REQUEST', `cannot ${action} to ${destination}: it is not empty`)
+
   disk.remove(incomplete)
   makeDurableDirectory(disk, incomplete)
   disk.makePrivate?.(incomplete)
+
   try {
     const result = await write(incomplete)
     // Prometheus cannot read dense blocks, which have Promhive's own format, so such a directory gets a mark
@@ -116,7 +124,7 @@ export function checkBlock(disk: Disk, block: string): void {
   finishSteps(verifyBlock(disk, block))
 }
 
-export const bytesOf = (files: readonly BackupFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0)
+export const totalBytesOf = (files: readonly BackupFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0)
 
 /**
  * Replicas give equal blocks equal names. A partial replica's block has only some of the samples, so the largest one is
@@ -124,37 +132,50 @@ export const bytesOf = (files: readonly BackupFile[]): number => files.reduce((s
  */
 export function distinctBlocks({ parts }: Backup): Block[] {
   const blocks = new Map<string, Block>()
-  for (const { node, files: all } of parts) {
-    const odd = all.find((file) => !/^\w+(\/\w[\w.-]*)+$/.test(file.path))
-    if (odd !== undefined)
-      throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is no file of a block`)
-    for (const [name, files] of Map.groupBy(all, (file) => file.path.split('/')[0]!))
-      if (bytesOf(files) > bytesOf(blocks.get(name)?.files ?? [])) blocks.set(name, { name, node, files })
+  for (const { node, files: nodeFiles } of parts) {
+    const invalidFile = nodeFiles.find((file) => !blockFilePath.test(file.path))
+    if (invalidFile !== undefined)
+      throw new PromhiveError(
+        'DECODE',
+        `the server lists ${JSON.stringify(invalidFile.path)}, which is no file of a block`,
+      )
+
+    const filesByBlock = Map.groupBy(nodeFiles, (file) => file.path.split('/')[0]!)
+    for (const [name, files] of filesByBlock) {
+      const largestBytes = totalBytesOf(blocks.get(name)?.files ?? [])
+      if (totalBytesOf(files) > largestBytes) blocks.set(name, { name, node, files })
+    }
   }
   return [...blocks.values()]
 }
 
 /** Reads from all nodes at once, because a node removes its part if nobody reads it. */
-async function download(name: string, downloads: readonly Download[], deps: BackupDependencies): Promise<void> {
+async function download(backupName: string, downloads: readonly Download[], deps: BackupDependencies): Promise<void> {
   const { client, disk, progress } = deps
-  const total = bytesOf(downloads.flatMap(({ files }) => files))
-  let done = 0
+  const totalBytes = totalBytesOf(downloads.flatMap(({ files }) => files))
+  let doneBytes = 0
   // The first failure, which ends the downloads from all nodes
   let failure: PromhiveError | null = null
-  const copy = async (node: string, { path: relative, bytes }: BackupFile, directory: string): Promise<void> => {
-    const target = `${directory}/${relative}`
+
+  const downloadFile = async (
+    node: string,
+    { path: relativePath, bytes }: BackupFile,
+    directory: string,
+  ): Promise<void> => {
+    const target = `${directory}/${relativePath}`
     const parent = target.slice(0, target.lastIndexOf('/'))
     makeDurableDirectory(disk, parent)
     const file = disk.open(target, 'create')
     try {
-      for (let position = 0; position < bytes && failure === null;) {
-        const piece = await retried(() =>
-          client.download(`${path}/file`, { name, node, path: relative, position: String(position) }),
-        )
+      let position = 0
+      while (position < bytes && failure === null) {
+        const parameters = { name: backupName, node, path: relativePath, position: String(position) }
+        const piece = await withRetries(() => client.download(`${backupsPath}/file`, parameters))
         if (piece.length === 0) throw new PromhiveError('DECODE', `it ends after ${position} of ${bytes} bytes`)
         file.write(piece, position)
         position += piece.length
-        progress((done += piece.length), total)
+        doneBytes += piece.length
+        progress(doneBytes, totalBytes)
       }
       await file.sync()
       disk.syncDirectory(parent)
@@ -162,25 +183,23 @@ async function download(name: string, downloads: readonly Download[], deps: Back
       file.close()
     }
   }
-  const ofNode = async ([node, own]: [string, Download[]]): Promise<void> => {
-    for (const { files, directory } of own)
+
+  const downloadFromNode = async ([node, nodeDownloads]: [string, Download[]]): Promise<void> => {
+    for (const { files, directory } of nodeDownloads)
       for (const file of files) {
         if (failure !== null) return
-        await copy(node, file, directory).catch((thrown: unknown) => {
+        await downloadFile(node, file, directory).catch((thrown: unknown) => {
           failure ??= new PromhiveError('UNAVAILABLE', `cannot back up ${file.path}: ${messageOf(thrown)}`, {}, thrown)
         })
       }
   }
-  await Promise.all(
-    Array.from(
-      Map.groupBy(downloads, ({ node }) => node),
-      ofNode,
-    ),
-  )
+
+  const downloadsByNode = Map.groupBy(downloads, ({ node }) => node)
+  await Promise.all(Array.from(downloadsByNode, downloadFromNode))
   if (failure !== null) throw failure as PromhiveError
 }
 
-async function retried<T>(request: () => Promise<T>): Promise<T> {
+async function withRetries<T>(request: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await request()

@@ -30,8 +30,10 @@ export async function markBlocks(
   const ulids = new Set(id.map((ulid) => ulid.toUpperCase()))
   const change = { mark: marker, details, remove, dryRun }
   for await (const { ulid, isChanged } of changeMarks(bucket, ulids, change, nowMs)) {
-    if (isChanged) print(`${ulid}: ${marker} ${dryRun ? 'would be' : 'is'} ${remove ? 'removed' : 'written'}`)
-    else print(remove ? `${ulid} has no ${marker}` : `${ulid} has ${marker} already`)
+    const outcome = remove ? 'removed' : 'written'
+    if (isChanged) print(`${ulid}: ${marker} ${dryRun ? 'would be' : 'is'} ${outcome}`)
+    else if (remove) print(`${ulid} has no ${marker}`)
+    else print(`${ulid} has ${marker} already`)
   }
   return exitCodes.success
 }
@@ -44,16 +46,16 @@ export async function cleanBucket(
 ): Promise<number> {
   if (deleteDelay < 0) throw new PromhiveError('CONFIG_INVALID', 'cannot use a negative --delete-delay')
 
-  const done = dryRun ? 'would be removed' : 'removed'
-  let count = 0
-  let bytes = 0
+  const removedText = dryRun ? 'would be removed' : 'removed'
+  let removedBlocks = 0
+  let removedBytes = 0
   for await (const block of removeDueBlocks(bucket, { deleteDelayMs: deleteDelay, dryRun }, nowMs)) {
-    print(`${block.ulid}: ${outcomeText(block, done)}`)
+    print(`${block.ulid}: ${outcomeText(block, removedText)}`)
     if (block.kind !== 'removed') continue
-    count++
-    bytes += block.bytes
+    removedBlocks++
+    removedBytes += block.bytes
   }
-  print(`${count} ${count === 1 ? 'block' : 'blocks'} ${done}, ${bytesText(bytes)}`)
+  print(`${removedBlocks} ${removedBlocks === 1 ? 'block' : 'blocks'} ${removedText}, ${bytesText(removedBytes)}`)
   return exitCodes.success
 }
 

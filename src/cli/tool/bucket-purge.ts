@@ -18,9 +18,10 @@ export async function purgeBucket(
     dryRun,
     includesOtherServers: flags['history.deleteOtherServers'],
     onPurged({ block, series, replacement }) {
-      const found = `${block.ulid} ${printLabels(block.labels)}: deleted samples in ${series} of ${block.series} series`
-      if (dryRun) print(found)
-      else print(`${found}, ${replacement === null ? 'nothing is left' : `replaced by ${replacement}`}`)
+      const blockText = `${block.ulid} ${printLabels(block.labels)}`
+      const finding = `${blockText}: deleted samples in ${series} of ${block.series} series`
+      if (dryRun) print(finding)
+      else print(`${finding}, ${replacement === null ? 'nothing is left' : `replaced by ${replacement}`}`)
     },
   })
 
@@ -29,17 +30,19 @@ export async function purgeBucket(
     print(
       'some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers',
     )
-  // These are changes of a server's external labels that are not final yet. A `pending` one becomes final by itself,
-  // and any other needs the operator's command
+
+  // `openChanges` are changes of a server's external labels that are not final yet. A `pending` change becomes final by
+  // itself after a day, and any other needs the operator's command
   for (const { kind, from, to } of openChanges) {
-    const when = `${kind === 'pending' ? 'a day after the change of labels, or ' : ''}after "${renameCommand(from, to)}"`
+    const afterDelay = kind === 'pending' ? 'a day after the change of labels, or ' : ''
+    const when = `${afterDelay}after "${renameCommand(from, to)}"`
     print(
       `some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`,
     )
   }
 
-  print(
-    `${purgedCount} ${purgedCount === 1 ? 'block' : 'blocks'} ${dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
-  )
+  const noun = purgedCount === 1 ? 'block' : 'blocks'
+  const outcome = dryRun ? 'would be purged' : 'purged and marked for deletion'
+  print(`${purgedCount} ${noun} ${outcome}`)
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
 }

@@ -5,7 +5,7 @@ import { printLabels } from '../../core/model/labels.ts'
 import type { LivenessOptions } from '../../storage/bucket/tools/liveness.ts'
 import type { OpenedBucket } from '../../storage/bucket/tools/opened-bucket.ts'
 import { planRelease, releaseClaims } from '../../storage/bucket/tools/release.ts'
-import { externalLabels } from './bucket-upload.ts'
+import { parseExternalLabels } from './bucket-upload.ts'
 import { exitCodes } from './check/io.ts'
 
 export type ReleaseFlags = Readonly<{ label: Readonly<Record<string, string>>; dryRun: boolean; force: boolean }>
@@ -15,29 +15,32 @@ export async function releaseLabels(
   flags: ReleaseFlags,
   print: (line: string) => void,
 ): Promise<number> {
-  const labels = externalLabels(flags.label, 'release', 'label')
+  const labels = parseExternalLabels(flags.label, { verb: 'release', flag: 'label' })
   const plan = await planRelease(opened, labels, livenessOptions(flags, print))
 
-  const name = printLabels(labels)
+  const labelsText = printLabels(labels)
   // The successor is the same server under its latest labels, if it has changed them since
-  const successor = printLabels(plan.successor.labels)
+  const successorText = printLabels(plan.successor.labels)
   if (plan.successor.liveness === 'unknown')
     print(
-      `warning: a server with the labels ${successor} may be running. Only a run without --dry-run and --force checks that`,
+      `warning: a server with the labels ${successorText} may be running. ` +
+        'Only a run without --dry-run and --force checks that',
     )
   if (plan.successor.liveness === 'running')
     print(
-      `${successor} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`,
+      `${successorText} keeps running, ` +
+        `and reads its past from the blocks of ${labelsText} until their next owner removes them`,
     )
 
   if (flags.dryRun) {
-    print(`the next server with the labels ${name} would take their blocks and deletions; nothing is changed`)
+    print(`the next server with the labels ${labelsText} would take their blocks and deletions; nothing is changed`)
     return exitCodes.success
   }
 
   await releaseClaims(opened.bucket, plan)
   print(
-    `the next server with the labels ${name} takes their blocks and deletions; a running one notices this within a minute`,
+    `the next server with the labels ${labelsText} takes their blocks and deletions; ` +
+      'a running one notices this within a minute',
   )
   return exitCodes.success
 }

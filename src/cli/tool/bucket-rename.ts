@@ -7,7 +7,7 @@ import { deletionsPrefix } from '../../storage/bucket/deletions.ts'
 import type { OpenedBucket } from '../../storage/bucket/tools/opened-bucket.ts'
 import { recordRename } from '../../storage/bucket/tools/rename.ts'
 import { livenessOptions } from './bucket-release.ts'
-import { externalLabels } from './bucket-upload.ts'
+import { parseExternalLabels } from './bucket-upload.ts'
 import { exitCodes } from './check/io.ts'
 
 export type RenameFlags = Readonly<
@@ -20,17 +20,19 @@ export async function renameServer(
   print: (line: string) => void,
 ): Promise<number> {
   const { catalog } = opened
-  const from = externalLabels(flags.from, 'rename', 'from')
-  const to = externalLabels(flags.to, 'rename', 'to')
+  const from = parseExternalLabels(flags.from, { verb: 'rename', flag: 'from' })
+  const to = parseExternalLabels(flags.to, { verb: 'rename', flag: 'to' })
   await recordRename(opened, { from, to, kind: flags.copy ? 'copy' : 'same' }, livenessOptions(flags, print))
 
   if (flags.dryRun) {
-    const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
-    const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
     // The bucket also records deletions of samples, each under the labels of the server that made it (`owner`)
-    for (const { id, owner } of flags.copy ? [] : catalog.deletions)
-      if (labelsEqual(owner, from) || labelsEqual(owner, to))
-        print(`${deletionsPrefix}${id}.json would apply to the samples of both`)
+    if (!flags.copy) {
+      const deletions = catalog.deletions.filter(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
+      for (const { id } of deletions) print(`${deletionsPrefix}${id}.json would apply to the samples of both`)
+    }
+
+    const blockCount = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from)).length
+    const blocks = `${blockCount} ${blockCount === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
     print(`${blocks} would ${flags.copy ? 'not ' : ''}belong to ${printLabels(to)}; nothing is changed`)
     return exitCodes.success
   }

@@ -23,15 +23,11 @@ export async function withBucket(
   const file = flags['objstore.configFile'] ?? ''
   if (file === '' && flags['objstore.config'] === undefined)
     throw new PromhiveError('CONFIG_INVALID', 'no bucket is given: add --objstore.config-file, as for promhive serve')
-  const bucket = withPatches(
-    openBucket(
-      objstoreConfigOf(
-        file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)),
-        file || '--objstore.config',
-      ),
-      ports,
-    ),
-  )
+
+  const configText = file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file))
+  const configOrigin = file || '--objstore.config'
+  // Blocks with late samples ("patches") are in a directory of their own. `withPatches` shows them like any block
+  const bucket = withPatches(openBucket(objstoreConfigOf(configText, configOrigin), ports))
   try {
     return await work(bucket, await new CatalogReader(bucket, ports.clock).read())
   } finally {
@@ -43,7 +39,7 @@ export async function withBucket(
 export function listBucket({ entries }: Catalog, output: 'names' | 'json', print: Print): number {
   for (const { block, bytes, marks } of entries) {
     const { ulid, minTime, maxTime, resolutionMs, level, series, samples, labels } = block
-    const shown = {
+    const summary = {
       ulid,
       minTime,
       maxTime,
@@ -55,15 +51,15 @@ export function listBucket({ entries }: Catalog, output: 'names' | 'json', print
       labels: labelsToObject(labels),
       marks: [...marks],
     }
-    print(output === 'json' ? JSON.stringify(shown) : ulid)
+    print(output === 'json' ? JSON.stringify(summary) : ulid)
   }
   return exitCodes.success
 }
 
 export function inspectBucket({ entries, blocks, partial, problems }: Catalog, print: Print): number {
   // `entries` has all blocks with a meta.json, including replaced ones. `blocks` has only those that queries read
-  const read = new Set(blocks)
-  const rows = entries.map((entry) => rowOf(entry, read.has(entry.block)))
+  const queriedBlocks = new Set(blocks)
+  const rows = entries.map((entry) => rowOf(entry, queriedBlocks.has(entry.block)))
   for (const line of alignColumns([header, ...rows])) print(line)
   for (const ulid of partial) print(`${ulid}: half uploaded, it has no meta.json`)
   for (const problem of problems) print(problem)
@@ -72,9 +68,12 @@ export function inspectBucket({ entries, blocks, partial, problems }: Catalog, p
 
 const header = ['BLOCK ULID', 'FROM', 'RANGE', 'RESOLUTION', 'LEVEL', 'SERIES', 'SAMPLES', 'SIZE', 'STATE', 'LABELS']
 
-function rowOf({ block, bytes, marks, markedForDeletionMs }: CatalogEntry, isRead: boolean): string[] {
-  const state = markedForDeletionMs !== null ? 'to be deleted' : isRead ? 'read' : 'superseded'
-  const more = [...marks].filter((mark) => mark !== 'deletion-mark.json').map((mark) => mark.replace('-mark.json', ''))
+function rowOf({ block, bytes, marks, markedForDeletionMs }: CatalogEntry, isQueried: boolean): string[] {
+  const unmarkedState = isQueried ? 'read' : 'superseded'
+  const state = markedForDeletionMs === null ? unmarkedState : 'to be deleted'
+  const otherMarks = [...marks]
+    .filter((mark) => mark !== 'deletion-mark.json')
+    .map((mark) => mark.replace('-mark.json', ''))
   return [
     block.ulid,
     timeText(block.minTime),
@@ -84,7 +83,7 @@ function rowOf({ block, bytes, marks, markedForDeletionMs }: CatalogEntry, isRea
     String(block.series),
     String(block.samples),
     bytesText(bytes),
-    [state, ...more].join(', '),
+    [state, ...otherMarks].join(', '),
     printLabels(block.labels),
   ]
 }
@@ -95,12 +94,17 @@ export async function verifyBucket(
   catalog: Catalog,
   withChunks: boolean,
   { disk }: Pick<BucketPorts, 'disk'>,
-  temporary: string,
+  temporaryDirectory: string,
   print: Print,
 ): Promise<number> {
-  const found = await findProblems(bucket, catalog, { withChunks, disk, temporary })
-  const { blocks } = catalog
-  for (const problem of found) print(problem)
-  print(found.length === 0 ? `${blocks.length} blocks are good` : `${found.length} problems in ${blocks.length} blocks`)
-  return found.length === 0 ? exitCodes.success : exitCodes.failure
+  const problems = await findProblems(bucket, catalog, { withChunks, disk, temporary: temporaryDirectory })
+  const blockCount = catalog.blocks.length
+  if (problems.length === 0) {
+    print(`${blockCount} blocks are good`)
+    return exitCodes.success
+  }
+
+  for (const problem of problems) print(problem)
+  print(`${problems.length} problems in ${blockCount} blocks`)
+  return exitCodes.failure
 }

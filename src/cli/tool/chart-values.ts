@@ -8,8 +8,10 @@ import { exitCodes } from './check/io.ts'
 import type { ToolIo } from './tool-io.ts'
 
 export function chartValues(file: string, io: ToolIo): number {
+  const originalValues = readValues(decodeText(io.readFile(file)), file)
   // `actedOnFlags` are the flags that `promhive serve` supports. `lost` lists the values without a counterpart
-  const { values, lost } = convertValues(readValues(decodeText(io.readFile(file)), file), actedOnFlags)
+  const { values, lost } = convertValues(originalValues, actedOnFlags)
+
   // A line break in a key would end the YAML comment that is printed here
   const comments = lost.map(({ path, why }) => `#   ${path}: ${why}`.replace(/[\p{Cc}\u2028\u2029]+/gu, ' '))
   if (lost.length > 0) io.print(['# Not taken over:', ...comments].join('\n'))

@@ -12,7 +12,7 @@ import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
 import { largest } from '../../core/base/extremes.ts'
 import { denseNotice, hasDenseBlocks } from '../../storage/data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
-import { backUp, bytesOf } from './backup.ts'
+import { backUp, totalBytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
@@ -23,7 +23,7 @@ import { giveToOwner, restoreBackup, retentionNotice, targetOwnersNotice } from 
 import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
-import { terminalDialog } from '../init/dialog.ts'
+import { isYes, terminalDialog } from '../init/dialog.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
@@ -31,9 +31,8 @@ const pollEveryMs = 1_000
 /** The time that an operator has to cancel `drain --dead`. A question instead would block scripts with a terminal. */
 const cancelMs = 10_000
 
+/** The flags of all subcommands. */
 type Options = Readonly<{
-  url: string
-  httpConfigFile: string
   json?: boolean
   /** A duration for `ok-to-stop`; false after --no-wait. */
   wait?: boolean | string
@@ -43,8 +42,10 @@ type Options = Readonly<{
   acceptLosses?: boolean
 }>
 
-/** @param ended gets the exit code of the subcommand that has run. */
-export function clusterCommands(io: ToolIo, ended: (code: number) => void): Command {
+const shouldWait = ({ wait }: Options): boolean => wait !== false
+
+/** @param setExitCode gets the exit code of the subcommand that has run. */
+export function clusterCommands(io: ToolIo, setExitCode: (code: number) => void): Command {
   const program = new Command('promhive cluster')
     .description(
       'Shows the state of a hive and moves work between its nodes. Commands that change something require a node with --web.enable-admin-api.',
@@ -60,21 +61,20 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       '',
     )
 
-  // Adds a subcommand that calls the API. `run` gets its first two arguments as `name` and `second`, '' if absent
+  // Adds a subcommand that calls the API. `run` gets its positional arguments and its flags. The API takes '' for an
+  // optional argument that is absent
   const verb = (
     usage: string,
-    about: string,
-    run: (client: Hive, name: string, own: Options, second: string) => Promise<ExitCode>,
+    description: string,
+    run: (hive: Hive, args: readonly string[], options: Options) => Promise<ExitCode>,
   ): Command => {
-    const command = program.command(usage).description(about)
-    return command.action(async (...given: unknown[]) => {
-      const all = program.opts<Record<string, string>>()
-      const server = { url: all['url']!, httpConfigFile: all['http.config.file'] ?? '', headers: {} }
+    const command = program.command(usage).description(description)
+    return command.action(async () => {
+      const globalFlags = program.opts<Record<string, string>>()
+      const server = { url: globalFlags['url']!, httpConfigFile: globalFlags['http.config.file'] ?? '', headers: {} }
       const client = new ApiClient(server, toolPorts.http, io)
-      const own = command.opts<Options>()
       try {
-        const [name, second] = given.map((one) => (typeof one === 'string' ? one : ''))
-        ended(await run(new Hive(client, io), name ?? '', own, second ?? ''))
+        setExitCode(await run(new Hive(client, io), command.args, command.opts<Options>()))
       } finally {
         await client.close()
       }
@@ -88,53 +88,55 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   verb(
     'ok-to-stop [node]',
     'Exits with 0 if the other nodes can do without a node, by default the one at --url. Otherwise says why not.',
-    (hive, node, { wait }) => hive.okToStop(node, String(wait)),
+    (hive, [node = ''], { wait }) => hive.okToStop(node, String(wait)),
   ).option('--wait <duration>', 'how long to wait until they can, such as 10m', '0s')
   // The subcommands that work on this machine's systemd service, such as `invite` and `pull`
   addServiceVerbs(program, io)
 
   const noWait = ['--no-wait', 'do not wait until the copies are complete'] as const
-  const drain: Command = verb(
+  verb(
     'drain <node...>',
     'Moves all data and work of nodes to others, so that they can be switched off.',
-    (hive, _, { wait, dead, force }) =>
-      dead === true
-        ? hive.drainDead(drain.args, wait !== false)
-        : hive.drain(drain.args, { wait: wait !== false, force: force === true }),
+    (hive, nodes, options) =>
+      options.dead === true
+        ? hive.drainDead(nodes, shouldWait(options))
+        : hive.drain(nodes, { wait: shouldWait(options), force: options.force === true }),
   )
     .option('--dead', 'the nodes are gone for good: if NATS has lost its quorum with them, start it anew on the others')
     .option('--force', 'do not ask, and drain even if targets on loopback are left without a machine')
     .option(...noWait)
-  const assign: Command = verb(
+  verb(
     'assign <node> <instance...>',
     'Gives targets on loopback, selected by their label instance, to the machine of a node.',
-    (hive, node) => hive.assign(node, assign.args.slice(1)),
+    (hive, [node, ...instances]) => hive.assign(node!, instances),
   )
-  verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) =>
-    hive.order('restore', node, wait !== false),
+  verb('restore <node>', 'Uses a drained node again.', (hive, [node], options) =>
+    hive.order('restore', { node: node! }, shouldWait(options)),
   ).option(...noWait)
-  verb('rebalance', 'Distributes the work evenly over the nodes.', (hive, _, { wait }) =>
-    hive.order('rebalance', '', wait !== false),
+  verb('rebalance', 'Distributes the work evenly over the nodes.', (hive, _, options) =>
+    hive.order('rebalance', {}, shouldWait(options)),
   ).option(...noWait)
   verb(
     'reshard <shards>',
     'Splits the shards until there are this many, a power of two up to 256. This cannot be undone.',
-    (hive, shards, { wait }) => hive.order('reshard', shards, wait !== false),
+    (hive, [shards], options) => hive.order('reshard', { shards: shards! }, shouldWait(options)),
   ).option('--no-wait', 'do not wait until all shards have split and moved')
+
   verb(
     'scrape <job> [url]',
     'Scrapes one target or all targets of a job now, on the nodes that are responsible for them.',
-    (hive, job, _, url) => hive.scrape(job, url),
+    (hive, [job, url = '']) => hive.scrape(job!, url),
   )
   verb(
     'evaluate <group> [file]',
     'Evaluates a rule group now, on the node that is responsible for it.',
-    (hive, group, _, file) => hive.evaluate(group, file),
+    (hive, [group, file = '']) => hive.evaluate(group!, file),
   )
+
   verb(
     'backup <directory>',
     'Downloads all samples, silences, the notification log and saved dashboards into a directory.',
-    (hive, directory) => hive.backUp(directory),
+    (hive, [directory]) => hive.backUp(directory!),
   )
   program
     .command('restore-backup <backup> <data-directory>')
@@ -153,24 +155,24 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       if (hasDenseBlocks(toolPorts.disk, directory)) io.print(denseNotice(directory))
       const ownersNotice = targetOwnersNotice(toolPorts.disk, directory)
       if (ownersNotice !== null) io.print(ownersNotice)
-      ended(exitCodes.success)
+      setExitCode(exitCodes.success)
     })
   verb(
     'verify',
     'Checks all stored samples now, also of a single server, and repairs damage from other replicas.',
-    (hive, _, own) => hive.verify(own.acceptLosses === true),
+    (hive, _, { acceptLosses }) => hive.verify(acceptLosses === true),
   ).option('--accept-losses', 'give up the samples that cannot be repaired, so that responses no longer warn of them')
 
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
   verb(
     'pause-target <job> [url]',
     'Pauses the scraping of one target or all targets of a job.',
-    (hive, job, { for: duration = '' }, url) => hive.pauseTargets(job, url, duration),
+    (hive, [job, url = ''], { for: duration = '' }) => hive.pauseTargets(job!, url, duration),
   ).option(...pauseFor)
   verb(
     'pause-group <group> [file]',
     'Pauses the evaluation of a rule group. Its alerts stay as they are.',
-    (hive, group, { for: duration = '' }, file) => hive.pauseGroup(group, file, duration),
+    (hive, [group, file = ''], { for: duration = '' }) => hive.pauseGroup(group!, file, duration),
   ).option(...pauseFor)
   return program
 }
@@ -188,9 +190,10 @@ class Hive {
     this.#io = io
   }
 
-  async show(json: boolean): Promise<ExitCode> {
+  async show(asJson: boolean): Promise<ExitCode> {
     const status = await readClusterStatus(this.#client)
-    for (const line of json ? [JSON.stringify(status, null, 2)] : printStatus(status)) this.#io.print(line)
+    const lines = asJson ? [JSON.stringify(status, null, 2)] : printStatus(status)
+    for (const line of lines) this.#io.print(line)
     return exitCodes.success
   }
 
@@ -198,11 +201,14 @@ class Hive {
     return okToStop(node, wait, { client: this.#client, io: this.#io, clock: toolPorts.clock })
   }
 
-  /** `argument` is the node to restore, or the new number of shards. With `wait`, returns once the hive has settled. */
-  async order(what: 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
-    const parameters: [string, string][] =
-      what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
-    return this.#follow(await this.#sendOrder(what, parameters), ({ settled }) => !wait || settled)
+  /** With `wait`, returns once the hive has settled. */
+  async order(
+    order: 'restore' | 'rebalance' | 'reshard',
+    parameters: Readonly<Record<string, string>>,
+    wait: boolean,
+  ): Promise<ExitCode> {
+    const status = await this.#sendOrder(order, Object.entries(parameters))
+    return this.#followProgress(status, ({ settled }) => !wait || settled)
   }
 
   async assign(node: string, instances: readonly string[]): Promise<ExitCode> {
@@ -216,15 +222,16 @@ class Hive {
     names: readonly string[],
     { wait, force }: Readonly<{ wait: boolean; force: boolean }>,
   ): Promise<ExitCode> {
-    // `needsAssignment`: targets on loopback would lose their machine. `needsConfirmation`: the hive could no longer
-    // page
-    const before = await this.#warnOfLosses(names)
-    if (!force && needsAssignment(before, names)) {
+    const statusBefore = await this.#warnOfLosses(names)
+    // Refuse if targets on loopback would lose their machine
+    if (!force && needsAssignment(statusBefore, names)) {
       this.#io.printError('Nothing was drained. First assign or remove these targets, or give --force.')
       return exitCodes.failure
     }
 
-    if (!force && isInteractive() && needsConfirmation(before, names) && !(await this.#confirmDrain(names))) {
+    // Ask first if the hive could no longer page
+    const mustAsk = !force && isInteractive() && needsConfirmation(statusBefore, names)
+    if (mustAsk && !(await this.#confirmDrain(names))) {
       this.#io.printError('Nothing was drained.')
       return exitCodes.failure
     }
@@ -237,13 +244,13 @@ class Hive {
       const node = findNode(status.nodes, name)
       if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
     }
-    return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+    return this.#followProgress(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
   async #confirmDrain(names: readonly string[]): Promise<boolean> {
     const dialog = terminalDialog(process.stderr, () => this.#io.flush(), 'Nothing was drained.')
     try {
-      return /^y/i.test(await dialog.ask(`Alerts may no longer reach you. Drain ${names.join(', ')} anyway?`, 'no'))
+      return isYes(await dialog.ask(`Alerts may no longer reach you. Drain ${names.join(', ')} anyway?`, 'no'))
     } finally {
       dialog.close()
     }
@@ -264,7 +271,7 @@ class Hive {
     this.#io.print(
       `Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`,
     )
-    return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+    return this.#followProgress(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
   /** Returns the status that the warnings are based on. */
@@ -279,14 +286,14 @@ class Hive {
   }
 
   /** Prints the progress of an order, and then the status. */
-  async #follow(first: ClusterStatus, isDone: (status: ClusterStatus) => boolean): Promise<ExitCode> {
-    let status = first
-    let printed = ''
+  async #followProgress(initialStatus: ClusterStatus, isDone: (status: ClusterStatus) => boolean): Promise<ExitCode> {
+    let status = initialStatus
+    let previousLine = ''
     while (!isDone(status)) {
       const line = status.underWay.join(', ')
-      if (line !== printed) this.#io.print(line)
+      if (line !== previousLine) this.#io.print(line)
       this.#io.flush()
-      printed = line
+      previousLine = line
       await sleep(pollEveryMs)
       status = await readClusterStatus(this.#client)
     }
@@ -303,7 +310,7 @@ class Hive {
     })
     const remark = gaps?.isComplete === false ? '' : ', whose shards others have'
     for (const { node, why } of skipped) this.#io.print(`Left out ${node || 'the node at --url'}${remark}: ${why}`)
-    const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
+    const size = megabytes(totalBytesOf(blocks.flatMap(({ files }) => files)))
     this.#io.print(
       `Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
     )
@@ -320,35 +327,24 @@ class Hive {
   async verify(acceptsLosses: boolean): Promise<ExitCode> {
     const nodes = await verify(this.#client, { acceptsLosses })
     for (const line of printVerification(nodes)) this.#io.print(line)
-    return nodes.every(({ error, losses }) => error === '' && losses.length === 0)
-      ? exitCodes.success
-      : exitCodes.failure
+    const areAllIntact = nodes.every(({ error, losses }) => error === '' && losses.length === 0)
+    return areAllIntact ? exitCodes.success : exitCodes.failure
   }
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
   async scrape(job: string, scrapeUrl: string): Promise<ExitCode> {
     const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetParameters(job, scrapeUrl))
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
-      this.#io.print(
-        `${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`,
-      )
+      this.#io.print(`${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${errorSuffix(lastError)}`)
     return activeTargets.every(({ health }) => health === 'up') ? exitCodes.success : exitCodes.failure
   }
 
   /** Evaluates a rule group now. Fails if a rule fails. */
   async evaluate(group: string, file: string): Promise<ExitCode> {
     const { groups } = await this.#post<RulesData>('rules/evaluate', { group, file })
-    const rules = groups.flatMap(({ rules: some }) => some)
-    for (const rule of rules) {
-      const alerts = rule.type === 'alerting' ? (rule.alerts ?? []) : []
-      const found =
-        alerts.length > 0
-          ? `, ${rule.type === 'alerting' ? rule.state : ''}: ${alerts.length} alert${alerts.length === 1 ? '' : 's'}`
-          : ''
-      this.#io.print(
-        `${rule.name}: ${rule.health}${found}${(rule.lastError ?? '') === '' ? '' : `: ${rule.lastError}`}`,
-      )
-    }
+    const rules = groups.flatMap((evaluatedGroup) => evaluatedGroup.rules)
+    for (const rule of rules)
+      this.#io.print(`${rule.name}: ${rule.health}${alertsSuffix(rule)}${errorSuffix(rule.lastError ?? '')}`)
     return rules.every(({ health }) => health === 'ok') ? exitCodes.success : exitCodes.failure
   }
 
@@ -374,23 +370,39 @@ class Hive {
 
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
 
+const errorSuffix = (error: string): string => (error === '' ? '' : `: ${error}`)
+
+/** For example ", firing: 2 alerts"; '' for a rule without alerts. */
+function alertsSuffix(rule: RulesData['groups'][number]['rules'][number]): string {
+  if (rule.type !== 'alerting') return ''
+  const count = rule.alerts?.length ?? 0
+  if (count === 0) return ''
+  return `, ${rule.state}: ${count} ${count === 1 ? 'alert' : 'alerts'}`
+}
+
 function pauseText(until: string | undefined): string {
   return until === undefined ? 'not paused' : `paused until ${until}`
+}
+
+function nodeStateText(node: ClusterStatus['nodes'][number]): string {
+  if (hasLeft(node)) return 'left'
+  return node.alive ? node.state : `silent for ${node.silentSeconds} s`
 }
 
 /** A heading and a line for each node, in aligned columns. */
 function nodeTable(status: ClusterStatus): string[] {
   const rows = status.nodes.map((node) => [
     node.name,
-    hasLeft(node) ? 'left' : node.alive ? node.state : `silent for ${node.silentSeconds} s`,
+    nodeStateText(node),
     node.zone,
     node.address,
     String(node.shards),
     String(node.copying),
     `${node.workPercent} %`,
   ])
-  const table = [['NODE', 'STATE', 'ZONE', 'ADDRESS', 'SHARDS', 'COPYING', 'WORK'], ...rows]
-  const widths = table[0]!.map((_, column) => largest(table.map((row) => row[column]!.length)))
+  const header = ['NODE', 'STATE', 'ZONE', 'ADDRESS', 'SHARDS', 'COPYING', 'WORK']
+  const table = [header, ...rows]
+  const widths = header.map((_, column) => largest(table.map((row) => row[column]!.length)))
 
   return table.map((row) =>
     row
@@ -402,60 +414,69 @@ function nodeTable(status: ClusterStatus): string[] {
 
 /** The lines of `cluster status`: the nodes, a summary of the hive, and then a line for each problem. */
 export function printStatus(status: ClusterStatus): string[] {
-  const alive = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
-  const unavailableShards = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
+  return [...nodeTable(status), '', ...summaryLines(status), ...problemLines(status)]
+}
 
-  // Group the names of the nodes by configuration. Older nodes do not report theirs
-  const configured = status.nodes.filter((node) => node.alive && !hasLeft(node) && (node.configuration ?? '') !== '')
-  const groups = [...new Set(configured.map(({ configuration }) => configuration))].map((configuration) =>
-    configured
-      .filter((node) => node.configuration === configuration)
-      .map(({ name }) => name)
-      .join(', '),
-  )
+function summaryLines(status: ClusterStatus): string[] {
+  const isNatsDegraded = troubledNatsServers(status).length > 0
+  const settledText = isNatsDegraded ? 'all copies are in place, but NATS is degraded' : 'all is where it should be'
+  const progress = status.settled ? settledText : status.underWay.join(', ')
 
-  const settledText =
-    troubledNatsServers(status).length > 0
-      ? 'all copies are in place, but NATS is degraded'
-      : 'all is where it should be'
-  const members = status.nodes.filter(({ state }) => state === 'member').length
+  const lines = [`hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${progress}`]
+  if (status.managedNats !== undefined) lines.push(`NATS runs on ${status.managedNats.nodes.join(', ')}`)
+  // Says whether the hive would survive the loss of a machine
+  if (status.machineLoss !== undefined) lines.push(status.machineLoss.text)
+  return lines
+}
 
-  return [
-    ...nodeTable(status),
-    '',
-    `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? settledText : status.underWay.join(', ')}`,
-    ...(status.managedNats === undefined ? [] : [`NATS runs on ${status.managedNats.nodes.join(', ')}`]),
-    ...(status.machineLoss === undefined ? [] : [status.machineLoss.text]),
-    ...(members < status.copies
-      ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`]
-      : []),
-    ...status.nodes.flatMap(({ name, state, alive, disk }) =>
-      state === 'member' && alive && disk?.hasRoom === false
-        ? [
-            `${name} has no disk space for another copy: it uses ${megabytes(disk.usedBytes)} of ${megabytes(disk.capacityBytes)}`,
-          ]
-        : [],
-    ),
-    ...(groups.length > 1
-      ? [
-          `These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`,
-        ]
-      : []),
-    ...(unavailableShards > 0
-      ? [
-          `${unavailableShards} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
-        ]
-      : []),
-    // Nodes of older releases omit the following fields. `recordsKept` counts spooled records, and `gone` describes
-    // lost samples
-    ...((status.natsFull ?? null) === null ? [] : [natsFullText(status.natsFull!)]),
-    ...((status.recordsKept ?? 0) > 0
-      ? [
-          `${status.node} stores ${status.recordsKept} records on its disk, which the NATS servers have not accepted yet; see its log for the reason`,
-        ]
-      : []),
-    ...((status.gone ?? null) === null ? [] : [describeGone(status.gone!)]),
-    ...(status.warnings ?? []),
-    ...(status.cutOff ? [`${status.node} has no contact to the hive: this is the last known state`] : []),
-  ]
+function problemLines(status: ClusterStatus): string[] {
+  const lines: string[] = []
+
+  const members = status.nodes.filter(({ state }) => state === 'member')
+  if (members.length < status.copies)
+    lines.push(`There can be only ${members.length} of the ${status.copies} copies: the hive needs more nodes`)
+
+  for (const { name, alive, disk } of members) {
+    if (!alive || disk?.hasRoom !== false) continue
+    const usage = `${megabytes(disk.usedBytes)} of ${megabytes(disk.capacityBytes)}`
+    lines.push(`${name} has no disk space for another copy: it uses ${usage}`)
+  }
+
+  const nameLists = namesByConfiguration(status)
+  if (nameLists.length > 1)
+    lines.push(
+      'These nodes have different configurations, and each uses its own for its share of the work: ' +
+        nameLists.join(' | '),
+    )
+
+  const aliveNames = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
+  const unavailableShards = status.shards.filter(({ ready }) => !ready.some((name) => aliveNames.has(name)))
+  if (unavailableShards.length > 0)
+    lines.push(
+      `${unavailableShards.length} of the shards have no whole copy on a node that is alive: ` +
+        'answers lack their samples until one of these nodes is back',
+    )
+
+  // Nodes of older releases omit these fields
+  const { natsFull = null, recordsKept, gone: lostSamples = null, warnings } = status
+  const spooledRecords = recordsKept ?? 0
+  if (natsFull !== null) lines.push(natsFullText(natsFull))
+  if (spooledRecords > 0)
+    lines.push(
+      `${status.node} stores ${spooledRecords} records on its disk, which the NATS servers have not accepted yet; ` +
+        'see its log for the reason',
+    )
+  if (lostSamples !== null) lines.push(describeGone(lostSamples))
+  for (const warning of warnings ?? []) lines.push(warning)
+
+  if (status.cutOff) lines.push(`${status.node} has no contact to the hive: this is the last known state`)
+  return lines
+}
+
+/** For each configuration in use, the names of its nodes with commas. Older nodes do not report theirs. */
+function namesByConfiguration(status: ClusterStatus): string[] {
+  const activeNodes = status.nodes.filter((node) => node.alive && !hasLeft(node))
+  const reportingNodes = activeNodes.filter(({ configuration }) => (configuration ?? '') !== '')
+  const groups = Map.groupBy(reportingNodes, ({ configuration }) => configuration)
+  return Array.from(groups.values(), (nodes) => nodes.map(({ name }) => name).join(', '))
 }

@@ -21,24 +21,25 @@ export function headerOption(): Option {
     .default({}, 'none')
 }
 
-/** Collects the values of a repeated flag. `before` has the earlier ones. */
-export function gather(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), text]
+/** Collects the values of a repeated flag. */
+export function gather(text: string, earlier: readonly string[] | undefined): string[] {
+  return [...(earlier ?? []), text]
 }
 
 /** Like `gather`, for `key=value`. A later value replaces an earlier one. */
-export function gatherPairs(text: string, before: Readonly<Record<string, string>>): Record<string, string> {
-  const at = text.indexOf('=')
-  if (at <= 0) throw new InvalidArgumentError(`expected KEY=VALUE got '${text}'`)
-  return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
+export function gatherPairs(text: string, earlier: Readonly<Record<string, string>>): Record<string, string> {
+  const equalsIndex = text.indexOf('=')
+  if (equalsIndex <= 0) throw new InvalidArgumentError(`expected KEY=VALUE got '${text}'`)
+  return { ...earlier, [text.slice(0, equalsIndex)]: text.slice(equalsIndex + 1) }
 }
 
 /** Reads a duration of Go, or of Prometheus for days and longer units, as milliseconds. */
 export function readDuration(text: string): number {
-  const go = readGoDuration(text)
-  if (typeof go === 'number') return go
+  // The result is either the milliseconds, or an object with the problem
+  const goDuration = readGoDuration(text)
+  if (typeof goDuration === 'number') return goDuration
   const { ms, problem } = parseDuration(text)
-  if (problem !== null) throw new InvalidArgumentError(go.problem)
+  if (problem !== null) throw new InvalidArgumentError(goDuration.problem)
   return ms
 }
 

@@ -6,7 +6,8 @@ import { costGroupings, costRanges } from '../../../protocols/http/usage/query-c
 import { PromhiveError } from '../../core/base/errors.ts'
 import { printDuration } from '../../core/model/duration.ts'
 import type { MatchKind } from '../../core/model/matcher.ts'
-import type { PromqlFeatures } from '../../promql/ast.ts'
+import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
+import type * as MatcherEditing from '../../promql/parse/edit.ts'
 import { promqlFeatures } from '../../promql/features.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { exitCodes } from './check/io.ts'
@@ -34,11 +35,24 @@ const knownFeatures: ReadonlySet<string> = new Set([
   'promql-extended-range-selectors', 'promql-binop-fill-modifiers', 'promql-unquoted-utf8-names',
 ]) // prettier-ignore
 
+/** The default of an optional flag with a text. */
+const notGiven = ''
+/** The default of a duration that the command then chooses from the time range. */
+const automaticMs = 0
+const minuteMs = 60_000
+const hourMs = 60 * minuteMs
+const defaultLookbackMs = 5 * minuteMs
+const defaultTimeoutMs = 30_000
+const defaultRowLimit = '20'
+
 const { clock, http } = toolPorts
 const nowMs = (): number => clock.nowMs()
 
-/** @param ended gets the exit code of the command that has run. */
-export function toolCommands(io: ToolIo, ended: (code: number) => void): Command {
+/** The value of --http.config.file, for the subcommands of a group that declares this flag. */
+const httpConfigFileOf = (group: Command): string => group.opts<{ 'http.config.file': string }>()['http.config.file']
+
+/** @param setExitCode gets the exit code of the command that has run. */
+export function toolCommands(io: ToolIo, setExitCode: (code: number) => void): Command {
   const program = new Command('promhive tool')
     .description(
       'The commands of promtool: check and test the configuration of a Prometheus, query it, and inspect its data.',
@@ -58,52 +72,20 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
 
   // `verb` adds a command whose `run` gets the arguments and flags, and returns the exit code. `group` adds a command
   // that only has subcommands
-  const verb: Verb = (parent, usage, about, run) =>
+  const verb: Verb = (parent, usage, description, run) =>
     parent
       .command(usage)
-      .description(about)
-      .action(async (...args: unknown[]) =>
-        ended(await (run as (...args: unknown[]) => Promise<number> | number)(...args)),
-      )
-  const group: Group = (parent, name, about) => parent.command(name).description(about).helpCommand(false)
+      .description(description)
+      .action(async (...args: unknown[]) => setExitCode(await run(...(args as never[]))))
+  const group: Group = (parent, name, description) => parent.command(name).description(description).helpCommand(false)
   // A function, because the flags are parsed only after all commands are declared
   const features = (): PromqlFeatures =>
-    featuresOf(program.opts<{ enableFeature: readonly string[] }>().enableFeature, io)
+    readFeatures(program.opts<{ enableFeature: readonly string[] }>().enableFeature, io)
 
   checkCommands(group(program, 'check', 'Checks files and servers.'), verb, features, io)
   queryCommands(group(program, 'query', 'Queries a Prometheus server.'), verb, io)
-  verb(
-    program,
-    'chart-values <file>',
-    "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
-    async (file: string) => (await import('./chart-values.ts')).chartValues(file, io),
-  )
-  verb(
-    program,
-    'reload <socket>',
-    'Reloads a server through its --config.reload-socket, and fails if the server refuses a file.',
-    async (socket: string, flags: { pid?: string }) =>
-      (await import('./reload.ts')).reloadServer(socket, flags.pid, io),
-  ).option('--pid <id>', 'process that gets SIGHUP if nothing listens on the socket')
-  verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
-    (await import('./access.ts')).makeToken(name, io),
-  )
-  verb(program, 'hash-password', 'Reads a password, and prints its hash for basic_auth_users.', async () =>
-    (await import('../init/password.ts')).printHash(io),
-  )
-  verb(
-    group(program, 'dashboards', 'Moves dashboards.'),
-    'import <grafana-url> <directory>',
-    'Saves the dashboards of a Grafana into a directory for --web.dashboards. Overwrites no edited file.',
-    async (url: string, directory: string, flags: { tokenFile: string; 'http.config.file': string }) =>
-      (await import('./import-dashboards.ts')).importDashboards(
-        { url, tokenFile: flags.tokenFile, httpConfigFile: flags['http.config.file'] },
-        directory,
-        io,
-      ),
-  )
-    .option('--token-file <file>', 'file with the token of a service account; otherwise GRAFANA_TOKEN is used', '')
-    .option('--http.config.file <file>', httpConfigHelp, '')
+  setupCommands(program, verb, io)
+  dashboardCommands(group(program, 'dashboards', 'Moves dashboards.'), verb, io)
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
@@ -122,8 +104,53 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
   return program
 }
 
+/** Commands without a group that help to set up and run a server. */
+function setupCommands(program: Command, verb: Verb, io: ToolIo): void {
+  verb(
+    program,
+    'chart-values <file>',
+    "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
+    async (file: string) => (await import('./chart-values.ts')).chartValues(file, io),
+  )
+
+  verb(
+    program,
+    'reload <socket>',
+    'Reloads a server through its --config.reload-socket, and fails if the server refuses a file.',
+    async (socket: string, flags: { pid?: string }) =>
+      (await import('./reload.ts')).reloadServer(socket, flags.pid, io),
+  ).option('--pid <id>', 'process that gets SIGHUP if nothing listens on the socket')
+
+  verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
+    (await import('./access.ts')).makeToken(name, io),
+  )
+
+  verb(program, 'hash-password', 'Reads a password, and prints its hash for basic_auth_users.', async () =>
+    (await import('../init/password.ts')).printHash(io),
+  )
+}
+
+function dashboardCommands(parent: Command, verb: Verb, io: ToolIo): void {
+  verb(
+    parent,
+    'import <grafana-url> <directory>',
+    'Saves the dashboards of a Grafana into a directory for --web.dashboards. Overwrites no edited file.',
+    async (url: string, directory: string, flags: { tokenFile: string; 'http.config.file': string }) => {
+      const { importDashboards } = await import('./import-dashboards.ts')
+      const address = { url, tokenFile: flags.tokenFile, httpConfigFile: flags['http.config.file'] }
+      return importDashboards(address, directory, io)
+    },
+  )
+    .option(
+      '--token-file <file>',
+      'file with the token of a service account; otherwise GRAFANA_TOKEN is used',
+      notGiven,
+    )
+    .option('--http.config.file <file>', httpConfigHelp, notGiven)
+}
+
 function checkCommands(check: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
-  check.option('--query.lookback-delta <duration>', "the server's lookback delta", readDuration, 300_000)
+  check.option('--query.lookback-delta <duration>', "the server's lookback delta", readDuration, defaultLookbackMs)
   verb(
     check,
     'config <files...>',
@@ -148,6 +175,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--ignore-unknown-fields', 'accept unknown keys in rule files', false)
     .option('--agent', 'check for agent mode', false)
     .addOption(expandEnvOption())
+
   verb(
     check,
     'rules [files...]',
@@ -160,6 +188,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--lint <names>', 'checks, separated by commas: all, none, duplicate-rules', 'duplicate-rules')
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
+
   verb(
     check,
     'dashboards <paths...>',
@@ -171,25 +200,33 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
   )
     .option('--queries', "also list panels' queries that are not PromQL, such as those in MetricsQL", false)
     .option('--lint-fatal', 'exit with status 3 if there are any', false)
+
   verb(
     check,
     'retention <files...>',
     'Checks files of --storage.retention.file.',
-    async (files: string[], flags: Readonly<{ retentionTime?: number }>) =>
-      (await import('./check/retention.ts')).checkRetention(files, flags.retentionTime ?? 0, io),
+    async (files: string[], flags: Readonly<{ retentionTime?: number }>) => {
+      const { checkRetention } = await import('./check/retention.ts')
+      const unknownRetentionMs = 0
+      return checkRetention(files, flags.retentionTime ?? unknownRetentionMs, io)
+    },
   ).option('--retention-time <duration>', 'the general retention, which no rule may exceed', readDuration)
+
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
   )
+
   verb(
     check,
     'service [flags...]',
     "Checks the flags and files of this machine's service, or flags of `promhive serve` after --.",
     async (flags: string[]) => (await import('./check/service.ts')).checkService(flags, io),
   )
+
   verb(check, 'access <files...>', 'Checks files of --web.access.file.', async (files: string[]) =>
     (await import('./access.ts')).checkAccess(files, io),
   )
+
   verb(
     check,
     'metrics',
@@ -203,6 +240,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
         .choices(['auto', 'text', 'openmetrics'])
         .default('auto'),
     )
+
   verb(
     check,
     'service-discovery <file> <job>',
@@ -216,22 +254,24 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
       )
     },
   )
-    .option('--timeout <duration>', 'how long to wait for answers', readDuration, 30_000)
+    .option('--timeout <duration>', 'how long to wait for answers', readDuration, defaultTimeoutMs)
     .addOption(expandEnvOption())
-  for (const what of ['healthy', 'ready'] as const) {
+
+  for (const state of ['healthy', 'ready'] as const) {
     verb(
       check,
-      what,
-      `Asks a server whether it is ${what}.`,
+      state,
+      `Asks a server whether it is ${state}.`,
       async (flags: { url: string; 'http.config.file': string }) => {
         const { checkServer } = await import('./check/server.ts')
-        return checkServer(what, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
+        return checkServer(state, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
       },
     )
       .option('--url <url>', 'the server', defaultUrl(io))
-      .option('--http.config.file <file>', httpConfigHelp, '')
+      .option('--http.config.file <file>', httpConfigHelp, notGiven)
   }
 }
+
 type CheckFlags = {
   syntaxOnly: boolean
   lint: string
@@ -244,17 +284,20 @@ type MetricsFlags = { extended: boolean; lint: 'all' | 'none'; format: 'auto' | 
 function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
   parent
     .addOption(new Option('-o, --format <format>', 'output format').choices(['promql', 'json']).default('promql'))
-    .option('--http.config.file <file>', httpConfigHelp, '')
+    .option('--http.config.file <file>', httpConfigHelp, notGiven)
+
   const run = async (url: string, request: QueryRequest, headers: Record<string, string> = {}): Promise<number> => {
     const { query } = await import('./query.ts')
     const flags = parent.opts<{ format: QueryFormat; 'http.config.file': string }>()
     const server = { url, httpConfigFile: flags['http.config.file'], headers }
     return query(server, request, flags.format, { ...io, http, nowMs })
   }
+
   const withTimeRange = (command: Command): Command =>
     command
-      .option('--start <time>', 'RFC 3339 or Unix seconds', '')
-      .option('--end <time>', 'RFC 3339 or Unix seconds', '')
+      .option('--start <time>', 'RFC 3339 or Unix seconds', notGiven)
+      .option('--end <time>', 'RFC 3339 or Unix seconds', notGiven)
+
   verb(
     parent,
     'instant <server> <expr>',
@@ -262,8 +305,9 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
     (url: string, expr: string, flags: { time: string; header: Record<string, string> }) =>
       run(url, { kind: 'instant', expr, time: flags.time }, flags.header),
   )
-    .option('--time <time>', 'RFC 3339 or Unix seconds, default now', '')
+    .option('--time <time>', 'RFC 3339 or Unix seconds, default now', notGiven)
     .addOption(headerOption())
+
   withTimeRange(
     verb(
       parent,
@@ -272,14 +316,16 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
       (url: string, expr: string, flags: RangeFlags & { header: Record<string, string> }) =>
         run(url, { kind: 'range', expr, start: flags.start, end: flags.end, stepMs: flags.step }, flags.header),
     )
-      .option('--step <duration>', 'default: a 250th of the range', readDuration, 0)
+      .option('--step <duration>', 'default: a 250th of the range', readDuration, automaticMs)
       .addOption(headerOption()),
   )
+
   withTimeRange(
     verb(parent, 'series <server>', 'Finds series.', (url: string, flags: RangeFlags) =>
       run(url, { kind: 'series', match: flags.match, start: flags.start, end: flags.end }),
     ).addOption(matchOption().makeOptionMandatory()),
   )
+
   withTimeRange(
     verb(
       parent,
@@ -289,6 +335,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
         run(url, { kind: 'labels', name, match: flags.match, start: flags.start, end: flags.end }),
     ).addOption(matchOption().default([], 'all series')),
   )
+
   withTimeRange(
     verb(
       parent,
@@ -298,10 +345,11 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
         run(url, { kind: 'changes', match, start, end, baselineMs: baseline, limit }, header),
     )
       .addOption(matchOption().default([], 'all series'))
-      .option('--baseline <duration>', 'default: twice the range, at least 30m', readDuration, 0)
-      .option('--limit <rows>', 'the most rows; 0 for all', '20')
+      .option('--baseline <duration>', 'default: twice the range, at least 30m', readDuration, automaticMs)
+      .option('--limit <rows>', 'the most rows; 0 for all', defaultRowLimit)
       .addOption(headerOption()),
   )
+
   verb(
     parent,
     'costs <server>',
@@ -310,58 +358,51 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
   )
     .addOption(new Option('--by <grouping>', 'what a row stands for').choices(costGroupings).default('dashboard'))
     .addOption(new Option('--range <duration>', 'the last hour or day').choices(costRanges).default('1h'))
-    .option('--limit <rows>', 'the most rows; 0 for all', '20')
+    .option('--limit <rows>', 'the most rows; 0 for all', defaultRowLimit)
     .addOption(headerOption())
+
   verb(parent, 'analyze', 'Shows how many buckets of histograms are populated.', async (flags: AnalyzeQueryFlags) => {
     const { analyzeQuery } = await import('./query-analyze.ts')
-    const server = {
-      url: flags.server,
-      httpConfigFile: parent.opts<{ 'http.config.file': string }>()['http.config.file'],
-      headers: {},
-    }
+    const server = { url: flags.server, httpConfigFile: httpConfigFileOf(parent), headers: {} }
     const options = { ...flags, duration: printDuration(flags.duration) }
     return analyzeQuery(server, options, { ...io, http, nowMs })
   })
     .requiredOption('--server <url>', 'URL of the server')
     .requiredOption('--type <type>', 'type of the metrics: histogram')
-    .option('--duration <duration>', 'time range, which ends at --time', readDuration, 3_600_000)
-    .option('--time <time>', 'RFC 3339 or Unix seconds, default now', '')
+    .option('--duration <duration>', 'time range, which ends at --time', readDuration, hourMs)
+    .option('--time <time>', 'RFC 3339 or Unix seconds, default now', notGiven)
     .addOption(matchOption().makeOptionMandatory())
 }
-/** In these types, durations that are numbers are in milliseconds. A `step` or `baseline` of 0 means the default. */
+
+// In these types, durations that are numbers are in milliseconds
 type AnalyzeQueryFlags = { server: string; type: string; duration: number; time: string; match: string[] }
 type RangeFlags = { start: string; end: string; step: number; match: string[] }
 type CostsFlags = { by: string; range: string; limit: string; header: Record<string, string> }
 type ChangesFlags = Omit<RangeFlags, 'step'> & { baseline: number; limit: string; header: Record<string, string> }
 
 function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {
-  parent.option('--http.config.file <file>', httpConfigHelp, '')
-  const abouts = {
+  parent.option('--http.config.file <file>', httpConfigHelp, notGiven)
+  const descriptions = {
     pprof: 'Fetches profiles.',
     metrics: "Fetches the server's own metrics.",
     all: 'Fetches profiles and metrics.',
   } as const
   for (const subject of ['pprof', 'metrics', 'all'] as const) {
-    verb(parent, `${subject} <server>`, abouts[subject], async (server: string) => {
+    verb(parent, `${subject} <server>`, descriptions[subject], async (server: string) => {
       const { debug } = await import('./debug.ts')
-      return debug(
-        subject,
-        server,
-        { ...io, http, write: writeFileSync },
-        parent.opts<{ 'http.config.file': string }>()['http.config.file'],
-      )
+      return debug(subject, server, { ...io, http, write: writeFileSync }, httpConfigFileOf(parent))
     })
   }
 }
 
 function pushCommands(parent: Command, verb: Verb, io: ToolIo): void {
-  parent.option('--http.config.file <file>', httpConfigHelp, '')
-  const about = 'Sends text expositions from files or standard input by remote write.'
-  verb(parent, 'metrics <url> [files...]', about, async (url: string, files: string[], flags: PushFlags) => {
+  parent.option('--http.config.file <file>', httpConfigHelp, notGiven)
+  const description = 'Sends text expositions from files or standard input by remote write.'
+  verb(parent, 'metrics <url> [files...]', description, async (url: string, files: string[], flags: PushFlags) => {
     const { pushMetrics } = await import('./push-metrics.ts')
     const { timeout: timeoutMs, label, header: headers, protobuf_message: protobufMessage } = flags
     const labels = Object.keys(label).length === 0 ? { job: 'promtool' } : label
-    const httpConfigFile = parent.opts<{ 'http.config.file': string }>()['http.config.file']
+    const httpConfigFile = httpConfigFileOf(parent)
     const options = {
       url,
       path: flags['remoteWrite.path'],
@@ -379,7 +420,7 @@ function pushCommands(parent: Command, verb: Verb, io: ToolIo): void {
         .argParser(gatherPairs)
         .default({}, 'job=promtool'),
     )
-    .option('--timeout <duration>', 'maximum time for a request', readDuration, 30_000)
+    .option('--timeout <duration>', 'maximum time for a request', readDuration, defaultTimeoutMs)
     .addOption(headerOption())
     .option(
       '--protobuf_message <name>',
@@ -388,6 +429,7 @@ function pushCommands(parent: Command, verb: Verb, io: ToolIo): void {
     )
     .option('--remote-write.path <path>', 'path of the API, which is appended to the path of the URL', '/api/v1/write')
 }
+
 type PushFlags = {
   label: Record<string, string>
   timeout: number
@@ -401,9 +443,9 @@ function testCommands(test: Command, verb: Verb, features: () => PromqlFeatures,
   verb(test, 'rules <files...>', 'Runs unit tests of rules.', async (files: string[], flags: TestFlags) => {
     const { testRules } = await import('./test-rules.ts')
     const { junit } = test.opts<{ junit?: string }>()
-    const report = junit === undefined ? null : (xml: string) => writeFileSync(junit, xml)
+    const writeJunit = junit === undefined ? null : (xml: string) => writeFileSync(junit, xml)
     const monotonicMs = (): number => clock.monotonicMs()
-    return testRules(files, { ...flags, features: features(), junit: report, nowMs, monotonicMs }, io)
+    return testRules(files, { ...flags, features: features(), junit: writeJunit, nowMs, monotonicMs }, io)
   })
     .addOption(
       new Option('--run <pattern>', 'run only test groups whose name matches; may be repeated')
@@ -413,6 +455,7 @@ function testCommands(test: Command, verb: Verb, features: () => PromqlFeatures,
     .option('--debug', 'print the evaluated queries', false)
     .option('--diff', 'print differences line by line', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
+
   verb(
     test,
     'promql <files...>',
@@ -423,12 +466,13 @@ function testCommands(test: Command, verb: Verb, features: () => PromqlFeatures,
     },
   ).option('--json', 'print one JSON object', false)
 }
+
 type TestFlags = { run: string[]; debug: boolean; diff: boolean; ignoreUnknownFields: boolean }
 
 function backtestCommand(program: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
-  const about =
+  const description =
     'Shows when alerting rules would have fired over the samples of a server, and who would have been notified.'
-  verb(program, 'backtest <files...>', about, async (files: string[], flags: BacktestFlags & ExpandEnvFlag) => {
+  verb(program, 'backtest <files...>', description, async (files: string[], flags: BacktestFlags & ExpandEnvFlag) => {
     const { backtestFiles } = await import('./backtest.ts')
     const options = {
       server: { url: flags.url, httpConfigFile: flags['http.config.file'], headers: flags.header },
@@ -446,17 +490,17 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
   })
     .option('--url <url>', 'the server: Promhive, Prometheus, or another one with their query API', defaultUrl(io))
     .addOption(
-      new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(86_400_000, '1d'),
+      new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(24 * hourMs, '1d'),
     )
-    .option('--end <time>', 'RFC 3339 or Unix seconds, default now', '')
+    .option('--end <time>', 'RFC 3339 or Unix seconds, default now', notGiven)
     .option(
       '--alertmanager.config.file <file>',
       "file with the routes, default those of the server's embedded Alertmanager",
-      '',
+      notGiven,
     )
     .addOption(
       new Option('--alertmanager.url <url>', 'Alertmanager with the routes')
-        .default('')
+        .default(notGiven)
         .conflicts('alertmanager.config.file'),
     )
     .addOption(expandEnvOption())
@@ -469,20 +513,29 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
     .addOption(
       new Option('--timeout <duration>', 'maximum time for the whole backtest')
         .argParser(readDuration)
-        .default(1_800_000, '30m'),
+        .default(30 * minuteMs, '30m'),
     )
-    .option('--http.config.file <file>', httpConfigHelp, '')
+    .option('--http.config.file <file>', httpConfigHelp, notGiven)
     .addOption(headerOption())
 }
-type BacktestFlags = Record<
-  'url' | 'end' | 'http.config.file' | 'alertmanager.config.file' | 'alertmanager.url',
-  string
-> &
-  Record<'last' | 'maxNotifications' | 'timeout', number> & { format: 'text' | 'json'; header: Record<string, string> }
+
+type BacktestFlags = {
+  url: string
+  end: string
+  'http.config.file': string
+  'alertmanager.config.file': string
+  'alertmanager.url': string
+  /** In milliseconds, like `timeout`. */
+  last: number
+  timeout: number
+  maxNotifications: number
+  format: 'text' | 'json'
+  header: Record<string, string>
+}
 
 function retentionCommands(retention: Command, verb: Verb, io: ToolIo): void {
-  const about = 'Shows what retention rules would keep, remove and need on the disk of a server. Changes nothing.'
-  verb(retention, 'preview', about, async (file: string | undefined, flags: PreviewFlags) => {
+  const description = 'Shows what retention rules would keep, remove and need on the disk of a server. Changes nothing.'
+  verb(retention, 'preview', description, async (file: string | undefined, flags: PreviewFlags) => {
     const { previewRetention } = await import('./retention-preview.ts')
     const server = { url: flags.url, httpConfigFile: flags['http.config.file'], headers: flags.header }
     return previewRetention(file, { server, format: flags.format }, io, toolPorts.http)
@@ -490,9 +543,10 @@ function retentionCommands(retention: Command, verb: Verb, io: ToolIo): void {
     .argument('[file]', 'file of retention rules, default those of the server')
     .option('--url <url>', 'the server, or one node of a hive', defaultUrl(io))
     .addOption(new Option('-o, --format <format>', 'output format').choices(['text', 'json']).default('text'))
-    .option('--http.config.file <file>', httpConfigHelp, '')
+    .option('--http.config.file <file>', httpConfigHelp, notGiven)
     .addOption(headerOption())
 }
+
 type PreviewFlags = Pick<BacktestFlags, 'url' | 'http.config.file' | 'format' | 'header'>
 
 function promqlCommands(
@@ -503,19 +557,16 @@ function promqlCommands(
   program: Command,
   io: ToolIo,
 ): void {
-  // Runs any of the three commands. `name`, `kind` and `value` describe the matcher to set; `delete` needs only `name`
-  const edit = async (
+  // Parses a query, applies `edit` to it, and prints the result. `edit` gets the module that edits matchers
+  const printEdited = async (
     text: string,
-    change: 'format' | 'set' | 'delete',
-    name = '',
-    kind: MatchKind = '=',
-    value = '',
+    edit: (expr: Expr, editing: typeof MatcherEditing) => Expr,
   ): Promise<number> => {
     if (!program.opts<{ experimental: boolean }>().experimental) {
       io.printError('This command is experimental and requires the --experimental flag to be set.')
       return exitCodes.failure
     }
-    const [{ parseExpr, printProblem }, { prettyExpr }, { deleteMatchers, setMatcher }] = await Promise.all([
+    const [{ parseExpr, printProblem }, { prettyExpr }, editing] = await Promise.all([
       import('../../promql/parse/parse.ts'),
       import('../../promql/pretty.ts'),
       import('../../promql/parse/edit.ts'),
@@ -523,32 +574,30 @@ function promqlCommands(
     const { expr, problems } = parseExpr(text, features())
     if (expr === null || problems.length > 0) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
 
-    const edited = () => {
-      if (change === 'format') return expr
-      return change === 'set' ? setMatcher(expr, { name, kind, value }) : deleteMatchers(expr, name)
-    }
-    io.print(prettyExpr(edited(), features().printsUnquotedNames))
+    io.print(prettyExpr(edit(expr, editing), features().printsUnquotedNames))
     return exitCodes.success
   }
-  verb(promql, 'format <query>', 'Formats a query.', (text: string) => edit(text, 'format'))
+
+  verb(promql, 'format <query>', 'Formats a query.', (text: string) => printEdited(text, (expr) => expr))
+
   const matchers = group(promql, 'label-matchers', 'Edits the label matchers of a query.')
   verb(
     matchers,
     'set <query> <name> <value>',
     'Sets a matcher in every selector.',
     (text: string, name: string, value: string, flags: { type: MatchKind }) =>
-      edit(text, 'set', name, flags.type, value),
+      printEdited(text, (expr, { setMatcher }) => setMatcher(expr, { name, kind: flags.type, value })),
   ).addOption(new Option('-t, --type <type>', 'operator of the matcher').choices(['=', '!=', '=~', '!~']).default('='))
   verb(
     matchers,
     'delete <query> <name>',
     'Removes the matchers of a label from every selector.',
-    (text: string, name: string) => edit(text, 'delete', name),
+    (text: string, name: string) => printEdited(text, (expr, { deleteMatchers }) => deleteMatchers(expr, name)),
   )
 }
 
-function featuresOf(given: readonly string[], io: ToolIo): PromqlFeatures {
-  const names = given.flatMap((part) => part.split(',')).filter((name) => name !== '')
+function readFeatures(flagValues: readonly string[], io: ToolIo): PromqlFeatures {
+  const names = flagValues.flatMap((part) => part.split(',')).filter((name) => name !== '')
   for (const name of names)
     if (!knownFeatures.has(name)) io.print(`  WARNING: Unknown feature passed to --enable-feature: ${name}`)
   return promqlFeatures(names)

@@ -13,21 +13,20 @@ export type DebugIo = Pick<CheckIo, 'readFile' | 'print' | 'printError'> &
   Readonly<{ http: Http; write(name: string, bytes: Uint8Array): void }>
 export type DebugSubject = 'pprof' | 'metrics' | 'all'
 
-type Wanted = Readonly<{ path: string; file: string; isProfile: boolean }>
+/** What to request, and the name of the response in the archive. */
+type Download = Readonly<{ path: string; file: string; isProfile: boolean }>
 
-const profiles: readonly Wanted[] = [
-  ...[
-    ['profile?seconds=30', 'cpu.pb'],
-    ['block', 'block.pb'],
-    ['goroutine', 'goroutine.pb'],
-    ['heap', 'heap.pb'],
-    ['mutex', 'mutex.pb'],
-    ['threadcreate', 'threadcreate.pb'],
-  ].map(([path, file]): Wanted => ({ path: `/debug/pprof/${path}`, file: file!, isProfile: true })),
+const profiles: readonly Download[] = [
+  { path: '/debug/pprof/profile?seconds=30', file: 'cpu.pb', isProfile: true },
+  { path: '/debug/pprof/block', file: 'block.pb', isProfile: true },
+  { path: '/debug/pprof/goroutine', file: 'goroutine.pb', isProfile: true },
+  { path: '/debug/pprof/heap', file: 'heap.pb', isProfile: true },
+  { path: '/debug/pprof/mutex', file: 'mutex.pb', isProfile: true },
+  { path: '/debug/pprof/threadcreate', file: 'threadcreate.pb', isProfile: true },
   { path: '/debug/pprof/trace?seconds=30', file: 'trace.pb', isProfile: false },
 ]
-const metrics: readonly Wanted[] = [{ path: '/metrics', file: 'metrics.txt', isProfile: false }]
-const subjects: Readonly<Record<DebugSubject, readonly Wanted[]>> = {
+const metrics: readonly Download[] = [{ path: '/metrics', file: 'metrics.txt', isProfile: false }]
+const subjects: Readonly<Record<DebugSubject, readonly Download[]>> = {
   pprof: profiles,
   metrics,
   all: [...profiles, ...metrics],
@@ -37,6 +36,22 @@ const archive = 'debug.tar.gz'
 /** Collecting a profile takes half a minute. */
 const timeoutMs = 120_000
 const bodyBytesMax = 1 << 30
+/** How many characters of a refusal an error shows. */
+const errorLengthMax = 500
+
+const tarBlockBytes = 512
+/** The positions of the fields in the header of a file (POSIX ustar). */
+const tarOffsets = {
+  name: 0,
+  mode: 100,
+  uid: 108,
+  gid: 116,
+  size: 124,
+  mtime: 136,
+  checksum: 148,
+  type: 156,
+  magic: 257,
+}
 
 export async function debug(
   subject: DebugSubject,
@@ -56,7 +71,7 @@ export async function debug(
       appendAll(parts, tarEntry(file, bytes))
     }
     // Two blocks of zeros end a tar archive
-    io.write(archive, gzipSync(Buffer.concat([...parts, new Uint8Array(1024)])))
+    io.write(archive, gzipSync(Buffer.concat([...parts, new Uint8Array(2 * tarBlockBytes)])))
     io.print(`Compiling debug information complete, all files written in ${JSON.stringify(archive)}.`)
     return exitCodes.success
   } catch (thrown) {
@@ -70,8 +85,10 @@ export async function debug(
     try {
       const { status, body } = await client.request({ method: 'GET', url, timeoutMs, bodyBytesMax })
       // Other statuses are not errors here: profiles are validated by their content, and the trace is optional
-      if (status === 401 || status === 403 || (status !== 200 && url.endsWith('/metrics')))
-        throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, 500)}`)
+      const isDenied = status === 401 || status === 403
+      const lacksMetrics = status !== 200 && url.endsWith('/metrics')
+      if (isDenied || lacksMetrics)
+        throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, errorLengthMax)}`)
       return body
     } catch (thrown) {
       throw new Error(`error executing HTTP request: ${messageOf(thrown)}`)
@@ -82,8 +99,8 @@ export async function debug(
 /** Throws if the answer is not a profile. */
 function unzippedProfile(body: Uint8Array): Uint8Array {
   try {
-    // These two bytes begin gzip data
-    const bytes = body[0] === 0x1f && body[1] === 0x8b ? gunzipSync(body, { maxOutputLength: bodyBytesMax }) : body
+    const isGzip = body[0] === 0x1f && body[1] === 0x8b
+    const bytes = isGzip ? gunzipSync(body, { maxOutputLength: bodyBytesMax }) : body
     const problem = checkProfile(bytes)
     if (problem !== null) throw new Error(problem)
     return bytes
@@ -92,30 +109,30 @@ function unzippedProfile(body: Uint8Array): Uint8Array {
   }
 }
 
-/**
- * One file of a tar archive (POSIX ustar): a header of 512 bytes, the bytes, zeros up to a multiple of 512.
- *   name <100b> | mode uid gid <8b each> | size mtime <12b each> | checksum <8b> | type <1b> | link <100b> |
- *   "ustar\0" "00" …
- */
+/** One file of a tar archive: a block with its header, its bytes, and zeros up to the end of a block. */
 function tarEntry(name: string, bytes: Uint8Array): Uint8Array[] {
-  const header = new Uint8Array(512)
-  const put = (at: number, text: string): void => header.set(utf8Bytes(text), at)
+  const header = new Uint8Array(tarBlockBytes)
+  const put = (offset: number, text: string): void => header.set(utf8Bytes(text), offset)
   const octal = (value: number, digits: number): string => `${value.toString(8).padStart(digits, '0')}\0`
-  put(0, name)
-  put(100, octal(0o666, 7))
-  put(108, octal(0, 7))
-  put(116, octal(0, 7))
-  put(124, octal(bytes.length, 11))
-  put(136, octal(0, 11))
-  put(148, ' '.repeat(8)) // for the checksum, its own field counts as spaces
-  put(156, '0')
-  put(257, 'ustar\x0000')
-  put(
-    148,
-    `${header
-      .reduce((sum, byte) => sum + byte, 0)
-      .toString(8)
-      .padStart(6, '0')}\0 `,
-  )
-  return [header, bytes, new Uint8Array((512 - (bytes.length % 512)) % 512)]
+  const shortNumber = (value: number): string => octal(value, 7)
+  const longNumber = (value: number): string => octal(value, 11)
+  const regularFileType = '0'
+
+  put(tarOffsets.name, name)
+  put(tarOffsets.mode, shortNumber(0o666))
+  put(tarOffsets.uid, shortNumber(0))
+  put(tarOffsets.gid, shortNumber(0))
+  put(tarOffsets.size, longNumber(bytes.length))
+  put(tarOffsets.mtime, longNumber(0))
+  put(tarOffsets.type, regularFileType)
+  // "ustar", a zero byte, and the version "00"
+  put(tarOffsets.magic, 'ustar\x0000')
+
+  // The checksum is the sum of the header's bytes, in which its own field counts as spaces
+  put(tarOffsets.checksum, ' '.repeat(8))
+  const checksum = header.reduce((sum, byte) => sum + byte, 0)
+  put(tarOffsets.checksum, `${octal(checksum, 6)} `)
+
+  const paddingBytes = (tarBlockBytes - (bytes.length % tarBlockBytes)) % tarBlockBytes
+  return [header, bytes, new Uint8Array(paddingBytes)]
 }

@@ -12,18 +12,19 @@ export function isDrainComplete(status: ClusterStatus, names: readonly string[])
   if (status.settled) return true
 
   // Once the nodes have left, keep waiting only if all others are alive: a hive with a dead member may never settle
-  const leaving = names.flatMap((name) => findNode(status.nodes, name) ?? []).filter((node) => !hasLeft(node))
-  if (leaving.length === 0) return status.nodes.some((node) => !hasLeft(node) && !node.alive)
+  const leavingNodes = names.flatMap((name) => findNode(status.nodes, name) ?? []).filter((node) => !hasLeft(node))
+  const presentNodes = status.nodes.filter((node) => !hasLeft(node))
+  if (leavingNodes.length === 0) return presentNodes.some((node) => !node.alive)
 
   // A shard cannot move off a leaving node if all nodes with an in-sync replica (`ready`) have long been down
-  const lost = status.nodes.filter((node) => !hasLeft(node) && node.silentSeconds * 1000 > lostMs)
-  const stuckHolders = status.shards
-    .filter(({ ready }) => leaving.some(({ name }) => ready.includes(name)))
-    .filter(({ ready }) => ready.every((holder) => lost.some(({ name }) => name === holder)))
-    .flatMap(({ ready }) => ready)
+  const lostNodes = presentNodes.filter((node) => node.silentSeconds * 1000 > lostMs)
+  const isLeaving = (name: string): boolean => leavingNodes.some((node) => node.name === name)
+  const isLost = (name: string): boolean => lostNodes.some((node) => node.name === name)
+  const stuckShards = status.shards.filter(({ ready }) => ready.some(isLeaving) && ready.every(isLost))
+  const stuckHolders = stuckShards.flatMap(({ ready }) => ready)
 
-  // The hive waits for those of them that are not being drained. A partitioned node (`cutOff`) cannot judge that
-  const blocking = lost
+  // The hive waits for the holders that are not being drained. A partitioned node (`cutOff`) cannot tell who is down
+  const blocking = lostNodes
     .filter(({ name, state }) => state === 'member' && stuckHolders.includes(name))
     .map(({ name }) => name)
   if (blocking.length === 0 || status.cutOff) return false

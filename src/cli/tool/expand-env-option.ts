@@ -23,17 +23,19 @@ export type FileEnvironment = (file: string) => Environment | undefined
  * then uses the same token as a real one. With the flag, the caller's own variables come first.
  */
 export function environmentOf(flags: ExpandEnvFlag, disk: ConfigFiles): FileEnvironment {
-  const own = flags['config.expandEnv'] ? processEnvironment : undefined
+  const callerEnvironment = flags['config.expandEnv'] ? processEnvironment : undefined
   return (file) => {
-    if (process.getuid?.() !== 0 || !isExpandedByService(file, disk)) return own
+    const isRoot = process.getuid?.() === 0
+    if (!isRoot || !isExpandedByService(file, disk)) return callerEnvironment
+
     // `next` gives the variables that the service's next start would get
     const { next } = serviceEnvironment(disk)
-    return (name) => own?.(name) ?? next(name)
+    return (name) => callerEnvironment?.(name) ?? next(name)
   }
 }
 
 function isExpandedByService(file: string, disk: ConfigFiles): boolean {
-  const words = serviceArguments(disk) ?? []
+  const args = serviceArguments(disk) ?? []
   const path = resolve(file)
-  return words.includes('--config.expand-env') && words.some((word) => word === path || word.endsWith(`.file=${path}`))
+  return args.includes('--config.expand-env') && args.some((arg) => arg === path || arg.endsWith(`.file=${path}`))
 }

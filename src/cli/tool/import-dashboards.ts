@@ -12,25 +12,28 @@ export type GrafanaAddress = Readonly<{ url: string; tokenFile: string; httpConf
 
 export function openGrafana(address: GrafanaAddress, io: Pick<ToolIo, 'readFile'>): GrafanaApi {
   const { base, options } = serverOf(address, io)
-  const credentials = (
+  const tokenText =
     address.tokenFile === '' ? (process.env['GRAFANA_TOKEN'] ?? '') : decodeText(io.readFile(address.tokenFile))
-  ).trim()
-  const token = credentials === '' ? {} : { authorization: { type: 'Bearer', credentials, credentialsFile: '' } }
-  return new GrafanaApi(base, toolPorts.http.client({ ...options, ...token }), sleep)
+  const credentials = tokenText.trim()
+  const login = credentials === '' ? {} : { authorization: { type: 'Bearer', credentials, credentialsFile: '' } }
+  return new GrafanaApi(base, toolPorts.http.client({ ...options, ...login }), sleep)
 }
 
 export async function importDashboards(address: GrafanaAddress, directory: string, io: ToolIo): Promise<number> {
   const grafana = openGrafana(address, io)
   const files = new ImportedFiles(toolPorts.disk, directory)
   const progress = progressOf(io)
+  const showProgress = (text: string): void => progress(() => text)
+
   // A file is `kept` if somebody has edited it since an earlier import
   const counts = { saved: 0, unchanged: 0, kept: 0 }
-  for await (const dashboard of grafana.dashboards((text) => progress(() => text))) {
+  for await (const dashboard of grafana.dashboards(showProgress)) {
     const { path, result } = files.save(dashboard)
     counts[result]++
     if (result === 'kept')
       io.print(oneLine(`Kept ${path}, which was edited. Remove it to import "${dashboard.title}" again.`))
   }
+
   for (const { name, detail } of grafana.problems) io.printError(oneLine(`FAILED: "${name}": ${detail}`))
   io.print(
     `${counts.saved} saved, ${counts.unchanged} unchanged, ${counts.kept} kept, ${grafana.problems.length} failed`,

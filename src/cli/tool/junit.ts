@@ -6,7 +6,7 @@ export type JunitSuite = {
   tests: number
   failures: number
   errors: number
-  /** `2006-01-02T15:04:05`. */
+  /** Such as `2006-01-02T15:04:05`; '' until the caller sets it. */
   timestamp: string
   readonly cases: JunitCase[]
 }
@@ -16,10 +16,10 @@ export function junitSuite(name: string): JunitSuite {
 }
 
 /** Adds a case, without counting it as a test. */
-export function junitCase(suite: JunitSuite, name: string): JunitCase {
-  const made: JunitCase = { name, failures: [], error: null }
-  suite.cases.push(made)
-  return made
+export function addJunitCase(suite: JunitSuite, name: string): JunitCase {
+  const testCase: JunitCase = { name, failures: [], error: null }
+  suite.cases.push(testCase)
+  return testCase
 }
 
 export function printJunit(suites: readonly JunitSuite[]): string {
@@ -27,18 +27,25 @@ export function printJunit(suites: readonly JunitSuite[]): string {
 }
 
 function printSuite(suite: JunitSuite): string {
-  const head = `name="${escape(suite.name)}" tests="${suite.tests}" failures="${suite.failures}" errors="${suite.errors}" skipped="0" timestamp="${escape(suite.timestamp)}"`
-  return `<testsuite ${head}>${suite.cases.map(printCase).join('')}</testsuite>`
+  const attributes = [
+    `name="${escape(suite.name)}"`,
+    `tests="${suite.tests}"`,
+    `failures="${suite.failures}"`,
+    `errors="${suite.errors}"`,
+    'skipped="0"',
+    `timestamp="${escape(suite.timestamp)}"`,
+  ]
+  return `<testsuite ${attributes.join(' ')}>${suite.cases.map(printCase).join('')}</testsuite>`
 }
 
 function printCase({ name, failures, error }: JunitCase): string {
-  const inside =
+  const content =
     failures.map((failure) => `<failure>${escape(failure)}</failure>`).join('') +
     (error === null ? '' : `<error>${escape(error)}</error>`)
-  return `<testcase name="${escape(name)}">${inside}</testcase>`
+  return `<testcase name="${escape(name)}">${content}</testcase>`
 }
 
-const forms: Readonly<Record<string, string>> = {
+const xmlEscapes: Readonly<Record<string, string>> = {
   '"': '&#34;',
   "'": '&#39;',
   '&': '&amp;',
@@ -53,5 +60,5 @@ const forms: Readonly<Record<string, string>> = {
 function escape(text: string): string {
   return text
     .toWellFormed()
-    .replace(/["'&<>\t\n\r]|[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g, (char) => forms[char] ?? '\ufffd')
+    .replace(/["'&<>\t\n\r]|[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g, (char) => xmlEscapes[char] ?? '\ufffd')
 }

@@ -23,10 +23,18 @@ export async function setup(
   name: 'init' | 'add' | 'remove' | 'list' | 'status' | 'dismiss' | 'check',
   argv: readonly string[],
 ): Promise<number> {
-  if (name === 'init') return run((await import('../init/command.ts')).initCommand, argv)
-  if (name === 'status' || name === 'dismiss' || name === 'check')
-    return run((await import('../status/command.ts'))[`${name}Command`], argv)
-  return run((await import('../add/command.ts'))[`${name}Command`], argv)
+  if (name === 'init') {
+    const { initCommand } = await import('../init/command.ts')
+    return run(initCommand, argv)
+  }
+
+  // These modules export a function for each command, such as `statusCommand`
+  if (name === 'status' || name === 'dismiss' || name === 'check') {
+    const statusCommands = await import('../status/command.ts')
+    return run(statusCommands[`${name}Command`], argv)
+  }
+  const targetCommands = await import('../add/command.ts')
+  return run(targetCommands[`${name}Command`], argv)
 }
 
 /** Runs a command line of `promhive join`. */
@@ -52,19 +60,19 @@ export async function completion(
   const { checkCommand, dismissCommand, statusCommand } = await import('../status/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   return run(
-    (io, ended) =>
+    (io, setExitCode) =>
       completionCommand(io, async () => ({
-        init: initCommand(io, ended),
+        init: initCommand(io, setExitCode),
         add: addCommand(io),
         remove: removeCommand(io),
         list: listCommand(io),
         status: statusCommand(io),
         dismiss: dismissCommand(io),
-        check: checkCommand(io, ended),
+        check: checkCommand(io, setExitCode),
         join: joinCommand(io),
         migrate: migrateCommand(),
-        tool: toolCommands(io, ended),
-        cluster: clusterCommands(io, ended),
+        tool: toolCommands(io, setExitCode),
+        cluster: clusterCommands(io, setExitCode),
         amtool: (await load('amtool')).commandLine(),
         sim: (await load('sim')).commandLine(),
         chaos: (await load('chaos')).commandLine(),
@@ -73,27 +81,34 @@ export async function completion(
   )
 }
 
-/** Builds a command with `make`, and runs it. The command reports its exit code through `ended`; the default is 0. */
+/** The interval of a timer that should never fire. */
+const neverMs = 2 ** 30
+
+/** Builds a command and runs it. The exit code is 0, unless the command sets another one or fails. */
 async function run(
-  make: (io: ToolIo, ended: (code: number) => void) => Command,
+  buildCommand: (io: ToolIo, setExitCode: (code: number) => void) => Command,
   argv: readonly string[],
 ): Promise<number> {
   const io = toolIo()
   let exitCode: number = exitCodes.success
   // Timers of the clock do not keep a process alive, and a command may wait for nothing else
-  const alive = setInterval(() => {}, 2 ** 30)
+  const keepAliveTimer = setInterval(() => {}, neverMs)
   try {
-    const program = make(io, (code) => (exitCode = code))
+    const program = buildCommand(io, (code) => {
+      exitCode = code
+    })
     await program.parseAsync(argv, { from: 'user' })
     return exitCode
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
     // A PromhiveError or a failed system call is reported by its message. Any other error is a bug, and keeps its stack
-    if (!(thrown instanceof PromhiveError) && !(thrown instanceof Error && 'syscall' in thrown)) throw thrown
+    const isSystemError = thrown instanceof Error && 'syscall' in thrown
+    const isExpected = thrown instanceof PromhiveError || isSystemError
+    if (!isExpected) throw thrown
     io.printError(messageOf(thrown))
     return exitCodes.failure
   } finally {
-    clearInterval(alive)
+    clearInterval(keepAliveTimer)
     io.flush()
   }
 }

@@ -23,10 +23,10 @@ export type PushOptions = Readonly<{
 export type PushIo = CheckIo &
   Readonly<{ readBytes(path: string): Uint8Array; http: Http; nowMs(): number; sleep(ms: number): Promise<void> }>
 
+type Protocol = Readonly<{ encode: typeof encodeWriteV1; contentType: string; version: string }>
+
 /** The two versions of remote write, by the value of --protobuf_message. */
-const messages: Readonly<
-  Record<string, Readonly<{ encode: typeof encodeWriteV1; contentType: string; version: string }>>
-> = {
+const protocols: Readonly<Record<string, Protocol>> = {
   'prometheus.WriteRequest': { encode: encodeWriteV1, contentType: 'application/x-protobuf', version: '0.1.0' },
   'io.prometheus.write.v2.Request': {
     encode: encodeWriteV2,
@@ -42,15 +42,16 @@ const retryAfterMaxMs = 300_000
 
 /** Sends each file or, if none are given, standard input. An error does not prevent the others from being sent. */
 export async function pushMetrics(files: readonly string[], options: PushOptions, io: PushIo): Promise<ExitCode> {
-  const failed = (why: unknown): ExitCode => {
-    io.printError(`  FAILED: ${messageOf(why)}`)
+  const fail = (problem: unknown): ExitCode => {
+    io.printError(`  FAILED: ${messageOf(problem)}`)
     return exitCodes.failure
   }
-  const message = messages[options.protobufMessage]
-  if (message === undefined) {
-    const [v1, v2] = Object.keys(messages)
-    return failed(`invalid protobuf message ${JSON.stringify(options.protobufMessage)}, must be ${v1} or ${v2}`)
+  const protocol = protocols[options.protobufMessage]
+  if (protocol === undefined) {
+    const [v1, v2] = Object.keys(protocols)
+    return fail(`invalid protobuf message ${JSON.stringify(options.protobufMessage)}, must be ${v1} or ${v2}`)
   }
+
   let client: HttpClient
   let url: string
   try {
@@ -61,10 +62,13 @@ export async function pushMetrics(files: readonly string[], options: PushOptions
     io.printError(messageOf(thrown))
     return exitCodes.failure
   }
+
   const push = async (body: Uint8Array): Promise<void> => {
     const { series, metadata } = seriesOf(body, options.labels, io.nowMs())
-    await send(client, url, snappy.compress(message.encode(series, metadata)), { ...options, message }, io)
+    const compressed = snappy.compress(protocol.encode(series, metadata))
+    await sendWithRetries(client, url, compressed, { ...options, protocol }, io)
   }
+
   try {
     if (files.length === 0) {
       const body = await io.readStdin()
@@ -73,7 +77,8 @@ export async function pushMetrics(files: readonly string[], options: PushOptions
       io.print('  SUCCESS: metrics pushed to remote write.')
       return exitCodes.success
     }
-    let code: ExitCode = exitCodes.success
+
+    let exitCode: ExitCode = exitCodes.success
     for (const file of files) {
       try {
         const body = io.readBytes(file)
@@ -81,25 +86,25 @@ export async function pushMetrics(files: readonly string[], options: PushOptions
         await push(body)
         io.print(`  SUCCESS: metrics file ${file} pushed to remote write.`)
       } catch (thrown) {
-        code = failed(thrown)
+        exitCode = fail(thrown)
       }
     }
-    return code
+    return exitCode
   } catch (thrown) {
-    return failed(thrown)
+    return fail(thrown)
   } finally {
     await client.close()
   }
 }
 
-type Sending = Pick<PushOptions, 'headers' | 'timeoutMs'> & Readonly<{ message: (typeof messages)[string] }>
+type SendOptions = Pick<PushOptions, 'headers' | 'timeoutMs'> & Readonly<{ protocol: Protocol }>
 
 /** Repeats a request after errors that may be temporary: no connection, 429, 5xx. */
-async function send(
+async function sendWithRetries(
   client: HttpClient,
   url: string,
   body: Uint8Array,
-  { headers, timeoutMs, message }: Sending,
+  { headers, timeoutMs, protocol }: SendOptions,
   io: PushIo,
 ): Promise<void> {
   for (let attempt = 0; ; attempt++) {
@@ -108,8 +113,8 @@ async function send(
       url,
       headers: {
         'Content-Encoding': 'snappy',
-        'Content-Type': message.contentType,
-        'X-Prometheus-Remote-Write-Version': message.version,
+        'Content-Type': protocol.contentType,
+        'X-Prometheus-Remote-Write-Version': protocol.version,
         ...(attempt > 0 ? { 'Retry-Attempt': String(attempt) } : {}),
         ...headers,
       },
@@ -117,31 +122,39 @@ async function send(
       timeoutMs,
       bodyBytesMax: 1 << 20,
     }
-    // A failed connection is retried like a response with status 5xx
-    const response = await client
-      .request(request)
-      .catch((thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown))))
-    if (!(response instanceof Error) && response.status >= 200 && response.status <= 299)
-      return check(response, message.version)
-    const isTemporary = response instanceof Error || response.status === 429 || response.status >= 500
-    if (!isTemporary || attempt >= retriesMax) {
-      throw response instanceof Error
-        ? response
-        : new Error(`server returned HTTP status ${statusText(response.status)}: ${decodeJsonText(response.body)}`)
-    }
-    const retryAfterMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
+    const mayRetry = attempt < retriesMax
     const waitMs = doubledWaitMs({ firstMs: firstRetryMs, maxMs: longestRetryMs }, attempt)
-    await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
+
+    let response: HttpResponse
+    try {
+      response = await client.request(request)
+    } catch (thrown) {
+      if (!mayRetry) throw thrown instanceof Error ? thrown : new Error(String(thrown))
+      await io.sleep(waitMs)
+      continue
+    }
+
+    const { status } = response
+    if (status >= 200 && status <= 299) return checkConfirmation(response, protocol.version)
+    const isTemporary = status === 429 || status >= 500
+    if (!isTemporary || !mayRetry)
+      throw new Error(`server returned HTTP status ${statusText(status)}: ${decodeJsonText(response.body)}`)
+
+    // A header that is missing, or is not a number, adds no wait
+    const retryAfterSeconds = Number(response.headers['retry-after']) || 0
+    await io.sleep(waitMs + Math.min(retryAfterSeconds * 1000, retryAfterMaxMs))
   }
 }
 
 /** Version 2.0 receivers report what they have written. A receiver that does not may have ignored the request. */
-function check({ headers }: HttpResponse, version: string): void {
+function checkConfirmation({ headers }: HttpResponse, version: string): void {
   if (version !== '2.0.0') return
   const samples = headers['x-prometheus-remote-write-samples-written']
   const histograms = headers['x-prometheus-remote-write-histograms-written']
   const exemplars = headers['x-prometheus-remote-write-exemplars-written']
-  if (samples !== undefined || [samples, histograms, exemplars].some((count) => Number(count ?? 0) > 0)) return
+  const isConfirmed = samples !== undefined || Number(histograms) > 0 || Number(exemplars) > 0
+  if (isConfirmed) return
+
   throw new Error(
     'sent v2 request; got 2xx, but the answer does not confirm that anything was written; assuming failure e.g. the target only supports prometheus.WriteRequest',
   )

@@ -1,6 +1,6 @@
 // `query analyze`: shows how many buckets of histograms have observations over time. Source: prometheus
 // cmd/promtool/analyze.go.
-import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
+import type { WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { pushTo } from '../../core/base/multi-map.ts'
 import { parseGoFloat } from '../../core/model/number-text.ts'
@@ -26,27 +26,30 @@ const footer = `Aggregated bucket stats
 -----------------------
 Each line shows min/avg/max over the series above.`
 
-/** Of one histogram: the least, mean and most populated buckets at a time, and the `total` of all its buckets. */
+/** The minimum, mean and maximum number of a histogram's populated buckets over time, and its `total` of buckets. */
 type Statistics = Readonly<{ min: number; avg: number; max: number; total: number }>
 
 export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, io: QueryIo): Promise<ExitCode> {
-  const failed = (why: string): ExitCode => {
+  const fail = (why: string): ExitCode => {
     io.printError(why)
     return exitCodes.failure
   }
-  if (options.type !== 'histogram') return failed(`analyze type is ${options.type}, must be 'histogram'`)
+  if (options.type !== 'histogram') return fail(`analyze type is ${options.type}, must be 'histogram'`)
+
   let timeMs = io.nowMs()
   try {
     if (options.time !== '') timeMs = readTime(options.time)
   } catch (thrown) {
-    return failed(`error parsing time '${options.time}': ${messageOf(thrown)}`)
+    return fail(`error parsing time '${options.time}': ${messageOf(thrown)}`)
   }
+
   let client: ApiClient
   try {
     client = new ApiClient(server, io.http, io)
   } catch (thrown) {
-    return failed(messageOf(thrown))
+    return fail(messageOf(thrown))
   }
+
   const native = new Aggregate()
   const classic = new Aggregate()
   try {
@@ -59,7 +62,7 @@ export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, i
       ])
       for (const warning of warnings) io.printError(`query warning: ${warning}`)
       const { resultType, result } = data as { resultType: string; result: readonly WireSeries[] }
-      if (resultType !== 'matrix') return failed('query of buckets resulted in non-Matrix')
+      if (resultType !== 'matrix') return fail('query of buckets resulted in non-Matrix')
       analyze(result, native, classic, io.print)
     }
     io.print(`\n${footer}`)
@@ -67,7 +70,7 @@ export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, i
     if (classic.count > 0) io.print(`\nClassic ${classic.text()}`)
     return exitCodes.success
   } catch (thrown) {
-    return failed(messageOf(thrown))
+    return fail(messageOf(thrown))
   } finally {
     await client.close()
   }
@@ -80,64 +83,76 @@ function analyze(
   classic: Aggregate,
   print: (line: string) => void,
 ): void {
-  const buckets = new Map<string, WireSeries[]>()
+  const bucketsByHistogram = new Map<string, WireSeries[]>()
   for (const series of matrix) {
     const { metric, values = [], histograms = [] } = series
     if (values.length === 0) {
-      const found = nativeStatistics(histograms)
-      if (found === null) continue
-      print(`- ${metricText(metric)} (native): ${statisticsText(found)}`)
-      native.add(found)
+      const statistics = nativeStatistics(histograms)
+      if (statistics === null) continue
+      print(`- ${metricText(metric)} (native): ${statisticsText(statistics)}`)
+      native.add(statistics)
       continue
     }
-    const { __name__: name = '', le, ...others } = metric
+
+    const { __name__: name = '', le, ...otherLabels } = metric
     if (le === undefined || !name.endsWith('_bucket')) continue
-    const key = `${name}${labelSetText(others)}`
-    pushTo(buckets, key, series)
+    const key = `${name}${labelSetText(otherLabels)}`
+    pushTo(bucketsByHistogram, key, series)
   }
-  for (const [key, series] of buckets) {
-    const found = classicStatistics(series)
-    if (found === null) continue
-    print(`- ${key} (classic): ${statisticsText(found)}`)
-    classic.add(found)
+
+  for (const [key, series] of bucketsByHistogram) {
+    const statistics = classicStatistics(series)
+    if (statistics === null) continue
+    print(`- ${key} (classic): ${statisticsText(statistics)}`)
+    classic.add(statistics)
   }
 }
 
 /** Null if there are too few samples. */
 function nativeStatistics(histograms: NonNullable<WireSeries['histograms']>): Statistics | null {
   if (histograms.length < 2) return null
-  const counts = histograms.map(([, { buckets = [] }]) => buckets.length)
-  const all = new Set(
+  const populatedCounts = histograms.map(([, { buckets = [] }]) => buckets.length)
+  const distinctBuckets = new Set(
     histograms.flatMap(([, { buckets = [] }]) => buckets.map(([kind, lower, upper]) => `${kind} ${lower} ${upper}`)),
   )
-  return { ...spread(counts), total: all.size }
+  return { ...summarize(populatedCounts), total: distinctBuckets.size }
 }
 
 /** Null if there are too few samples. Throws if the buckets have samples at different times. */
 function classicStatistics(buckets: readonly WireSeries[]): Statistics | null {
   const bound = ({ metric }: WireSeries): number => parseGoFloat(metric['le'] ?? '') ?? 0
-  const samples = buckets[0]!.values!.length
-  if (samples < 2) return null
-  const columns = [...buckets].sort((a, b) => bound(a) - bound(b)).map(({ values }) => values!)
-  // `columns` has the samples of each bucket, by ascending bound. Buckets are cumulative, so at each time a bucket is
-  // populated if its value differs from that of the one before
-  const counts = Array.from({ length: columns[0]!.length }, (_, at) => {
-    let populated = 0
-    let before = 0
-    for (const [i, column] of columns.entries()) {
-      const sample = column[at]
-      if (sample === undefined) break // partial results are better than none
-      if (i > 0 && sample[0] !== columns[i - 1]![at]![0]) throw new Error('matrix result is not time aligned')
-      const value = Number(sample[1])
-      if (Math.trunc(value - before) !== 0) populated++
-      before = value
-    }
-    return populated
-  })
-  return { ...spread(counts), total: buckets.length }
+  const sampleCount = buckets[0]!.values!.length
+  if (sampleCount < 2) return null
+
+  const samplesByBucket = buckets.toSorted((a, b) => bound(a) - bound(b)).map(({ values }) => values!)
+  const populatedCounts = samplesByBucket[0]!.map((_, index) => countPopulated(samplesByBucket, index))
+  return { ...summarize(populatedCounts), total: buckets.length }
 }
 
-function spread(counts: readonly number[]): Omit<Statistics, 'total'> {
+/**
+ * How many buckets are populated in the sample with this index. Buckets are cumulative, so a bucket is populated if its
+ * value differs from that of the one below it.
+ * @param samplesByBucket the samples of each bucket, by ascending bound.
+ */
+function countPopulated(samplesByBucket: readonly (readonly WireSample[])[], index: number): number {
+  let populated = 0
+  let previousTime: number | null = null
+  let previousValue = 0
+  for (const samples of samplesByBucket) {
+    const sample = samples[index]
+    if (sample === undefined) break // partial results are better than none
+
+    const [time, valueText] = sample
+    if (previousTime !== null && time !== previousTime) throw new Error('matrix result is not time aligned')
+    const value = Number(valueText)
+    if (Math.trunc(value - previousValue) !== 0) populated++
+    previousTime = time
+    previousValue = value
+  }
+  return populated
+}
+
+function summarize(counts: readonly number[]): Omit<Statistics, 'total'> {
   const sum = counts.reduce((a, b) => a + b, 0)
   return {
     min: counts.reduce((a, b) => Math.min(a, b), Infinity),
@@ -156,12 +171,15 @@ class Distribution {
   max = 0
   avg = 0
   count = 0
+
   add(value: number): void {
     this.min = Math.min(this.min, value)
     this.max = Math.max(this.max, value)
     this.count++
+    // A running mean
     this.avg += value / this.count - this.avg / this.count
   }
+
   text(): string {
     return `${this.min}/${this.avg.toFixed(3)}/${this.max}`
   }
@@ -173,15 +191,18 @@ class Aggregate {
   readonly #avg = new Distribution()
   readonly #max = new Distribution()
   readonly #total = new Distribution()
+
   get count(): number {
     return this.#min.count
   }
+
   add({ min, avg, max, total }: Statistics): void {
     this.#min.add(min)
     this.#avg.add(Math.trunc(avg))
     this.#max.add(max)
     this.#total.add(total)
   }
+
   text(): string {
     const lines = [
       `histogram series (${this.count} in total):`,

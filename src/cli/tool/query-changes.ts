@@ -6,23 +6,28 @@ import { oneLine } from './terminal-text.ts'
 
 export function changesText(changes: Changes): string {
   const { result, total } = changes
-  if (result.length === 0) return nothingChangedText(changes, String)
+  if (result.length === 0) return nothingChangedText(changes, numberText)
 
   const lines = result.map((change) => {
     const { metric, score, group } = change
     const sentence = changeSentence(change, changes, {
       value: (value) => valueText(value, change),
-      bound: String,
+      bound: numberText,
       time: timeText,
     })
+    const scoreText = score.toFixed(1).padStart(4)
+    const series = printSeries(labelsFromObject(metric))
     const similar = group === undefined ? '' : `, and ${group.series - 1} similar series`
-    return `${score.toFixed(1).padStart(4)}  ${oneLine(printSeries(labelsFromObject(metric)))} ${oneLine(sentence)}${similar}`
+    return `${scoreText}  ${oneLine(series)} ${oneLine(sentence)}${similar}`
   })
   if (total > result.length) lines.push(`${total - result.length} more: raise --limit to see them.`)
   return lines.join('\n')
 }
 
-const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 19)}Z`
+const numberText = (value: number): string => String(value)
+
+/** RFC 3339 without the milliseconds. */
+const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 'yyyy-mm-ddThh:mm:ss'.length)}Z`
 
 /** The quantity `tail` is the share of a histogram's observations above a bound, and `observations` their rate. */
 function valueText(value: number, { quantity }: SeriesChange): string {

@@ -8,28 +8,33 @@ const panelsMax = 3
 
 export function costsText({ since, total, isApproximate, result }: QueryCostsData): string {
   // `missedSeconds` is set if some of the row's time may not have been counted
-  const line = ({ seconds, missedSeconds, queries, samples }: CostOfPanel, name: string): string => {
+  const costLine = ({ seconds, missedSeconds, queries, samples }: CostOfPanel, name: string): string => {
     const percent = total.seconds === 0 ? 0 : Math.min(100, Math.round((100 * seconds) / total.seconds))
     const time = `${missedSeconds === undefined ? '' : '>='}${seconds.toFixed(3)}`
     return [time, `${percent}%`, queries, samples, oneLine(name)].join('\t')
   }
-  const rows = result.flatMap((row) => [
-    line(row, nameOf(row)),
-    ...(row.panels ?? []).slice(0, panelsMax).map((panel) => line(panel, `  panel ${titled(panel)}`)),
-  ])
+  const rows = result.flatMap((row) => {
+    const shownPanels = row.panels?.slice(0, panelsMax) ?? []
+    const panelLines = shownPanels.map((panel) => costLine(panel, `  panel ${nameWithTitle(panel)}`))
+    return [costLine(row, rowName(row)), ...panelLines]
+  })
+  const sinceText = `${since.slice(0, 'yyyy-mm-ddThh:mm:ss'.length)}Z`
 
   return [
     rows.length === 0 ? 'No rows.' : layOutColumns(['SECONDS\tSHARE\tQUERIES\tSAMPLES\tNAME', ...rows].join('\n')),
-    `All queries since ${since.slice(0, 19)}Z: ${total.queries}, in ${total.seconds.toFixed(3)} seconds.`,
+    `All queries since ${sinceText}: ${total.queries}, in ${total.seconds.toFixed(3)} seconds.`,
     ...(isApproximate ? ['Cheap rows were dropped to save memory, so totals with >= may be too low.'] : []),
   ].join('\n')
 }
 
-function nameOf(row: CostRow): string {
+function rowName(row: CostRow): string {
   const { name, kind, file, tenant } = row
+  // If the rows are tenants, this one has the queries that came without a tenant
   if (name === '' && tenant === '' && kind === undefined) return 'no tenant'
-  const details = [kind, file, tenant !== '' && tenant !== name && `tenant ${tenant}`].filter(Boolean)
-  return details.length === 0 ? titled(row) : `${titled(row)} (${details.join(', ')})`
+
+  const showsTenant = tenant !== '' && tenant !== name
+  const details = [kind, file, showsTenant ? `tenant ${tenant}` : undefined].filter(Boolean)
+  return details.length === 0 ? nameWithTitle(row) : `${nameWithTitle(row)} (${details.join(', ')})`
 }
 
-const titled = ({ name, title }: CostOfPanel): string => (title === undefined ? name : `${name} "${title}"`)
+const nameWithTitle = ({ name, title }: CostOfPanel): string => (title === undefined ? name : `${name} "${title}"`)

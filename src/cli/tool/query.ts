@@ -37,9 +37,12 @@ export type QueryRequest =
 export type QueryIo = CheckIo & Readonly<{ http: Http; nowMs(): number }>
 
 /** How far from now series and labels are searched for if no time is given. */
-const everMs = 9999 * 3_600_000
+const searchRangeMs = 9999 * 3_600_000
 /** The range in which changes are looked for if no start is given. */
 const changesRangeMs = 15 * 60_000
+/** The range of a range query without a start, and the number of its steps if no step is given. */
+const defaultRangeMs = 5 * 60_000
+const defaultStepCount = 250
 
 /** Queries the server and prints the result. Times are Unix seconds or RFC 3339; '' = default. */
 export async function query(
@@ -50,11 +53,12 @@ export async function query(
 ): Promise<ExitCode> {
   let send: (client: ApiClient) => Promise<ApiResponse>
   try {
-    send = requestOf(request, io.nowMs())
+    send = prepareRequest(request, io.nowMs())
   } catch (thrown) {
     io.printError(messageOf(thrown))
     return exitCodes.failure
   }
+
   let client: ApiClient
   try {
     client = new ApiClient(server, io.http, io)
@@ -62,6 +66,7 @@ export async function query(
     io.printError(`error creating API client: ${messageOf(thrown)}`)
     return exitCodes.failure
   }
+
   try {
     const { data, warnings } = await send(client)
     for (const warning of warnings) io.printError(`query warning: ${warning}`)
@@ -75,7 +80,8 @@ export async function query(
   }
 }
 
-function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) => Promise<ApiResponse> {
+/** Validates the times, and returns the function that sends the request. */
+function prepareRequest(request: QueryRequest, nowMs: number): (client: ApiClient) => Promise<ApiResponse> {
   switch (request.kind) {
     case 'instant': {
       const timeMs = request.time === '' ? nowMs : readNamedTime('evaluation', request.time)
@@ -87,11 +93,12 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
     }
     case 'range': {
       const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
-      const startMs = request.start === '' ? endMs - 300_000 : readNamedTime('start', request.start)
+      const startMs = request.start === '' ? endMs - defaultRangeMs : readNamedTime('start', request.start)
       if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
-      // By default, a 250th of the range, in whole seconds
-      const stepMs =
-        request.stepMs === 0 ? Math.max(1, Math.floor((endMs - startMs) / 1000 / 250)) * 1000 : request.stepMs
+
+      const rangeSeconds = (endMs - startMs) / 1000
+      const defaultStepSeconds = Math.max(1, Math.floor(rangeSeconds / defaultStepCount))
+      const stepMs = request.stepMs === 0 ? defaultStepSeconds * 1000 : request.stepMs
       return (client) =>
         client.request('POST', '/api/v1/query_range', [
           ['query', request.expr],
@@ -119,8 +126,8 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
     }
     case 'series':
     case 'labels': {
-      const startMs = request.start === '' ? nowMs - everMs : readNamedTime('start', request.start)
-      const endMs = request.end === '' ? nowMs + everMs : readNamedTime('end', request.end)
+      const startMs = request.start === '' ? nowMs - searchRangeMs : readNamedTime('start', request.start)
+      const endMs = request.end === '' ? nowMs + searchRangeMs : readNamedTime('end', request.end)
       const parameters: [string, string][] = [
         ['start', secondsText(startMs)],
         ['end', secondsText(endMs)],
@@ -135,38 +142,41 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
 type Metric = WireSeries['metric']
 type Histogram = NonNullable<WireSeries['histogram']>
 /** The result type `columns` is requested only by Promhive's web UI. */
-type Result = Exclude<QueryData, { resultType: 'columns' }>
+type QueryResult = Exclude<QueryData, { resultType: 'columns' }>
 
 function promqlText(kind: QueryRequest['kind'], data: unknown): string {
   if (kind === 'changes') return changesText(data as Changes)
   if (kind === 'costs') return costsText(data as QueryCostsData)
   if (kind === 'labels') return (data as readonly string[]).join('\n')
   if (kind === 'series') return (data as readonly Metric[]).map(labelSetText).join('\n')
-  const response = data as Result
+
+  const response = data as QueryResult
   switch (response.resultType) {
-    case 'vector':
-      return response.result
-        .map(
-          ({ metric, value, histogram }) =>
-            `${metricText(metric)} => ${value === undefined ? histogramText(histogram!) : sampleText(value)}`,
-        )
-        .join('\n')
-    case 'matrix':
-      return inOrder(response.result)
-        .map(
-          ({ metric, values = [], histograms = [] }) =>
-            `${metricText(metric)} =>\n${[...values.map(sampleText), ...histograms.map(histogramText)].join('\n')}`,
-        )
-        .join('\n')
+    case 'vector': {
+      const lines = response.result.map(({ metric, value, histogram }) => {
+        const sample = value === undefined ? histogramText(histogram!) : sampleText(value)
+        return `${metricText(metric)} => ${sample}`
+      })
+      return lines.join('\n')
+    }
+    case 'matrix': {
+      const seriesTexts = sortLikePromtool(response.result).map(({ metric, values = [], histograms = [] }) => {
+        const samples = [...values.map(sampleText), ...histograms.map(histogramText)]
+        return `${metricText(metric)} =>\n${samples.join('\n')}`
+      })
+      return seriesTexts.join('\n')
+    }
     case 'scalar':
-      return `scalar: ${valueText(response.result[1])} @[${formatFloatF(response.result[0])}]`
-    case 'string':
-      return response.result[1]
+      return `scalar: ${sampleText(response.result)}`
+    case 'string': {
+      const [, text] = response.result
+      return text
+    }
   }
 }
 
 /** Sorts by the number of labels, then by the labels, which are sorted by name. @see common model.LabelSet.Before */
-function inOrder(streams: readonly WireSeries[]): WireSeries[] {
+function sortLikePromtool(streams: readonly WireSeries[]): WireSeries[] {
   const compare = (a: Metric, b: Metric): number => {
     const byCount = Object.keys(a).length - Object.keys(b).length
     if (byCount !== 0) return byCount
@@ -183,9 +193,8 @@ function inOrder(streams: readonly WireSeries[]): WireSeries[] {
 
 function labelTexts(metric: Metric): string[] {
   return Object.entries(metric)
-    .map(([name, value]): [string, string] => [name, `${name}=${quote(value)}`])
     .sort(([a], [b]) => compareText(a, b))
-    .map(([, text]) => text)
+    .map(([name, value]) => `${name}=${quote(value)}`)
 }
 
 export function labelSetText(metric: Metric): string {
@@ -208,47 +217,52 @@ function sampleText([time, value]: WireSample): string {
 }
 
 function histogramText([time, { count, sum, buckets = [] }]: Histogram): string {
-  const fixed = (text: string): string => {
+  const withSixDecimals = (text: string): string => {
     const value = parseGoFloat(text) ?? NaN
     return Number.isFinite(value) ? value.toFixed(6) : formatFloatF(value)
   }
-  return `Count: ${fixed(count)}, Sum: ${fixed(sum)}, Buckets: [${buckets.map(bucketText).join(' ')}] @[${formatFloatF(time)}]`
+  const bucketsText = buckets.map(bucketText).join(' ')
+  const totals = `Count: ${withSixDecimals(count)}, Sum: ${withSixDecimals(sum)}`
+  return `${totals}, Buckets: [${bucketsText}] @[${formatFloatF(time)}]`
 }
 
-/** `boundaries` says which edges belong to the bucket: 0 the upper, 1 the lower, 2 neither, 3 both. */
+/** The API's codes for which edges belong to a bucket. */
+const includedEdges = { upper: 0, lower: 1, neither: 2, both: 3 } as const
+
 function bucketText([boundaries, lower, upper, count]: WireBucket): string {
   const edge = (text: string): string => formatFloatG(parseGoFloat(text) ?? NaN)
-  const open = boundaries === 1 || boundaries === 3 ? '[' : '('
-  const close = boundaries === 0 || boundaries === 3 ? ']' : ')'
+  const open = boundaries === includedEdges.lower || boundaries === includedEdges.both ? '[' : '('
+  const close = boundaries === includedEdges.upper || boundaries === includedEdges.both ? ']' : ')'
   return `${open}${edge(lower)},${edge(upper)}${close}:${valueText(count)}`
 }
 
 /** Formats JSON like Go: sorted keys, numbers without exponents, and escapes for HTML. */
 function jsonText(kind: QueryRequest['kind'], data: unknown): string {
-  const value =
-    kind === 'labels' || kind === 'changes' || kind === 'costs'
-      ? data
-      : kind === 'series'
-        ? (data as readonly Metric[]).map(sortedMetric)
-        : plainResult(data as Result)
-  return escapeJson(JSON.stringify(value))
+  return escapeJson(JSON.stringify(normalizeData(kind, data)))
 }
 
-function plainResult(response: Result): unknown {
+/** The `normalize…` functions sort the labels, and rewrite the numbers as Go prints them. */
+function normalizeData(kind: QueryRequest['kind'], data: unknown): unknown {
+  if (kind === 'labels' || kind === 'changes' || kind === 'costs') return data
+  if (kind === 'series') return (data as readonly Metric[]).map(sortedMetric)
+  return normalizeResult(data as QueryResult)
+}
+
+function normalizeResult(response: QueryResult): unknown {
   switch (response.resultType) {
     case 'vector':
       return response.result.map(({ metric, value, histogram }) => ({
         metric: sortedMetric(metric),
-        ...(value === undefined ? { histogram: plainHistogram(histogram!) } : { value: plainSample(value) }),
+        ...(value === undefined ? { histogram: normalizeHistogram(histogram!) } : { value: normalizeSample(value) }),
       }))
     case 'matrix':
       return response.result.map(({ metric, values = [], histograms = [] }) => ({
         metric: sortedMetric(metric),
-        ...((values.length > 0 || histograms.length === 0) && { values: values.map(plainSample) }),
-        ...(histograms.length > 0 && { histograms: histograms.map(plainHistogram) }),
+        ...((values.length > 0 || histograms.length === 0) && { values: values.map(normalizeSample) }),
+        ...(histograms.length > 0 && { histograms: histograms.map(normalizeHistogram) }),
       }))
     case 'scalar':
-      return plainSample(response.result)
+      return normalizeSample(response.result)
     case 'string':
       return response.result
   }
@@ -258,16 +272,16 @@ function sortedMetric(metric: Metric): Metric {
   return Object.fromEntries(Object.entries(metric).sort(([a], [b]) => compareText(a, b)))
 }
 
-function plainSample([time, value]: WireSample): WireSample {
+function normalizeSample([time, value]: WireSample): WireSample {
   return [time, valueText(value)]
 }
 
-function plainHistogram([time, { count, sum, buckets = [] }]: Histogram): Histogram {
-  const plain = buckets.map(([boundaries, lower, upper, held]): WireBucket => [
+function normalizeHistogram([time, { count, sum, buckets = [] }]: Histogram): Histogram {
+  const normalizedBuckets = buckets.map(([boundaries, lower, upper, bucketCount]): WireBucket => [
     boundaries,
     valueText(lower),
     valueText(upper),
-    valueText(held),
+    valueText(bucketCount),
   ])
-  return [time, { count: valueText(count), sum: valueText(sum), buckets: plain }]
+  return [time, { count: valueText(count), sum: valueText(sum), buckets: normalizedBuckets }]
 }

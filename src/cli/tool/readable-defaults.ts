@@ -7,8 +7,8 @@ import { printDuration } from '../../core/model/duration.ts'
 export const readableDefaults = {
   optionDescription(option: Option): string {
     const choices = option.argChoices === undefined ? '' : `one of: ${option.argChoices.join(', ')}`
-    const initial = option.defaultValueDescription ?? printDefault(option)
-    const notes = [choices, initial === '' ? '' : `default: ${initial}`].filter((note) => note !== '')
+    const defaultText = option.defaultValueDescription ?? printDefault(option)
+    const notes = [choices, defaultText === '' ? '' : `default: ${defaultText}`].filter((note) => note !== '')
 
     return notes.length === 0 ? option.description : `${option.description} (${notes.join('; ')})`
   },

@@ -10,12 +10,12 @@ import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 const timeoutMs = 80_000
 
 /** @param pid gets SIGHUP if nothing listens: the server may still be starting, or be of an earlier release. */
-export async function reloadServer(path: string, pid: string | undefined, io: CheckIo): Promise<ExitCode> {
+export async function reloadServer(socketPath: string, pid: string | undefined, io: CheckIo): Promise<ExitCode> {
   // For 0 or less, the signal would go to a whole group of processes
   if (pid !== undefined && !/^[1-9]\d*$/.test(pid))
     throw new PromhiveError('BAD_REQUEST', `cannot reload: --pid=${pid} is not a process id`)
 
-  const socket = connect({ path, signal: AbortSignal.timeout(timeoutMs) })
+  const socket = connect({ path: socketPath, signal: AbortSignal.timeout(timeoutMs) })
   try {
     await once(socket, 'connect')
   } catch (thrown) {
@@ -25,10 +25,11 @@ export async function reloadServer(path: string, pid: string | undefined, io: Ch
     return exitCodes.success
   }
 
-  const { errors } = (await json(socket).catch((thrown: unknown) => {
+  const response = await json(socket).catch((thrown: unknown) => {
     const message = `cannot get the result of the reload: the server has ended, or needs more than ${timeoutMs / 1000} s`
     throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
-  })) as ReloadResult
+  })
+  const { errors } = response as ReloadResult
   if (errors.length === 0) return exitCodes.success
 
   for (const error of errors) io.printError(error)

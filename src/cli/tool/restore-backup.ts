@@ -19,6 +19,7 @@ import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
 
 const dayMs = 86_400_000
 const pieceBytes = 4 << 20
+const rootUid = 0
 /**
  * Beyond this age, the alerting state of a backup is outdated. It is the default of --rules.alert.for-outage-tolerance.
  */
@@ -45,18 +46,22 @@ export async function restoreBackup(
   const paths = [...blocks, ...stateFolders].flatMap((name) => filesBelow(disk, `${source}/${name}`))
   if (paths.length === 0) refuse('there is no backup in this directory')
 
-  const total = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
-  let done = 0
+  const totalBytes = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
+  let doneBytes = 0
+  const onCopied = (bytes: number): void => {
+    doneBytes += bytes
+    progress(doneBytes, totalBytes)
+  }
+
   await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
-    for (const path of paths)
-      await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
+    for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), onCopied)
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
     // Lists the restored blocks, so that the next server can apply the deletions that were made after the backup
     recordRestoredBlocks(disk, directory)
 
     // The alerting state of an old backup is outdated: make repeated notifications due, and end acknowledgements
-    const takenMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
-    if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) {
+    const newestSampleMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
+    if (blocks.length > 0 && deps.nowMs - newestSampleMs > recentMs) {
       makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)
       endAcknowledgements(disk, `${directory}/alertmanager/silences`, deps.nowMs)
     }
@@ -72,15 +77,19 @@ export function targetOwnersNotice(disk: Disk, directory: string): string | null
   const file = readTargetOwners(disk, `${directory}/${targetOwnersFile}`).value
   if (file === null) return null
 
+  // `hashes` identify the targets of a node. The targets of the first node go to the node that founds the new hive
   const owners = file.nodes.filter(({ hashes }) => hashes.length > 0)
-  if (owners.every((owner) => owner === file.nodes[0])) return null
+  const [firstNode] = file.nodes
+  if (owners.every((owner) => owner === firstNode)) return null
+
   const names = owners.map(({ name }) => name).join(', ')
   return `In a new hive, targets on loopback keep their nodes (${names}), and are down until these have joined under the same names`
 }
 
 /** A backup does not say which server will start on it, so this can only name the age of its samples. */
 export function retentionNotice(disk: Disk, directory: string, nowMs: number): string[] {
-  const days = Math.floor((nowMs - smallest(readableMetas(disk, directory).map(({ minTime }) => minTime))) / dayMs)
+  const oldestMs = smallest(readableMetas(disk, directory).map(({ minTime }) => minTime))
+  const days = Math.floor((nowMs - oldestMs) / dayMs)
   if (days < 1) return []
   return [
     `The oldest samples are ${days} ${days === 1 ? 'day' : 'days'} old. A shorter retention removes them at the start. ` +
@@ -93,11 +102,12 @@ export function retentionNotice(disk: Disk, directory: string, nowMs: number): s
  */
 export function giveToOwner(directory: string): void {
   const { uid, gid } = statSync(directory)
-  if (process.getuid?.() !== 0 || uid === 0) return
+  if (process.getuid?.() !== rootUid || uid === rootUid) return
+
   // Contents come before their directory, in which the new owner could otherwise replace them by links
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }).reverse()) {
     const path = `${entry.parentPath}/${entry.name}`
-    if (lstatSync(path).uid === 0) lchownSync(path, uid, gid)
+    if (lstatSync(path).uid === rootUid) lchownSync(path, uid, gid)
   }
 }
 

@@ -20,12 +20,13 @@ export async function previewRetention(
 ): Promise<ExitCode> {
   const client = new ApiClient(server, http, io)
   try {
-    const { preview, notes } = file === undefined ? await ofServer(client) : await ofFile(client, file, io)
+    const { preview, notes } =
+      file === undefined ? await previewServerRules(client) : await previewFile(client, file, io)
     if (format === 'json') io.print(JSON.stringify(preview))
     for (const problem of preview.problems) io.printError(`FAILED: ${oneLine(problem)}`)
     if (preview.problems.length > 0) return exitCodes.failure
 
-    if (format === 'text') for (const line of [...report(preview), ...notes]) io.print(line)
+    if (format === 'text') for (const line of [...reportLines(preview), ...notes]) io.print(line)
     for (const warning of preview.warnings) io.printError(`WARNING: ${oneLine(warning)}`)
     return exitCodes.success
   } finally {
@@ -33,42 +34,50 @@ export async function previewRetention(
   }
 }
 
-type Found = Readonly<{ preview: RetentionPreviewData; notes: readonly string[] }>
+type PreviewWithNotes = Readonly<{ preview: RetentionPreviewData; notes: readonly string[] }>
 
-async function ofFile(client: ApiClient, file: string, io: CheckIo): Promise<Found> {
+async function previewFile(client: ApiClient, file: string, io: CheckIo): Promise<PreviewWithNotes> {
   const parameters = Object.entries({ rules: decodeText(io.readFile(file)), file })
   const { data } = await client.request('POST', '/api/promhive/storage/preview', parameters)
   return { preview: data as RetentionPreviewData, notes: ['This is a preview: nothing has changed.'] }
 }
 
-async function ofServer(client: ApiClient): Promise<Found> {
-  const { data } = await client.request('GET', '/api/promhive/storage', [])
+async function previewServerRules(client: ApiClient): Promise<PreviewWithNotes> {
+  const { data } = await client.request('GET', '/api/promhive/storage')
   const { nowMs, retention, rules, rulesStatus, forecast } = data as StorageData
-  // Release 0.9 sends neither `arrivals` nor `isDelayPaused`
+
   // Rules remove samples only after a delay. `waiting` are changed rules whose delay still runs, and `arrivals` are
-  // imported samples with a delay of their own. `holds` say why expired samples stay
+  // imported samples with a delay of their own. `holds` say why expired samples stay. Release 0.9 sends neither
+  // `arrivals` nor `isDelayPaused`
   const { waiting = null, arrivals = [], isDelayPaused = false, holds = [], warnings = [] } = rulesStatus ?? {}
-  const dated = (ms: number): string => (isDelayPaused ? 'after their delay, which pauses' : `on ${minuteText(ms)}`)
+  const effectiveText = (ms: number): string =>
+    isDelayPaused ? 'after their delay, which pauses' : `on ${minuteText(ms)}`
   const notes = [
-    ...(waiting === null ? [] : [`The rules take effect ${dated(waiting.untilMs)}.`]),
+    ...(waiting === null ? [] : [`The rules take effect ${effectiveText(waiting.untilMs)}.`]),
     ...arrivals.map(
       ({ startMs, endMs, untilMs }) =>
-        `For the added samples from ${minuteText(startMs)} to ${minuteText(endMs)}, the rules take effect ${dated(untilMs)}.`,
+        `For the added samples from ${minuteText(startMs)} to ${minuteText(endMs)}, ` +
+        `the rules take effect ${effectiveText(untilMs)}.`,
     ),
     ...holds.map(({ why }) => `Samples stay although their time has passed: ${oneLine(why)}.`),
   ]
   if (rulesStatus === null) notes.push('The server has no retention rules. To try some, name their file.')
+
   const preview = { nowMs, problems: [], warnings, generalMs: retention.timeMs, rules, forecast, presentForecast: null }
   return { preview, notes }
 }
 
-function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewData): Iterable<string> {
+function* reportLines({ nowMs, rules, forecast, presentForecast }: RetentionPreviewData): Iterable<string> {
   const titles = ['RULE', 'KEPT FOR', 'SERIES', 'SIZE', 'WILL NEED', 'OLDEST SAMPLE', 'GOES NEXT']
-  const rows = rules.map((rule) => cellsOf(rule, rules.length > 1 ? 'all other series' : 'all series', nowMs))
+  const defaultRowName = rules.length > 1 ? 'all other series' : 'all series'
+  const rows = rules.map((rule) => cellsOf(rule, defaultRowName, nowMs))
   yield layOutColumns([titles, ...rows].map((cells) => cells.join('\t')).join('\n'))
   yield 'If series come and go, there are more of them than shown.'
   yield ''
-  if (forecast === null) return yield 'There is no forecast yet: it needs two scrapes, or other new samples.'
+  if (forecast === null) {
+    yield 'There is no forecast yet: it needs two scrapes, or other new samples.'
+    return
+  }
 
   // `forecast` is for the previewed rules, and `presentForecast` for those that the server has
   const presentBytes = presentForecast?.neededBytes ?? null
@@ -78,20 +87,18 @@ function* report({ nowMs, rules, forecast, presentForecast }: RetentionPreviewDa
   yield limitText(forecast)
 }
 
-/**
- * `others` names the row without a selector. `next` is the rule's next removal, and a `timeMs` of null means no limit.
- */
-function cellsOf(rule: RulePreview, others: string, nowMs: number): string[] {
-  const { match, timeMs, series, bytes, neededBytes, oldestMs, next } = rule
-  const when = next === null || next.atMs <= nowMs ? 'now' : `on ${minuteText(next.atMs)}`
+/** `defaultRowName` names the row without a selector (`match`). A `timeMs` of null means no limit. */
+function cellsOf(rule: RulePreview, defaultRowName: string, nowMs: number): string[] {
+  const { match, timeMs, series, bytes, neededBytes, oldestMs, next: nextRemoval } = rule
+  const when = nextRemoval === null || nextRemoval.atMs <= nowMs ? 'now' : `on ${minuteText(nextRemoval.atMs)}`
   return [
-    oneLine(match ?? '') || others,
+    oneLine(match ?? '') || defaultRowName,
     timeMs === null ? 'ever' : printDuration(timeMs),
     String(series),
     sizeText(bytes),
     neededBytes === null ? '-' : sizeText(neededBytes),
     oldestMs === null ? '-' : minuteText(oldestMs),
-    next === null ? '-' : `${sizeText(next.bytes)} of ${next.series} series ${when}`,
+    nextRemoval === null ? '-' : `${sizeText(nextRemoval.bytes)} of ${nextRemoval.series} series ${when}`,
   ]
 }
 
@@ -104,10 +111,16 @@ function limitText({ limit, roomBytes, fitsMs, fullInMs }: StorageForecast): str
   return `That fits: there is room for ${sizeText(roomBytes)}.`
 }
 
+const minuteMs = 60_000
+const hourMs = 60 * minuteMs
+const dayMs = 24 * hourMs
+
+/** Rounds to days or hours if there are at least two of them, and otherwise to minutes. */
 function roughDuration(ms: number): string {
-  const unitMs = [86_400_000, 3_600_000].find((one) => ms >= 2 * one) ?? 60_000
+  const unitMs = [dayMs, hourMs].find((candidateMs) => ms >= 2 * candidateMs) ?? minuteMs
   return printDuration(Math.round(ms / unitMs) * unitMs)
 }
 
 /** `2027-01-03 14:00Z`. */
-const minuteText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')}Z`
+const minuteText = (ms: number): string =>
+  `${new Date(ms).toISOString().slice(0, 'yyyy-mm-ddThh:mm'.length).replace('T', ' ')}Z`

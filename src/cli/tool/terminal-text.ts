@@ -2,19 +2,22 @@
 // otherwise rewrite the screen or set the clipboard. Also formats sizes.
 
 /** Escapes a character as `\uXXXX`, which is also valid inside a JSON string. */
-const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 
 /** Escapes text that must stay on one line, such as a table cell. Tabs and line ends become spaces. */
-export const oneLine = (text: string): string => text.replace(/[\t\r\n]/g, ' ').replace(/\p{Cc}/gu, escapeOf)
+export const oneLine = (text: string): string => text.replace(/[\t\r\n]/g, ' ').replace(/\p{Cc}/gu, unicodeEscape)
 
-/** Escapes control characters, except for tabs, line ends, and the colour codes that json-difference.ts prints. */
-export const forTerminal = (text: string): string =>
-  // oxlint-disable-next-line no-control-regex
-  text.replace(/(?![\t\n]|\r\n|\x1b\[0(?:;3[123])?m)\p{Cc}/gu, escapeOf)
+/** Any control character, except for tabs, line ends, and the colour codes that json-difference.ts prints. */
+// oxlint-disable-next-line no-control-regex
+const unsafeControl = /(?![\t\n]|\r\n|\x1b\[0(?:;3[123])?m)\p{Cc}/gu
+
+/** Escapes text that may have several lines. */
+export const forTerminal = (text: string): string => text.replace(unsafeControl, unicodeEscape)
 
 /** `1.2 GB`. promtool's format lists every byte, which would not suit an estimate. */
 export function sizeText(bytes: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
-  const power = Math.floor(Math.log10(Math.max(1, bytes)) / 3)
-  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]!}`
+  const powerOf1000 = Math.floor(Math.log10(Math.max(1, bytes)) / 3)
+  const decimals = powerOf1000 === 0 ? 0 : 1
+  return `${(bytes / 1000 ** powerOf1000).toFixed(decimals)} ${units[powerOf1000]!}`
 }

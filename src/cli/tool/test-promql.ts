@@ -8,6 +8,7 @@ export type FileReport = {
   file: string
   passed: number
   total: number
+  /** `expr` is '' if no expression has failed, but the script itself. `line` is 0 if it could not be run at all. */
   failures: { line: number; expr: string; message: string }[]
 }
 
@@ -23,17 +24,17 @@ export function testPromql(
   print: (line: string) => void,
 ): number {
   const reports = files.map(runFile)
-  const failures = reports.reduce((sum, report) => sum + report.failures.length, 0)
+  const failed = reports.reduce((sum, report) => sum + report.failures.length, 0)
   const passed = reports.reduce((sum, report) => sum + report.passed, 0)
-  if (options.json) print(JSON.stringify({ passed, failed: failures, files: reports }))
+  if (options.json) print(JSON.stringify({ passed, failed, files: reports }))
   else {
     for (const report of reports) {
       print(`${report.file}: ${report.passed}/${report.total}`)
       for (const { line, expr, message } of report.failures) print(`  line ${line}: ${expr}\n    ${message}`)
     }
-    print(`${passed} passed, ${failures} failed`)
+    print(`${passed} passed, ${failed} failed`)
   }
-  return failures === 0 ? 0 : 1
+  return failed === 0 ? 0 : 1
 }
 
 function runFile(file: string): FileReport {
@@ -43,9 +44,11 @@ function runFile(file: string): FileReport {
   } catch (thrown) {
     return { file, passed: 0, total: 1, failures: [{ line: 0, expr: '', message: `cannot run: ${messageOf(thrown)}` }] }
   }
+
   const failures = outcome.evals.flatMap(({ line, expr, problem }) =>
     problem === null ? [] : [{ line, expr, message: problem }],
   )
+
   // This is a problem of the script itself, and not of one evaluation. It counts as one more failed test
   if (outcome.problem !== null)
     failures.push({ line: outcome.problem.line, expr: '', message: outcome.problem.message })
@@ -53,6 +56,7 @@ function runFile(file: string): FileReport {
   return { file, passed: total - failures.length, total, failures }
 }
 
+// This file can also be run directly
 if (import.meta.main) {
   const args = process.argv.slice(2)
   process.exitCode = testPromql(

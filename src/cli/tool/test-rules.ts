@@ -13,7 +13,7 @@ import { joinDirectory } from '../../core/schema/schema.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
-import { junitCase, junitSuite, printJunit, type JunitSuite } from './junit.ts'
+import { addJunitCase, junitSuite, printJunit, type JunitSuite } from './junit.ts'
 
 export type TestRulesOptions = Readonly<{
   /** --run: patterns for the names of test groups; empty: all. */
@@ -28,10 +28,12 @@ export type TestRulesOptions = Readonly<{
   monotonicMs: () => number
 }>
 
+const defaultIntervalMs = 60_000
+
 /** Runs test files one after the other. */
 export async function testRules(files: readonly string[], options: TestRulesOptions, io: CheckIo): Promise<ExitCode> {
   const suites: JunitSuite[] = []
-  let failed = false
+  let hasFailed = false
   for (const file of files) {
     const suite = junitSuite(file)
     suites.push(suite)
@@ -39,7 +41,7 @@ export async function testRules(files: readonly string[], options: TestRulesOpti
     const errors = await testFile(file, suite, options, io)
     if (errors.length === 0) io.print('  SUCCESS')
     else {
-      failed = true
+      hasFailed = true
       io.printError('  FAILED:')
       for (const error of errors) {
         io.printError(error)
@@ -49,7 +51,7 @@ export async function testRules(files: readonly string[], options: TestRulesOpti
     io.print('')
   }
   options.junit?.(printJunit(suites))
-  return failed ? exitCodes.failure : exitCodes.success
+  return hasFailed ? exitCodes.failure : exitCodes.success
 }
 
 async function testFile(
@@ -61,34 +63,39 @@ async function testFile(
   // Records that the whole file could not be run
   const abort = (errors: string[]): string[] => {
     suite.errors++
-    junitCase(suite, 'unknown').error = errors.join('\n')
+    addJunitCase(suite, 'unknown').error = errors.join('\n')
     return errors
   }
-  const unread: ConfigProblem[] = []
-  const source = readText(file, io, unread)
-  const parsed = source === null ? unread : parseRuleTestFile(source, file)
+
+  const readProblems: ConfigProblem[] = []
+  const source = readText(file, io, readProblems)
+  const parsed = source === null ? readProblems : parseRuleTestFile(source, file)
   if (isProblems(parsed)) return abort(parsed.map(printProblem))
-  const order = new Map<string, number>()
+
+  const positionByGroup = new Map<string, number>()
   for (const [i, name] of parsed.group_eval_order.entries()) {
-    if (order.has(name)) return abort([`group name repeated in evaluation order: ${name}`])
-    order.set(name, i)
+    if (positionByGroup.has(name)) return abort([`group name repeated in evaluation order: ${name}`])
+    positionByGroup.set(name, i)
   }
-  const intervalMs = parsed.evaluation_interval === 0 ? 60_000 : parsed.evaluation_interval
-  const slash = file.lastIndexOf('/')
+
+  // The interval is 0 if the file sets none
+  const intervalMs = parsed.evaluation_interval === 0 ? defaultIntervalMs : parsed.evaluation_interval
+  const lastSlash = file.lastIndexOf('/')
   // The directory of the test file. At least one character stays, so that `/a.yml` gives `/`
-  const directory = slash === -1 ? '' : file.slice(0, Math.max(1, slash))
+  const directory = lastSlash === -1 ? '' : file.slice(0, Math.max(1, lastSlash))
   const ruleFiles = parsed.rule_files.flatMap((pattern) => {
     const path = joinDirectory(directory, pattern)
-    const found = io.glob(path)
-    if (found.length === 0) io.printError(`  WARNING: no file match pattern ${path}`)
-    return found
+    const matches = io.glob(path)
+    if (matches.length === 0) io.printError(`  WARNING: no file match pattern ${path}`)
+    return matches
   })
-  suite.timestamp = new Date(options.nowMs()).toISOString().slice(0, 19)
-  const run = options.run.length === 0 ? null : compileRegex(options.run.join('|'))
+
+  suite.timestamp = new Date(options.nowMs()).toISOString().slice(0, 'yyyy-mm-ddThh:mm:ss'.length)
+  const nameFilter = options.run.length === 0 ? null : compileRegex(options.run.join('|'))
   const groupOptions: GroupTestOptions = {
     ...options,
     intervalMs,
-    order,
+    order: positionByGroup,
     ruleFiles,
     fuzzy: parsed.fuzzy_compare,
     readRuleFile: (path) => readRuleFile(path, options, io),
@@ -97,20 +104,21 @@ async function testFile(
 
   const errors: string[] = []
   for (const [i, test] of parsed.tests.entries()) {
-    if (run !== null && !run.test(test.name)) continue
+    if (nameFilter !== null && !nameFilter.test(test.name)) continue
     const name = test.name === '' ? `unnamed#${i}` : test.name
-    const testCase = junitCase(suite, name)
+    const testCase = addJunitCase(suite, name)
     suite.tests++
-    const started = options.monotonicMs()
+    const startMs = options.monotonicMs()
     if (options.debug) io.printError(`DEBUG: Starting test ${name}`)
-    const found = await new GroupTest(test, groupOptions).run()
-    if (options.debug)
-      io.printError(
-        `DEBUG: Test ${name} finished, took ${printGoDuration(BigInt(Math.round((options.monotonicMs() - started) * 1e6)))}`,
-      )
-    suite.failures += found.length
-    appendAll(testCase.failures, found)
-    appendAll(errors, found)
+    const failures = await new GroupTest(test, groupOptions).run()
+    if (options.debug) {
+      const elapsedNs = BigInt(Math.round((options.monotonicMs() - startMs) * 1e6))
+      io.printError(`DEBUG: Test ${name} finished, took ${printGoDuration(elapsedNs)}`)
+    }
+
+    suite.failures += failures.length
+    appendAll(testCase.failures, failures)
+    appendAll(errors, failures)
   }
   return errors
 }
@@ -124,9 +132,9 @@ function readRuleFile(
   { features, ignoreUnknownFields }: TestRulesOptions,
   io: CheckIo,
 ): ReturnType<GroupTestOptions['readRuleFile']> {
-  const unread: ConfigProblem[] = []
-  const source = readText(file, io, unread)
-  if (source === null) return { groups: [], problems: unread }
+  const readProblems: ConfigProblem[] = []
+  const source = readText(file, io, readProblems)
+  if (source === null) return { groups: [], problems: readProblems }
   return parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
 }
 

@@ -31,12 +31,14 @@ export type ToolIo = CheckIo &
     flush(): void
   }>
 
+const stdoutDescriptor = 1
+const stderrDescriptor = 2
 const flushBytes = 1 << 16
 /**
  * If the reader closes the pipe, as in `… | head`, a command still finishes its work and returns its own exit code. But
  * after this much discarded output it exits: only listings such as a dump print so much, and they have no other work.
  */
-const unreadBytesMax = 4 << 20
+const discardedBytesMax = 4 << 20
 
 /** Waits. Keeps the process alive meanwhile, unlike timers of the clock. */
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms))
@@ -51,25 +53,31 @@ export const isInteractive = (): boolean => process.stdin.isTTY === true && proc
 export function toolIo(): ToolIo {
   // Makes this machine's time zone data available to the commands
   loadMachineZones()
+
   let buffered = ''
-  let unreadBytes = 0
+  let discardedBytes = 0
   const flush = (): void => {
     // Text is made safe for a terminal. Files and pipes get the exact text, because a dump must be read back
-    if (!writeAll(1, process.stdout.isTTY ? forTerminal(buffered) : buffered)) unreadBytes += buffered.length
-    if (unreadBytes > unreadBytesMax) process.exit(0)
+    const text = process.stdout.isTTY ? forTerminal(buffered) : buffered
+    const isPipeOpen = writeAll(stdoutDescriptor, text)
+    if (!isPipeOpen) discardedBytes += buffered.length
+    if (discardedBytes > discardedBytesMax) process.exit(0)
     buffered = ''
   }
+
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error
   })
+
   const write = (text: string): void => {
     buffered += text
     if (buffered.length >= flushBytes) flush()
   }
   const printError = (line: string): void => {
     flush() // both streams may go to one terminal, so the order matters
-    writeAll(2, forTerminal(`${line}\n`))
+    writeAll(stderrDescriptor, forTerminal(`${line}\n`))
   }
+
   return {
     flush,
     write,
@@ -88,26 +96,33 @@ export function toolIo(): ToolIo {
   }
 }
 
-/** Never changes, so `Atomics.wait` on it is a synchronous sleep. */
-const sleeper = new Int32Array(new SharedArrayBuffer(4))
+/** Stays 0, so waiting for it to change always lasts until the timeout. */
+const neverChanged = new Int32Array(new SharedArrayBuffer(4))
+const fullPipeWaitMs = 2
+
+function sleepSync(ms: number): void {
+  Atomics.wait(neverChanged, 0, 0, ms)
+}
 
 /**
  * Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the
  * end of the process. Returns false if the reader has closed the pipe.
  */
-function writeAll(stream: 1 | 2, text: string): boolean {
+function writeAll(descriptor: number, text: string): boolean {
   const bytes = Buffer.from(text)
-  for (let at = 0; at < bytes.length;) {
+  let offset = 0
+  while (offset < bytes.length) {
     try {
-      at += writeSync(stream, bytes, at)
+      offset += writeSync(descriptor, bytes, offset)
     } catch (thrown) {
       const { code } = thrown as NodeJS.ErrnoException
       if (code === 'EPIPE') return false
       if (code !== 'EAGAIN') {
-        if (stream === 1) writeAll(2, `cannot write the output: ${messageOf(thrown)}\n`)
+        if (descriptor === stdoutDescriptor)
+          writeAll(stderrDescriptor, `cannot write the output: ${messageOf(thrown)}\n`)
         process.exit(1)
       }
-      Atomics.wait(sleeper, 0, 0, 2)
+      sleepSync(fullPipeWaitMs)
     }
   }
   return true
@@ -121,8 +136,7 @@ export const toolPorts = {
   http: nodeHttp({ environment: process.env, userAgent }),
 } as const
 
-const progressMs = 2_000
-/** Ports for reading a bucket. Fetched files are in a temporary directory. */
+/** Ports for reading a bucket. `temporary` is the directory for fetched files. */
 export function bucketPorts(): BucketPorts & Readonly<{ temporary: string }> {
   const temporary = `${tmpdir()}/promhive-bucket-${process.pid}`
   return {
@@ -134,26 +148,30 @@ export function bucketPorts(): BucketPorts & Readonly<{ temporary: string }> {
   }
 }
 
+const progressMs = 2_000
+
 /** Reports the progress of long work on standard error. */
 export function progressOf(io: ToolIo): Progress {
   return progressEvery(progressMs, () => toolPorts.clock.monotonicMs(), io.printError)
 }
 
 /** Reports how many bytes of all have been transferred. */
-export type ProgressBar = (done: number, total: number) => void
+export type ProgressBar = (doneBytes: number, totalBytes: number) => void
 
 /** Draws a bar on a terminal; elsewhere, prints a line now and then. */
 export function progressBar(io: ToolIo): ProgressBar {
   const width = 40
-  const lines = progressOf(io)
-  return (done, total) => {
+  const printProgressLine = progressOf(io)
+  return (doneBytes, totalBytes) => {
     const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1)
-    const text = `${Math.floor((100 * done) / total)} %, ${megabytes(done)} of ${megabytes(total)} MB`
-    if (process.stderr.isTTY !== true) return lines(() => text)
-    writeAll(
-      2,
-      `\r[${'#'.repeat(Math.floor((width * done) / total)).padEnd(width)}] ${text}${done === total ? '\n' : ''}`,
-    )
+    const percent = Math.floor((100 * doneBytes) / totalBytes)
+    const text = `${percent} %, ${megabytes(doneBytes)} of ${megabytes(totalBytes)} MB`
+    if (process.stderr.isTTY !== true) return printProgressLine(() => text)
+
+    const bar = '#'.repeat(Math.floor((width * doneBytes) / totalBytes)).padEnd(width)
+    const lineEnd = doneBytes === totalBytes ? '\n' : ''
+    // The carriage return overwrites the previous bar
+    writeAll(stderrDescriptor, `\r[${bar}] ${text}${lineEnd}`)
   }
 }
 

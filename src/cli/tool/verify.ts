@@ -3,18 +3,20 @@ import type { Verification } from '../../../protocols/http/verification-response
 import type { ApiClient } from './api-client.ts'
 import { sleep } from './tool-io.ts'
 
-const path = '/api/promhive/verification'
+const verificationPath = '/api/promhive/verification'
 const pollMs = 500
 
 /** With `acceptsLosses`, the nodes give up the samples that they cannot repair. */
 export async function verify(client: ApiClient, { acceptsLosses = false } = {}): Promise<Verification> {
-  let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : []))
-    .data as Verification
-  while (nodes.some(({ isRunning }) => isRunning)) {
+  const parameters = acceptsLosses ? Object.entries({ accept_losses: 'true' }) : []
+  let response = await client.request('POST', verificationPath, parameters)
+  for (;;) {
+    const nodes = response.data as Verification
+    if (!nodes.some(({ isRunning }) => isRunning)) return nodes
+
     await sleep(pollMs)
-    nodes = (await client.request('GET', path, [])).data as Verification
+    response = await client.request('GET', verificationPath)
   }
-  return nodes
 }
 
 export function printVerification(nodes: Verification): string[] {

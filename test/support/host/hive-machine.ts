@@ -8,9 +8,9 @@ import type { Endpoint, ServiceConfiguration } from '../../../protocols/bus/memb
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { invite } from '../../../src/cli/join/invite.ts'
 import { join, type JoinFlags } from '../../../src/cli/join/join.ts'
-import { dataOf, NodeService, type CommandDependencies } from '../../../src/cli/join/node-service.ts'
+import { dataDirectoryOf, NodeService, type CommandDependencies } from '../../../src/cli/join/node-service.ts'
 import { pull } from '../../../src/cli/join/pull.ts'
-import { flagsOf } from '../../../src/cli/join/service-flags.ts'
+import { parseServiceFlags } from '../../../src/cli/join/service-flags.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import type { Host } from '../../../src/core/ports/host.ts'
 import { nodeOptionsOf } from '../../../src/server/hive/managed/node-options.ts'
@@ -68,14 +68,14 @@ export async function hiveMachine(name: string) {
 
   systemd.programs.set('promhive.service', async ({ argv }) => {
     const words = argv.slice(argv.indexOf('serve') + 1)
-    const flags = flagsOf(words)
+    const flags = parseServiceFlags(words)
     const loadedFiles = load(words)
     if (flags['cluster.secret-file'] === '') return () => {}
     if (state.failsAsNode) throw new Error('NATS does not start')
 
     const port = new PeerPort(nodeOptionsOf(flags).listen, peerCredentials(service.readSecret()))
     if (!service.isMember(flags)) state.firstWords = words
-    write(`${dataOf(flags)}/promhive/member.json`, '')
+    write(`${dataDirectoryOf(flags)}/promhive/member.json`, '')
     port.handle('serviceFiles', () =>
       state.send(readConfiguration(flags, loadedFiles, { root, environment: state.environment })),
     )

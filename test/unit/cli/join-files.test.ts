@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { serviceArguments } from '../../../src/cli/init/service-arguments.ts'
 import { fetchFiles } from '../../../src/cli/join/member-files.ts'
-import { flagsOf, inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
+import { parseServiceFlags, inheritedArgs, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { namedPaths } from '../../../src/config/node/named-paths.ts'
 import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
@@ -73,7 +73,12 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
       'jobs/a.yml':
         'scrape_configs: [{ file_sd_configs: [{ files: [../sd/*.json] }], http_headers: { A: { files: [a] } } }]',
     })
-    const flags = flagsOf([`--config.file=${root}/main.yml`, '--config.expand-env', '--web.config.file', '/absent/web'])
+    const flags = parseServiceFlags([
+      `--config.file=${root}/main.yml`,
+      '--config.expand-env',
+      '--web.config.file',
+      '/absent/web',
+    ])
 
     expect(namedPaths(flags, nodeConfigFiles, () => '/absent/ca')).toEqual({
       files: [`${root}/main.yml`, '/absent/ca', '/absent/web', `${root}/jobs/a.yml`, `${root}/jobs/a`],
@@ -91,7 +96,7 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
     { url: 'http://first:8080' },
     { url: 'https://first:9090' },
   ])('link to the new machine only in place of a member: $url', ({ url, expected = url }) => {
-    const words = inheritedWords([`--web.external-url=${url}`], '10.0.0.2', ['first', '10.0.0.1'])
+    const words = inheritedArgs([`--web.external-url=${url}`], '10.0.0.2', ['first', '10.0.0.1'])
     expect(words).toContain(`--web.external-url=${expected}`)
   })
 
@@ -103,7 +108,7 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
       '--web.listen-address=[::1]:9090',
       '--web.page-title=a "$b"',
     ]
-    const text = withArguments('# note\nARGS="--old \\\n  --older"\nOTHER=1\n', inheritedWords(theirs, '10.0.0.2'))
+    const text = withArguments('# note\nARGS="--old \\\n  --older"\nOTHER=1\n', inheritedArgs(theirs, '10.0.0.2'))
 
     expect(text).toMatch(/^# note\nARGS=[^]*"\nOTHER=1\n$/)
     expect(serviceArguments({ readFile: () => Buffer.from(text) })).toEqual([

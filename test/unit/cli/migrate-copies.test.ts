@@ -2,7 +2,7 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { copyBlocks, copyRest } from '../../../src/cli/migrate/samples.ts'
+import { copyBlocks, completeCopy } from '../../../src/cli/migrate/samples.ts'
 import { nodeDisk } from '../../../src/core/ports/node/disk.ts'
 import { blockNames } from '../../../src/storage/tsdb/block/directory.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
@@ -40,6 +40,6 @@ it('uses the reserve only after Prometheus has stopped', () => {
   expect(() => copyBlocks(disk, from, to)).toThrow('more free space')
   expect(disk.list(to)).toEqual([])
 
-  copyRest(disk, from, to)
+  completeCopy(disk, from, to)
   expect(blockNames(disk, to)).toEqual([ulid])
 })

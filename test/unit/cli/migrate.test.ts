@@ -42,7 +42,7 @@ describe('flags', () => {
       expected: '--storage.tsdb.max-block-duration=1d',
     },
   ])("translates Prometheus' $given", ({ given, expected }) => {
-    expect(translatePrometheus(flagsOf(given), '/a.yml', '/var/lib/promhive').words).toEqual([
+    expect(translatePrometheus(flagsOf(given), '/a.yml', '/var/lib/promhive').args).toEqual([
       '--config.file=/a.yml',
       '--storage.tsdb.path=/var/lib/promhive',
       expected,
@@ -67,7 +67,7 @@ describe('flags', () => {
     { given: '--cluster.peer=b:9094', hasPeers: false, expected: ['--alertmanager.cluster.peer=b:9094', listens] },
     { given: '--log.level=warn', hasPeers: true, expected: [listens] },
   ])("translates Alertmanager's $given", ({ given, hasPeers, expected }) => {
-    expect(translateAlertmanager(flagsOf(given), { hasPeers }).words).toEqual(expected)
+    expect(translateAlertmanager(flagsOf(given), { hasPeers }).args).toEqual(expected)
   })
 
   it.each(['--cluster.tls-config=a', '--unknown'])("refuses Alertmanager's %s", (given) => {

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { defaultUrl } from '../../../src/cli/init/local-service.ts'
 import { serveFlags } from '../../../src/cli/init/setup.ts'
 import { startFile, startFileText } from '../../../src/cli/init/start-file.ts'
-import { startOf } from '../../../src/cli/serve/start.ts'
+import { planStart } from '../../../src/cli/serve/start.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
 const addresses = { address: '127.0.0.1:9090', alertmanagerAddress: '127.0.0.1:9093' }
@@ -22,7 +22,7 @@ function initialized(password: string | null = null) {
 
 it('uses the flags of init, with editable dashboards and without the admin API', () => {
   const { path, flags } = initialized()
-  expect(startOf([], path)).toEqual({ kind: 'serve', argv: flags })
+  expect(planStart([], path)).toEqual({ kind: 'serve', argv: flags })
   expect(flags).toContain('--web.enable-dashboard-editing')
   expect(flags).not.toContain('--web.enable-admin-api')
 })
@@ -34,7 +34,7 @@ it.each([
   [['--web.listen-address=:9090', '--web.enable-silences'], 'problem'],
   [['--web.listen-address=:9090', '--web.enable-silences', '--no-web.enable-dashboard-editing'], 'serve'],
 ])('with %j: %s', (given, kind) => {
-  const start = startOf(given, initialized().path)
+  const start = planStart(given, initialized().path)
   expect(start.kind).toBe(kind)
   if (start.kind === 'serve') expect(start.argv.join(' ').match(/--web\.listen-address/g)).toHaveLength(1)
 })
@@ -43,16 +43,16 @@ it('listens on all addresses only if the web configuration has users', () => {
   const { path } = initialized('secret')
   for (const text of ['tls_server_config: {}', 'basic_auth_users: {}', 'basic_auth_users:\n  # admin: hash']) {
     writeFileSync(join(path, 'web.yml'), text)
-    expect(startOf(['--web.listen-address=:9090'], path).kind, text).toBe('problem')
+    expect(planStart(['--web.listen-address=:9090'], path).kind, text).toBe('problem')
   }
   writeFileSync(join(path, 'web.yml'), 'basic_auth_users:\n  admin: hash')
-  expect(startOf(['--web.listen-address=:9090'], path).kind).toBe('serve')
+  expect(planStart(['--web.listen-address=:9090'], path).kind).toBe('serve')
 })
 
 it.skipIf(process.getuid?.() !== 0)("refuses another user's file", () => {
   const { path } = initialized()
   chownSync(join(path, startFile), 12_345, 12_345)
-  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('belongs to another user') })
+  expect(planStart([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('belongs to another user') })
 })
 
 it.each([
@@ -70,7 +70,7 @@ it.each([
 
 it('says what to do in another directory', () => {
   const path = join(initialized().path, 'other')
-  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
+  expect(planStart([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
 })
 
 it('says where the flags are in a directory that release 0.8 has set up, and so does check', () => {
@@ -79,7 +79,7 @@ it('says where the flags are in a directory that release 0.8 has set up, and so 
   const comment = 'What to scrape, and which rules to evaluate, in the format of Prometheus.'
   writeFileSync(join(path, 'prometheus.yml'), `# ${comment} Start the server in this directory:\n`)
   const advice = expect.stringContaining('at the top of prometheus.yml')
-  expect(startOf([], path)).toEqual({ kind: 'problem', text: advice })
+  expect(planStart([], path)).toEqual({ kind: 'problem', text: advice })
 
   const program = join(import.meta.dirname, '../../../src/cli/promhive.js')
   const check = spawnSync(process.execPath, [program, 'check'], { cwd: path, encoding: 'utf8' })
@@ -89,5 +89,5 @@ it('says where the flags are in a directory that release 0.8 has set up, and so 
 it('gives the usual advice if prometheus.yml cannot be read', () => {
   const path = join(initialized().path, 'other')
   mkdirSync(join(path, 'prometheus.yml'), { recursive: true })
-  expect(startOf([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
+  expect(planStart([], path)).toEqual({ kind: 'problem', text: expect.stringContaining('run `promhive init`') })
 })

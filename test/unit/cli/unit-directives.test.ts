@@ -116,7 +116,7 @@ it('writes only directives that the oldest supported systemd knows', () => {
   const filters = { AmbientCapabilities: 'a', IPAddressAllow: 'a', IPAddressDeny: 'a' }
   const migrated = serviceFilesFor([unitOf('a.service', 'Requires=a\nWants=b\nAfter=c\nOnFailure=d', filters)], {
     account: { uid: 1, gid: 1, groups: [] },
-    words: [],
+    args: [],
     writableDirectories: ['/home/a'],
     commands: [['true']],
   })

@@ -9,7 +9,7 @@ import { readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { chooseServers, needsNewServers } from '../../../cluster/placement/plan-nats.ts'
 import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import { relationOf, type Generation } from '../../../protocols/bus/nats-generation.ts'
-import { flagsOf } from '../../../src/cli/join/service-flags.ts'
+import { parseServiceFlags } from '../../../src/cli/join/service-flags.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { checkApplicant } from '../../../cluster/generations/admission.ts'
 import { Roster } from '../../../cluster/generations/roster.ts'
@@ -235,8 +235,8 @@ it.each([
 ])('a node shares a memory limit of $limit with its NATS server', ({ limit, nodeMiB, natsMiB }) => {
   vi.stubEnv('GOMEMLIMIT', limit)
   onTestFinished(() => void vi.unstubAllEnvs())
-  const managed = flagsOf(['--cluster.secret-file=secret'])
-  const external = flagsOf(['--cluster.nats=nats://127.0.0.1'])
+  const managed = parseServiceFlags(['--cluster.secret-file=secret'])
+  const external = parseServiceFlags(['--cluster.nats=nats://127.0.0.1'])
 
   expect(budgetOf(managed).limitBytes).toBe(nodeMiB * 2 ** 20)
   expect(natsMemoryBytes(managed)).toBe(natsMiB * 2 ** 20)

@@ -38,26 +38,26 @@ export type CheckConfigOptions = Readonly<{
 /** Checks configuration files, and the files that they refer to: rule files, credential files, target files. */
 export function checkConfig(files: readonly string[], options: CheckConfigOptions, io: CheckIo): ExitCode {
   const lints = options.lint.split(',')
-  const none = lints.includes('none')
-  const checksInterval = !none && (lints.includes('all') || lints.includes('too-long-scrape-interval'))
-  const rulesLint = readRulesLint(none ? '' : lints.filter((name) => name !== 'too-long-scrape-interval').join(','), io)
+  const isLintOff = lints.includes('none')
+  const checksInterval = !isLintOff && (lints.includes('all') || lints.includes('too-long-scrape-interval'))
+  const ruleLints = isLintOff ? [] : lints.filter((name) => name !== 'too-long-scrape-interval')
+  const rulesLint = readRulesLint(ruleLints.join(','), io)
 
-  // An error sets both flags. A lint finding sets only `failed`, and changes the exit code only with --lint-fatal
-  let failed = false
-  let broken = false
+  let hasErrors = false
+  let hasLintFindings = false
 
   // A server starts without the files of an unreadable directory, so that is only a lint finding
   const reportSkipped = (warning: string): void => {
-    failed = true
+    hasLintFindings = true
     io.printError(`  WARNING: ${warning}`)
   }
   const lintingIo: CheckIo = { ...io, glob: (pattern, warn = reportSkipped) => io.glob(pattern, warn) }
 
   for (const file of files) {
     io.print(`Checking ${file}`)
-    const { config, ruleFiles, problems } = checkOne(file, options, lintingIo)
+    const { config, ruleFiles, problems } = checkConfigFile(file, options, lintingIo)
     if (problems.length > 0) {
-      failed = broken = true
+      hasErrors = true
       io.printError(`  FAILED: ${problems[0]}`)
       for (const problem of problems.slice(1)) io.printError(`          ${problem}`)
     } else {
@@ -68,10 +68,10 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
 
     if (options.syntaxOnly || config === null) continue
     if (checksInterval) {
-      const slow = config.scrapeJobs.find((job) => job.options.intervalMs >= options.lookbackDeltaMs)
-      if (slow !== undefined) {
-        failed = true
-        const { jobName, intervalMs } = slow.options
+      const slowJob = config.scrapeJobs.find((job) => job.options.intervalMs >= options.lookbackDeltaMs)
+      if (slowJob !== undefined) {
+        hasLintFindings = true
+        const { jobName, intervalMs } = slowJob.options
         io.printError(
           `  FAILED: too long scrape interval found, data point will be marked as stale - job: ${jobName}, interval: ${printDuration(intervalMs)}`,
         )
@@ -79,16 +79,16 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
     }
 
     const outcome = checkRuleFiles(ruleFiles, options, rulesLint, io)
-    failed ||= outcome.failed
-    broken ||= outcome.broken
+    hasErrors ||= outcome.hasErrors
+    hasLintFindings ||= outcome.hasLintFindings
   }
-  return exitCodeOf({ failed, broken }, options.lintFatal)
+  return exitCodeOf({ hasErrors, hasLintFindings }, options.lintFatal)
 }
 
 /** `config` is null if the file cannot be loaded. `ruleFiles` are only listed: the caller checks their content. */
 type Checked = Readonly<{ config: PrometheusConfig | null; ruleFiles: readonly string[]; problems: readonly string[] }>
 
-function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Checked {
+function checkConfigFile(file: string, options: CheckConfigOptions, io: CheckIo): Checked {
   const env = options.envOf?.(file)
   const loaded = loadConfig(file, {
     readFile: (path) => io.readFile(path),
@@ -115,10 +115,8 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
     for (const section of discovery) {
       if (section.kind === 'kubernetes')
         appendAll(problems, credentialProblems(section.http, `job ${quote(job.jobName)}`, io))
-      appendAll(
-        problems,
-        targetFileProblems(section, `scrape job ${quote(job.jobName)}`, (group) => jobProblems(job, group), io),
-      )
+      const check = (group: TargetGroup): readonly string[] => jobProblems(job, group)
+      appendAll(problems, targetFileProblems(section, `scrape job ${quote(job.jobName)}`, check, io))
     }
   }
 
@@ -138,28 +136,28 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
  * front.
  */
 function* likelyMistakes(config: PrometheusConfig, io: CheckIo): Generator<string> {
-  const remote = [
-    ...config.remoteWrite.map((one) => ({ ...one, of: 'remote_write' })),
-    ...config.remoteRead.map((one) => ({ ...one, of: 'remote_read' })),
+  const remotes = [
+    ...config.remoteWrite.map((remote) => ({ ...remote, section: 'remote_write' })),
+    ...config.remoteRead.map((remote) => ({ ...remote, section: 'remote_read' })),
   ]
-  for (const { of, url } of remote)
-    if (!/^https?:\/\/./i.test(url)) yield `${of}: ${quote(redactUrl(url))} is no URL with http:// or https://`
+  for (const { section, url } of remotes)
+    if (!/^https?:\/\/./i.test(url)) yield `${section}: ${quote(redactUrl(url))} is no URL with http:// or https://`
 
   const clients = [
-    ...config.scrapeJobs.map(({ options }) => [`job ${quote(options.jobName)}`, options.http] as const),
-    ...config.alerting.alertmanagers.map(({ http }) => ['alertmanager config', http] as const),
-    ...remote.map(({ of, name, url, http }) => [`${of} ${quote(name || redactUrl(url))}`, http] as const),
+    ...config.scrapeJobs.map(({ options }) => ({ owner: `job ${quote(options.jobName)}`, http: options.http })),
+    ...config.alerting.alertmanagers.map(({ http }) => ({ owner: 'alertmanager config', http })),
+    ...remotes.map(({ section, name, url, http }) => ({ owner: `${section} ${quote(name || redactUrl(url))}`, http })),
   ]
-  for (const [of, http] of clients)
-    for (const path of filesOf(http)) if (!io.exists(path)) yield `${of}: file ${quote(path)} does not exist`
+  for (const { owner, http } of clients)
+    for (const path of neededFiles(http)) if (!io.exists(path)) yield `${owner}: file ${quote(path)} does not exist`
 }
 
 /** Files that a client needs for requests: passwords, tokens, keys, certificates, headers. */
-function filesOf(part: object): string[] {
-  return Object.entries(part).flatMap(([key, value]: [string, unknown]) => {
+function neededFiles(settings: object): string[] {
+  return Object.entries(settings).flatMap(([key, value]: [string, unknown]) => {
     if (key === 'files') return value as string[]
     if (typeof value === 'string') return key.endsWith('File') && value !== '' ? [value] : []
-    return typeof value === 'object' && value !== null ? filesOf(value) : []
+    return typeof value === 'object' && value !== null ? neededFiles(value) : []
   })
 }
 
@@ -186,12 +184,14 @@ function alertmanagerProblems(
   group: TargetGroup,
 ): string[] {
   const relabeling = compileRelabel(options.relabelConfigs)
-  return group.targets.flatMap((own) => {
-    const fixed: [string, string][] = [
+  return group.targets.flatMap((target) => {
+    const defaultLabels: [string, string][] = [
       ['__scheme__', options.scheme],
       ['__alerts_path__', `${options.pathPrefix}/api/v2/alerts`],
     ]
-    const relabeled = relabeling.apply(labelsFrom([...fixed, ...labelPairs(group.labels), ...labelPairs(own)]))
+    const relabeled = relabeling.apply(
+      labelsFrom([...defaultLabels, ...labelPairs(group.labels), ...labelPairs(target)]),
+    )
     // Null means that relabelling has dropped the target
     const address = relabeled === null ? '' : labelValue(relabeled, '__address__')
     return address.includes('/') ? [`${quote(address)} is not a valid hostname`] : []
@@ -202,29 +202,32 @@ type JobOptions = PrometheusConfig['scrapeJobs'][number]['options']
 
 /** Builds the targets of a group as a server would, and returns why any of them is invalid. */
 function jobProblems(options: JobOptions, group: TargetGroup): readonly string[] {
-  return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((found) =>
-    'problem' in found ? [found.problem] : [],
+  return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((populated) =>
+    'problem' in populated ? [populated.problem] : [],
   )
 }
 
 /** The missing files that are errors, as in promtool. Other missing files are only warnings (`likelyMistakes`). */
-function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): string[] {
-  const named: (readonly [string, string | undefined])[] = [
+function credentialProblems(http: HttpClientOptions, owner: string, io: CheckIo): string[] {
+  const filesByPurpose: (readonly [string, string | undefined])[] = [
     ['authorization credentials or bearer token', http.authorization?.credentialsFile],
     ['client cert', http.tls?.certFile],
     ['client key', http.tls?.keyFile],
   ]
-  return named.flatMap(([what, path]) =>
+  return filesByPurpose.flatMap(([purpose, path]) =>
     path === undefined || path === '' || io.exists(path)
       ? []
-      : [`${of}: error checking ${what} file ${quote(path)}: no such file or directory`],
+      : [`${owner}: error checking ${purpose} file ${quote(path)}: no such file or directory`],
   )
 }
 
-/** Checks the target files of a `file_sd_configs` section. @param of names the section's owner in messages. */
+/**
+ * Checks the target files of a `file_sd_configs` section.
+ * @param owner names the job or Alertmanager configuration in messages.
+ */
 function targetFileProblems(
   section: DiscoveryConfig,
-  of: string,
+  owner: string,
   check: (group: TargetGroup) => readonly string[],
   io: CheckIo,
 ): string[] {
@@ -232,15 +235,13 @@ function targetFileProblems(
   return section.files.flatMap((pattern) => {
     const matches = io.glob(pattern)
     if (matches.length === 0 && !awaitsFirstFile(pattern, io))
-      io.print(`  WARNING: file ${quote(pattern)} for file_sd in ${of} does not exist`)
+      io.print(`  WARNING: file ${quote(pattern)} for file_sd in ${owner} does not exist`)
     return matches.flatMap((file) => {
       try {
-        const groups = parseTargetGroups(
-          io.readFile(file),
-          /\.json$/i.test(file) ? 'json' : 'yaml',
-          (i) => `${file}:${i}`,
-        )
-        return groups.flatMap(check).map((why) => `${of}: ${file}: ${why}`)
+        const format = /\.json$/i.test(file) ? 'json' : 'yaml'
+        const groupSource = (index: number): string => `${file}:${index}`
+        const groups = parseTargetGroups(io.readFile(file), format, groupSource)
+        return groups.flatMap(check).map((why) => `${owner}: ${file}: ${why}`)
       } catch (thrown) {
         return [`checking SD file ${quote(file)}: ${messageOf(thrown)}`]
       }
@@ -254,5 +255,6 @@ function targetFileProblems(
  */
 function awaitsFirstFile(pattern: string, io: CheckIo): boolean {
   const directory = dirname(pattern)
-  return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`, () => {}).length === 0
+  const ignoreWarning = (): void => {}
+  return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`, ignoreWarning).length === 0
 }

@@ -1,6 +1,6 @@
-// `promhive tool check dashboards`: lists the settings of Grafana dashboards that Promhive does not apply. These
-// remarks are the texts that the web pages show: `missing` of a dashboard or panel, which is '' if everything is
-// applied.
+// `promhive tool check dashboards`: lists the settings of Grafana dashboards that Promhive does not apply. It prints
+// the same remarks as the web pages. They come from the field `missing` of a dashboard or panel, which is '' if all
+// settings are applied.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PanelData } from '../../../../protocols/http/dashboards/dashboards.ts'
@@ -31,7 +31,8 @@ export function checkDashboards(
       io.print(`Checking ${path}`)
       if (stat.size > limits.dashboardBytesMax)
         throw new Error(`it has ${stat.size} bytes, and the limit is ${limits.dashboardBytesMax}`)
-      hasRemarks = printRemarks(path, queryFeatures, io) || hasRemarks
+      const fileHasRemarks = printRemarks(path, queryFeatures, io)
+      hasRemarks ||= fileHasRemarks
     } catch (thrown) {
       io.printError(`  FAILED: ${messageOf(thrown)}`)
       hasFailed = true
@@ -45,9 +46,9 @@ export function checkDashboards(
 }
 
 function filesIn(directory: string): readonly string[] {
-  const found = dashboardFiles(directory)!.list()
-  if (found.length === 0) throw new Error(`there is no JSON or YAML file in ${directory}`)
-  return found.map(({ path }) => join(directory, path))
+  const files = dashboardFiles(directory)!.list()
+  if (files.length === 0) throw new Error(`there is no JSON or YAML file in ${directory}`)
+  return files.map(({ path }) => join(directory, path))
 }
 
 /** Prints the remarks on all dashboards of a file, and returns whether there are any. */
@@ -66,24 +67,23 @@ function printRemarks(file: string, queryFeatures: PromqlFeatures | undefined, i
 
   let hasRemarks = problem !== null
   for (const { dashboard, name } of documents) {
-    const {
-      title,
-      missing,
-      panels: all,
-    } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
+    // Where the dashboard is stored, and whether it can be edited, does not affect the remarks
+    const origin = { uid: name || file, folder: '', isOwn: false, readOnly: '' }
+    const { title, missing, panels: panelsAndRows } = dashboardOf(dashboard, origin)
     // Rows are only headings, so they do not count as panels
-    const panels = all.filter(({ kind }) => kind !== 'row')
-    const remarked = panels
+    const panels = panelsAndRows.filter(({ kind }) => kind !== 'row')
+    const panelsWithRemarks = panels
       .map((panel) => ({ panel, remarks: remarksOn(panel, queryFeatures) }))
       .filter(({ remarks }) => remarks.length > 0)
-    if (remarked.length === 0 && missing === '') {
+    if (panelsWithRemarks.length === 0 && missing === '') {
       print(`  SUCCESS: "${title}": ${panels.length} panels found`)
       continue
     }
+
     hasRemarks = true
-    print(`  WARNING: "${title}": ${remarked.length} of ${panels.length} panels have remarks`)
+    print(`  WARNING: "${title}": ${panelsWithRemarks.length} of ${panels.length} panels have remarks`)
     if (missing !== '') print(`    dashboard: ${missing}`)
-    for (const { panel, remarks } of remarked)
+    for (const { panel, remarks } of panelsWithRemarks)
       for (const remark of remarks) print(`    ${panel.path} "${panel.title}": ${remark}`)
   }
   return hasRemarks

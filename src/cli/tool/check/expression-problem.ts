@@ -5,25 +5,45 @@ import { parseExpr } from '../../../promql/parse/parse.ts'
 
 /** Grafana's three ways to write a variable: `${name}`, `[[name]]` and `$name`. */
 const variable = /\$\{[^}]*\}|\[\[[\w:]+\]\]|\$\w+/g
-const strings = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g
-/** A placeholder for a variable, until a value is chosen for it. */
-const mark = '§'
+/** Stands for a variable, until a value is chosen for it. The patterns in this file have this character too. */
+const placeholder = '§'
 /** The values to try where the position of a variable does not tell its kind: a metric, a number, a function. */
 const candidates = ['x', '1', 'sum']
 
+const stringLiteral = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g
+/** `[5m]` or `offset §`. */
+const rangeOrOffset = /\[[^\]]*\]|\boffset\s+-?§\w*/gi
+const matcherList = /\{[^{}]*\}/g
+/** `{…}`, or a clause such as `by (…)`. */
+const labelList = /\{[^{}]*\}|\b(?:by|without|on|ignoring|group_\w+)\s*\([^()]*\)/gi
+
 /** Returns null if the expression is PromQL for some likely values of its variables. */
 export function expressionProblem(expr: string, features: PromqlFeatures): string | null {
-  // Marks the variables, and replaces the marks whose position tells their kind, beginning with those in strings
-  const marked = expr
-    .replace(variable, mark)
-    .replace(strings, (text) => text.replaceAll(mark, '1'))
-    // Durations, whose unit may follow the variable
-    .replace(/\[[^\]]*\]|\boffset\s+-?§\w*/gi, (text) => text.replace(/§(?![a-z])/g, '5m').replaceAll(mark, '5'))
-    // Whole matchers, then names of labels
-    .replace(/\{[^{}]*\}/g, (text) => text.replace(/([{,]\s*)§(?=\s*[,}])/g, '$1x="x"'))
-    .replace(/\{[^{}]*\}|\b(?:by|without|on|ignoring|group_\w+)\s*\([^()]*\)/gi, (text) => text.replaceAll(mark, 'x'))
+  // First fill the placeholders whose position tells their kind
+  const partlyFilled = expr
+    .replace(variable, placeholder)
+    .replace(stringLiteral, (text) => text.replaceAll(placeholder, '1'))
+    .replace(rangeOrOffset, fillDurations)
+    .replace(matcherList, fillWholeMatchers)
+    .replace(labelList, (text) => text.replaceAll(placeholder, 'x'))
 
-  // All remaining marks get the same candidate. A problem of undefined means that this candidate parses
-  const problems = candidates.map((value) => parseExpr(marked.replaceAll(mark, value), features).problems[0])
-  return problems.includes(undefined) ? null : problems[0]!.message
+  // All remaining placeholders get the same candidate
+  const firstProblems = candidates.map((candidate) => {
+    const { problems } = parseExpr(partlyFilled.replaceAll(placeholder, candidate), features)
+    return problems[0]
+  })
+  const someCandidateParses = firstProblems.includes(undefined)
+  return someCandidateParses ? null : firstProblems[0]!.message
+}
+
+/** A variable is a whole duration, or only its number if a unit follows, as in `${minutes}m`. */
+function fillDurations(text: string): string {
+  const withoutUnit = /§(?![a-z])/g
+  return text.replace(withoutUnit, '5m').replaceAll(placeholder, '5')
+}
+
+/** A variable that stands alone between braces or commas is a whole matcher. */
+function fillWholeMatchers(text: string): string {
+  const standingAlone = /(?<separator>[{,]\s*)§(?=\s*[,}])/g
+  return text.replace(standingAlone, '$<separator>x="x"')
 }

@@ -34,18 +34,20 @@ export async function checkRules(files: readonly string[], options: CheckRulesOp
   return exitCodeOf(outcome, options.lintFatal)
 }
 
-/** `failed` together with `broken` means an error, `failed` alone a lint finding. */
-export type Outcome = Readonly<{ failed: boolean; broken: boolean }>
+export type Outcome = Readonly<{ hasErrors: boolean; hasLintFindings: boolean }>
 
-export function exitCodeOf({ failed, broken }: Outcome, lintFatal: boolean): ExitCode {
-  return failed && broken ? exitCodes.failure : failed && lintFatal ? exitCodes.lint : exitCodes.success
+/** Lint findings change the exit code only with --lint-fatal. */
+export function exitCodeOf({ hasErrors, hasLintFindings }: Outcome, isLintFatal: boolean): ExitCode {
+  if (hasErrors) return exitCodes.failure
+  return hasLintFindings && isLintFatal ? exitCodes.lint : exitCodes.success
 }
 
 export type RulesLint = Readonly<{ duplicateRules: boolean }>
 
 export function readRulesLint(option: string, io: CheckIo): RulesLint {
   let duplicateRules = false
-  for (const name of option === '' ? [] : option.split(',')) {
+  const names = option === '' ? [] : option.split(',')
+  for (const name of names) {
     if (name === 'all' || name === 'duplicate-rules') duplicateRules = true
     else if (name !== 'none') io.print(`WARNING: unknown lint option: ${JSON.stringify(name)}`)
   }
@@ -58,15 +60,15 @@ export function checkRuleFiles(
   lint: RulesLint,
   io: CheckIo,
 ): Outcome {
-  let failed = false
-  let broken = false
+  let hasErrors = false
+  let hasLintFindings = false
   for (const file of files) {
     io.print(`Checking ${file}`)
     const outcome = checkRuleFile(file, options, lint, io)
-    failed ||= outcome.failed
-    broken ||= outcome.broken
+    hasErrors ||= outcome.hasErrors
+    hasLintFindings ||= outcome.hasLintFindings
   }
-  return { failed, broken }
+  return { hasErrors, hasLintFindings }
 }
 
 function checkRuleFile(
@@ -86,8 +88,9 @@ function report(result: RuleFilesResult, lint: RulesLint, io: CheckIo): Outcome 
   if (result.problems.length > 0) {
     io.printError('  FAILED:')
     for (const problem of result.problems) io.printError(explainProblem(problem))
-    return { failed: true, broken: true }
+    return { hasErrors: true, hasLintFindings: false }
   }
+
   const duplicates = lint.duplicateRules ? findDuplicates(result.groups) : []
   if (duplicates.length > 0) {
     io.printError('  FAILED:')
@@ -99,28 +102,35 @@ function report(result: RuleFilesResult, lint: RulesLint, io: CheckIo): Outcome 
     }
     io.printError('Might cause inconsistency while recording expressions')
   } else {
-    io.print(`  SUCCESS: ${result.groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`)
+    const ruleCount = result.groups.reduce((sum, { rules }) => sum + rules.length, 0)
+    io.print(`  SUCCESS: ${ruleCount} rules found`)
   }
   io.print('')
-  return { failed: duplicates.length > 0, broken: false }
+  return { hasErrors: false, hasLintFindings: duplicates.length > 0 }
 }
 
 type RuleIdentity = Readonly<{ name: string; labels: Labels }>
 
 /** Rules whose name and labels occur more than once, sorted, each listed once. */
 function findDuplicates(groups: readonly RuleGroup[]): RuleIdentity[] {
-  const all = groups
+  const sortedRules = groups
     .flatMap((group) =>
       group.rules.map(({ name, labels }) => ({
         name,
         labels: labelsFrom([...labelPairs(group.labels), ...labelPairs(labels)]),
       })),
     )
-    .sort(compare)
-  const twice = all.filter((rule, i) => i > 0 && compare(all[i - 1]!, rule) === 0)
-  return twice.filter((rule, i) => i === 0 || compare(twice[i - 1]!, rule) !== 0)
+    .sort(compareRules)
+
+  const repetitions = sortedRules.filter(equalsPrevious)
+  // A rule that occurs three times is repeated twice
+  return repetitions.filter((rule, i) => !equalsPrevious(rule, i, repetitions))
 }
 
-function compare(a: RuleIdentity, b: RuleIdentity): number {
+function equalsPrevious(rule: RuleIdentity, index: number, rules: readonly RuleIdentity[]): boolean {
+  return index > 0 && compareRules(rules[index - 1]!, rule) === 0
+}
+
+function compareRules(a: RuleIdentity, b: RuleIdentity): number {
   return compareText(a.name, b.name) || compareLabels(a.labels, b.labels)
 }

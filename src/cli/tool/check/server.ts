@@ -16,7 +16,7 @@ export type CheckServerOptions = Readonly<{
 }>
 
 export async function checkServer(
-  what: 'healthy' | 'ready',
+  endpoint: 'healthy' | 'ready',
   options: CheckServerOptions,
   io: CheckIo,
   http: Http,
@@ -25,18 +25,20 @@ export async function checkServer(
     io.printError(`  FAILED: ${why}`)
     return exitCodes.failure
   }
+
   // Adds a missing scheme, and the login of this machine's service unless another one is given
   const { url: base, httpConfigFile } = completed(options, io)
-  let client = defaultHttpClientOptions
+  let clientOptions = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     const parsed = parseHttpClientConfig(httpConfigFile, io)
     if (parsed.options === null) return fail(parsed.problems.map(printProblem).join('\n'))
-    client = parsed.options
+    clientOptions = parsed.options
   }
-  const url = `${base.replace(/\/+$/, '')}/-/${what}`
-  const connection = http.client(client)
+
+  const url = `${base.replace(/\/+$/, '')}/-/${endpoint}`
+  const client = http.client(clientOptions)
   try {
-    const response = await connection.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
+    const response = await client.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
     if (response.status !== 200)
       return fail(`check failed: URL=${base}, status=${response.status}${loginAdvice(response.status)}`)
     io.printError(`  SUCCESS:  ${new TextDecoder().decode(response.body)}`)
@@ -44,6 +46,6 @@ export async function checkServer(
   } catch (thrown) {
     return fail(messageOf(thrown))
   } finally {
-    await connection.close()
+    await client.close()
   }
 }

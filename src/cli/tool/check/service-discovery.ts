@@ -1,4 +1,5 @@
-// `check service-discovery`: prints the targets that the sections of a scrape job find, before and after relabelling.
+// `check service-discovery`: prints the targets that a scrape job discovers, before and after relabelling.
+// A "section" is one entry of the job's `static_configs` or `*_sd_configs`. Its "mechanism" runs that discovery.
 // Source: prometheus cmd/promtool/sd.go.
 import { escapeJson } from '../../../core/base/escapes.ts'
 import type { Logger } from '../../../core/base/logger.ts'
@@ -40,6 +41,7 @@ export async function checkServiceDiscovery(
     for (const line of lines) io.printError(line)
     return exitCodes.failure
   }
+
   const env = options.envOf?.(options.configFile)
   const { config, problems } = loadConfig(options.configFile, {
     readFile: (path) => io.readFile(path),
@@ -54,26 +56,27 @@ export async function checkServiceDiscovery(
     ])
   for (const warning of config.variables.warnings) io.printError(`WARNING: ${warning}`)
 
-  const job = config.scrapeJobs.find((each) => each.options.jobName === options.jobName)
+  const job = config.scrapeJobs.find((candidate) => candidate.options.jobName === options.jobName)
   if (job === undefined) {
-    const names = config.scrapeJobs.map((each) => `\t${each.options.jobName}`)
+    const names = config.scrapeJobs.map((candidate) => `\t${candidate.options.jobName}`)
     return fail([`Job ${options.jobName} not found. Select one of:`, ...names])
   }
+
   let mechanisms: Mechanism[]
   try {
-    const all: DiscoveryPorts = {
+    const discoveryPorts: DiscoveryPorts = {
       ...ports,
       log: printingLogger(io),
       metrics: discoveryMetrics(new MetricsRegistry()),
       trouble: () => {},
     }
-    // A section is one entry such as of `file_sd_configs`, and its mechanism is the running discovery
-    mechanisms = job.discovery.map((section) => openMechanism(section, options.jobName, all))
+    mechanisms = job.discovery.map((section) => openMechanism(section, options.jobName, discoveryPorts))
   } catch (thrown) {
     return fail([`Could not create new discoverer: ${messageOf(thrown)}`])
   }
-  const groups = await discover(mechanisms, options.timeoutMs, ports)
-  const targets = groups.flatMap((found) => results(job.options, found))
+
+  const groupsBySection = await discover(mechanisms, options.timeoutMs, ports)
+  const targets = groupsBySection.flatMap((groups) => describeTargets(job.options, groups))
   io.print(escapeJson(JSON.stringify(targets, null, 2)))
   return exitCodes.success
 }
@@ -84,45 +87,48 @@ function discover(
   timeoutMs: number,
   { clock }: Pick<DiscoveryPorts, 'clock'>,
 ): Promise<TargetGroup[][]> {
-  const found = mechanisms.map(() => new Map<string, TargetGroup>())
+  const groupsByMechanism = mechanisms.map(() => new Map<string, TargetGroup>())
   // The mechanisms that have not answered yet
   const pending = new Set(mechanisms)
   return new Promise((resolve) => {
-    const end = (): void => {
+    const finish = (): void => {
       timer.cancel()
       for (const mechanism of mechanisms) mechanism.stop()
-      resolve(found.map((groups) => [...groups.values()]))
+      resolve(groupsByMechanism.map((groups) => [...groups.values()]))
     }
-    const timer = clock.after(timeoutMs, end)
-    mechanisms.forEach((mechanism, i) =>
-      mechanism.start((groups) => {
-        for (const group of groups) {
-          if (group.targets.length === 0) found[i]!.delete(group.source)
-          else found[i]!.set(group.source, group)
+    const timer = clock.after(timeoutMs, finish)
+
+    for (const [i, mechanism] of mechanisms.entries()) {
+      const groupsBySource = groupsByMechanism[i]!
+      mechanism.start((updatedGroups) => {
+        for (const group of updatedGroups) {
+          if (group.targets.length === 0) groupsBySource.delete(group.source)
+          else groupsBySource.set(group.source, group)
         }
-        if (pending.delete(mechanism) && pending.size === 0) end()
-      }),
-    )
-    if (mechanisms.length === 0) end()
+        const isFirstAnswer = pending.delete(mechanism)
+        if (isFirstAnswer && pending.size === 0) finish()
+      })
+    }
+    if (mechanisms.length === 0) finish()
   })
 }
 
-type Result = Readonly<{
+type TargetReport = Readonly<{
   discoveredLabels: Readonly<Record<string, string>>
   labels: Readonly<Record<string, string>>
   error?: string
 }>
 
-/** Results of one section. Like promtool, lists equal targets of a group only once. */
-function results(options: ScrapeOptions, groups: readonly TargetGroup[]): Result[] {
+/** The targets of one section. Like promtool, lists equal targets of a group only once. */
+function describeTargets(options: ScrapeOptions, groups: readonly TargetGroup[]): TargetReport[] {
   const relabeling = compileRelabel(options.relabelRules)
-  return groups.flatMap(({ targets, labels: common }) => {
-    const distinct = new Map<string, Result>()
+  return groups.flatMap(({ targets, labels: groupLabels }) => {
+    const distinct = new Map<string, TargetReport>()
     for (const target of targets) {
-      const populated = populateTarget(options, relabeling, target, common)
+      const populated = populateTarget(options, relabeling, target, groupLabels)
       const labels: Labels = 'target' in populated ? populated.target.allLabels : emptyLabels
-      const result: Result = {
-        discoveredLabels: labelsToObject(discoveredLabels(options, target, common)),
+      const result: TargetReport = {
+        discoveredLabels: labelsToObject(discoveredLabels(options, target, groupLabels)),
         labels: labelsToObject(labels),
         ...('problem' in populated ? { error: populated.problem } : {}),
       }
@@ -135,10 +141,10 @@ function results(options: ScrapeOptions, groups: readonly TargetGroup[]): Result
 /** Prints each problem on a line. */
 function printingLogger(io: CheckIo): Logger {
   const print = (fields: Readonly<Record<string, unknown>>, message: string): void => {
-    const rest = Object.entries(fields).map(([name, value]) => ` ${name}=${JSON.stringify(value)}`)
-    io.printError(`${message}${rest.join('')}`)
+    const fieldTexts = Object.entries(fields).map(([name, value]) => ` ${name}=${JSON.stringify(value)}`)
+    io.printError(`${message}${fieldTexts.join('')}`)
   }
-  const quiet = (): void => {}
-  const logger: Logger = { debug: quiet, info: quiet, warn: print, error: print, child: () => logger }
+  const ignore = (): void => {}
+  const logger: Logger = { debug: ignore, info: ignore, warn: print, error: print, child: () => logger }
   return logger
 }

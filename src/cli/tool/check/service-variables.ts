@@ -1,5 +1,5 @@
 // The part of `check service` that concerns environment variables. Messages name variables, but never show values.
-import { statSync } from 'node:fs'
+import { constants, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { ifUsable } from '../../../core/base/file-errors.ts'
 import type { ServiceEnvironment } from '../../init/service-environment.ts'
@@ -12,7 +12,7 @@ type Files = ServiceEnvironment['files']
  * The lines that systemd reads differently than they look. Only a rejected file, and a corrupted variable that is in
  * use, are errors.
  */
-export function syntaxFindings(files: Files, used: ReadonlySet<string>): { errors: string[]; warnings: string[] } {
+export function syntaxFindings(files: Files, usedNames: ReadonlySet<string>): { errors: string[]; warnings: string[] } {
   const errors: string[] = []
   const warnings: string[] = []
   for (const [path, { mistakes, undecodableLine }] of files) {
@@ -20,7 +20,8 @@ export function syntaxFindings(files: Files, used: ReadonlySet<string>): { error
       errors.push(`${path}:${undecodableLine}: this is not valid UTF-8, so systemd rejects the whole file`)
 
     for (const { line, name, message, isCorrupted } of mistakes) {
-      const findings = isCorrupted && (name === 'ARGS' || used.has(name)) ? errors : warnings
+      const isUsed = name === 'ARGS' || usedNames.has(name)
+      const findings = isCorrupted && isUsed ? errors : warnings
       findings.push(`${path}:${line}: ${message}`)
     }
   }
@@ -38,17 +39,21 @@ export function exposedSecretWarnings(files: Files, secretNames: readonly string
 }
 
 function isReadableByAll(path: string): boolean {
-  const modeOf = (path: string): number => ifUsable(() => statSync(path).mode) ?? 0
+  // `ifUsable` gives null if the path cannot be examined
+  const hasPermission = (checkedPath: string, permission: number): boolean => {
+    const mode = ifUsable(() => statSync(checkedPath).mode)
+    return mode !== null && (mode & permission) !== 0
+  }
   // Others may read the file, and may enter its directory
-  return (modeOf(path) & 0o004) !== 0 && (modeOf(dirname(path)) & 0o001) !== 0
+  return hasPermission(path, constants.S_IROTH) && hasPermission(dirname(path), constants.S_IXOTH)
 }
 
 /**
  * Null if the running server has the current values of all variables that the configuration uses. `next` gives the
  * value that the next start would get. `running` is null if the service does not run.
  */
-export function restartAdvice({ next, running }: ServiceEnvironment, used: ReadonlySet<string>): string | null {
-  const changed = running === null ? [] : [...used].filter((name) => running.get(name) !== next(name))
+export function restartAdvice({ next, running }: ServiceEnvironment, usedNames: ReadonlySet<string>): string | null {
+  const changed = running === null ? [] : [...usedNames].filter((name) => running.get(name) !== next(name))
   if (changed.length === 0) return null
   return `the running server lacks the current value of ${changed.join(', ')}, because a reload reads no variables. Run: sudo systemctl restart promhive`
 }

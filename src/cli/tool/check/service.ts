@@ -26,51 +26,52 @@ import { exposedSecretWarnings, restartAdvice, syntaxFindings } from './service-
 import { checkWebConfig } from './web-config.ts'
 
 /**
- * @param given flags of `promhive serve`. If there are none, those of the service are used, and this process takes on
- * its user.
+ * @param givenFlags flags of `promhive serve`. If there are none, those of the service are used, and this process takes
+ * on its user.
  * @param isStrict also fails for time zones that tzdata lacks. These must not prevent a reload or an upgrade.
  */
-export function checkService(given: readonly string[], io: CheckIo, { isStrict = false } = {}): ExitCode {
-  const hasFlags = given.length > 0
-  const environment = hasFlags ? ownEnvironment() : enterService(io)
+export function checkService(givenFlags: readonly string[], io: CheckIo, { isStrict = false } = {}): ExitCode {
+  const hasFlags = givenFlags.length > 0
+  const environment = hasFlags ? currentEnvironment() : enterService(io)
   // `env` gives the value that the next start of the service gets, and notes which variables the files use
-  const used = new Set<string>()
+  const usedNames = new Set<string>()
   const env: Environment = (name) => {
-    used.add(name)
+    usedNames.add(name)
     return environment.next(name)
   }
 
-  // A mistake in an environment file may be the cause of an error, so it is reported in either case
+  // A mistake in an environment file may be the cause of an error, so it is also reported if the check throws
   let exitCode: ExitCode
   try {
-    exitCode = checkFiles(hasFlags ? given : argumentsIn(environment), { env, files: environment.files, isStrict }, io)
+    const args = hasFlags ? givenFlags : argumentsIn(environment)
+    exitCode = checkFiles(args, { env, files: environment.files, isStrict }, io)
   } finally {
-    const { errors, warnings } = syntaxFindings(environment.files, used)
-    warnOf(warnings, io)
+    const { errors, warnings } = syntaxFindings(environment.files, usedNames)
+    printWarnings(warnings, io)
     for (const error of errors) io.printError(`FAILED: ${error}`)
     if (errors.length > 0) exitCode = exitCodes.failure
   }
 
   // The running server may have outdated environment variables, which only a restart replaces. In a reload, which
   // passes flags, that is a failure. Otherwise it is a warning, because an upgrade runs this check before it restarts
-  const advice = restartAdvice(environment, used)
+  const advice = restartAdvice(environment, usedNames)
   if (advice === null) return exitCode
   io.printError(`${hasFlags ? 'FAILED' : 'WARNING'}: ${advice}`)
   return hasFlags ? exitCodes.failure : exitCode
 }
 
-function warnOf(warnings: readonly string[], io: CheckIo): void {
+function printWarnings(warnings: readonly string[], io: CheckIo): void {
   for (const warning of warnings) io.printError(`WARNING: ${warning}`)
 }
 
 type CheckOptions = Readonly<{ env: Environment; files: ServiceEnvironment['files']; isStrict: boolean }>
 
-function checkFiles(words: readonly string[], { env, files, isStrict }: CheckOptions, io: CheckIo): ExitCode {
-  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+function checkFiles(args: readonly string[], { env, files, isStrict }: CheckOptions, io: CheckIo): ExitCode {
+  const parsed = parseServeFlags(args, { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  const refused = unsupportedFlags(parsed, actedOnFlags)
-  if (refused.length > 0) throw new PromhiveError('CONFIG_INVALID', refused.join('\n'))
+  const refusals = unsupportedFlags(parsed, actedOnFlags)
+  if (refusals.length > 0) throw new PromhiveError('CONFIG_INVALID', refusals.join('\n'))
 
   const settings = settingsOf(parsed)
   const { flags } = settings
@@ -81,38 +82,39 @@ function checkFiles(words: readonly string[], { env, files, isStrict }: CheckOpt
     checkHistory(settings, { read: io.readFile })
     const file = flags['objstore.config-file']
     const text = file === '' ? flags['objstore.config'] : decodeText(io.readFile(file))
-    warnOf(parseObjstoreConfig(text, file || '--objstore.config').warnings, io)
+    printWarnings(parseObjstoreConfig(text, file || '--objstore.config').warnings, io)
   }
 
-  const report = (file: string, warnings: readonly string[], secretNames: readonly string[]): void => {
-    warnOf([...warnings, ...exposedSecretWarnings(files, secretNames)], io)
+  const report = (file: string, warnings: readonly string[], secretNames: readonly string[] = []): void => {
+    printWarnings([...warnings, ...exposedSecretWarnings(files, secretNames)], io)
     io.printError(`${file} SUCCESS`)
   }
-  // The distinct paths of the flags that are set
-  const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
+  // The path of a flag that is not set is ''
+  const distinctPaths = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
 
   const source = { ...io, env }
   const loaded = loadUsable(settings, source)
   report(settings.configFile, loaded.warnings, loaded.config.variables.secretNames)
   if (loaded.retention !== undefined)
-    report(loaded.retention.file, shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql), [])
-  for (const file of named(flags['alertmanager.config.file'])) {
+    report(loaded.retention.file, shortWindowWarnings(loaded.retention.rules, loaded.groups, settings.promql))
+  for (const file of distinctPaths(flags['alertmanager.config.file'])) {
     const { warnings, unknownZones, variables } = checkAlertmanagerFiles(flags, source)
     if (isStrict && unknownZones.length > 0) throw new PromhiveError('CONFIG_INVALID', unknownZones.join('\n'))
     report(file, warnings, variables.secretNames)
   }
 
-  const webFiles = named(
+  const webFiles = distinctPaths(
     flags['web.config.file'],
     flags['alertmanager.web.config.file'],
     flags['pushgateway.web.config.file'],
   )
-  // Success is 0, so this returns the exit code of the first check that fails
-  return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
+  const exitCode = checkWebConfig(webFiles, io)
+  if (exitCode !== exitCodes.success) return exitCode
+  return checkAccess(distinctPaths(flags['web.access.file']), io)
 }
 
 /** In a reload, systemd gives this process the current variables, and the server's process id as $MAINPID. */
-function ownEnvironment(): ServiceEnvironment {
+function currentEnvironment(): ServiceEnvironment {
   const pid = processEnvironment('MAINPID')
   const running = pid === undefined ? null : runningVariables(pid)
   return { files: new Map(), variables: new Map(), next: processEnvironment, running }
@@ -126,8 +128,8 @@ function argumentsIn({ variables }: ServiceEnvironment): string[] {
 
 /** Takes on the variables, directory and user of the service, if there is one: root could read more files. */
 function enterService(io: CheckIo): ServiceEnvironment {
-  if (process.getuid?.() !== 0)
-    throw new PromhiveError('BAD_REQUEST', 'cannot check the service: run this command with sudo')
+  const isRoot = process.getuid?.() === 0
+  if (!isRoot) throw new PromhiveError('BAD_REQUEST', 'cannot check the service: run this command with sudo')
   const environment = serviceEnvironment(io)
   if (!environment.variables.has('ARGS')) return environment
   Object.assign(process.env, Object.fromEntries(environment.variables))

@@ -8,21 +8,21 @@ import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 
 export function checkWebConfig(files: readonly string[], io: CheckIo): ExitCode {
-  let failed = false
+  let hasFailed = false
   for (const file of files) {
     // If the file cannot be read, `readText` adds the problem to this list and returns null
-    const unread: ConfigProblem[] = []
-    const source = readText(file, io, unread)
+    const readProblems: ConfigProblem[] = []
+    const source = readText(file, io, readProblems)
     const problems =
       source === null
-        ? unread
+        ? readProblems
         : parseWebConfig(source, file, { readFile: (path) => io.readFile(path), checkKeyPair }).problems
     if (problems.length === 0) {
       io.printError(`${file} SUCCESS`)
       continue
     }
-    failed = true
+    hasFailed = true
     for (const problem of problems) io.printError(`${file} FAILED: ${printProblem(problem)}`)
   }
-  return failed ? exitCodes.failure : exitCodes.success
+  return hasFailed ? exitCodes.failure : exitCodes.success
 }

@@ -1,5 +1,6 @@
 // What `promhive cluster assign` prints. The hive accepts any instance name, so only this report reveals a typo.
-// A target on loopback means the machine of one node, and the command chooses that node for the given instances.
+// A target on loopback, such as localhost:9100, is a different program on each machine. So the hive ties it to the
+// machine of one node, and the command chooses that node for the given instances.
 import { nodeLabelName } from '../../../../cluster/placement/work-item.ts'
 import type { AssignedTarget, AssignmentStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'
@@ -12,16 +13,17 @@ export function assignmentReport(
   instances: readonly string[],
 ): string[] {
   const { name, localTargets = [] } = findNode(status.nodes, nameOrNumber)!
-  // Release 0.9 assigns all targets with these instances
-  const all = status.assigned ?? localTargets.map((target) => ({ ...target, outcome: 'assigned', node: name }) as const)
+  // Release 0.9 does not report `assigned`. It assigns all targets with these instances
+  const assignedTargets =
+    status.assigned ?? localTargets.map((target) => ({ ...target, outcome: 'assigned', node: name }) as const)
 
   return instances.flatMap((instance) => {
-    const targets = all.filter((target) => target.instance === instance)
+    const targets = assignedTargets.filter((target) => target.instance === instance)
     if (targets.length === 0)
       return `${status.node} knows no target on loopback with the instance ${instance}. If one is added, it means the machine of ${name}`
 
     const byOutcome = Map.groupBy(targets, (target) => describeOutcome(target, name))
-    return Array.from(byOutcome, ([outcome, same]) => `${describeTargets(same)} ${outcome}`)
+    return Array.from(byOutcome, ([outcome, targetsWithOutcome]) => `${describeTargets(targetsWithOutcome)} ${outcome}`)
   })
 }
 

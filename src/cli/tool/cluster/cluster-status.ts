@@ -5,9 +5,10 @@ import type { ApiClient } from '../api-client.ts'
 
 /** Throws NOT_FOUND for a single server. With `testsReceivers`, the nodes first test which receivers they reach. */
 export async function readClusterStatus(client: ApiClient, { testsReceivers = false } = {}): Promise<ClusterStatus> {
+  const parameters = testsReceivers ? Object.entries({ test_receivers: 'true' }) : []
   try {
-    return (await client.request('GET', '/api/v1/cluster', testsReceivers ? [['test_receivers', 'true']] : []))
-      .data as ClusterStatus
+    const { data } = await client.request('GET', '/api/v1/cluster', parameters)
+    return data as ClusterStatus
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
     throw new PromhiveError(

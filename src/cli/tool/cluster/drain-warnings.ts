@@ -15,9 +15,8 @@ import { describeLoss, lossesWithout, targetsWithoutMachine } from '../../../rep
 /** Describes what the hive will lack without these nodes. */
 export function drainWarnings(status: ClusterStatus, names: readonly string[]): string[] {
   const nodes = drainedNodes(status, names)
-  return nodes.length === 0
-    ? []
-    : lossesWithout({ nodes, kind: 'drain' }, status).map((loss) => describeLoss(loss, nodes))
+  if (nodes.length === 0) return []
+  return lossesWithout({ nodes, kind: 'drain' }, status).map((loss) => describeLoss(loss, nodes))
 }
 
 /** Whether these nodes scrape targets on loopback that should first get another machine, or be removed. */
@@ -27,29 +26,33 @@ export function needsAssignment(status: ClusterStatus, names: readonly string[])
   const makesNothingWorse = nodes.every(({ alive, state }) => !alive || state !== 'member')
   if (makesNothingWorse) return false
 
-  // `promhive cluster assign` can move the `assignable` targets to another node. A label ties the `named` ones to
-  // theirs
-  const { assignable, named } = targetsWithoutMachine({ nodes, kind: 'drain' }, status)
-  // The targets with which a node watches itself end with it. That node lists them until it has found that no other
-  // node has them, which takes up to a minute after a start or a join.
+  // `promhive cluster assign` can move the `assignable` targets to another node. The others are tied to their node by a
+  // label
+  const { assignable, named: tiedByLabel } = targetsWithoutMachine({ nodes, kind: 'drain' }, status)
+  // The targets with which a node watches itself end with that node, so they need no other machine. They are still
+  // listed here until the node has found that no other node has them, up to a minute after a start or a join
   const endsWithNode = (target: LocalTargetStatus): boolean =>
     jobsOfEveryNode.includes(target.job) && isNamedAfter(target, { name: status.node })
-  return assignable.length > 0 || !named.every(endsWithNode)
+  return assignable.length > 0 || !tiedByLabel.every(endsWithNode)
 }
 
 /** Whether the hive could no longer page as it does now, because no other node reaches a receiver or the targets. */
 export function needsConfirmation(status: ClusterStatus, names: readonly string[]): boolean {
   const nodes = drainedNodes(status, names)
   const givesUpWorkingNode = nodes.some(({ alive, state }) => alive && state === 'member')
+  // `isObstacle` marks the losses that are too serious for a mere warning
   return givesUpWorkingNode && lossesWithout({ nodes, kind: 'drain' }, status).some(({ isObstacle }) => isObstacle)
 }
 
 /** Empty for an unknown name and for the last member, which the hive refuses with a message of its own. */
 function drainedNodes(status: ClusterStatus, names: readonly string[]): ClusterNodeStatus[] {
-  const named = names.map((name) => findNode(status.nodes, name))
-  const nodes = currentNodes(status).filter((node) => named.includes(node))
-  const leavesMember = status.nodes.some((node) => node.state === 'member' && !nodes.includes(node))
-  return named.includes(undefined) || !leavesMember ? [] : nodes
+  const requestedNodes = names.map((name) => findNode(status.nodes, name))
+  const hasUnknownName = requestedNodes.includes(undefined)
+  if (hasUnknownName) return []
+
+  const nodes = currentNodes(status).filter((node) => requestedNodes.includes(node))
+  const hasRemainingMember = status.nodes.some((node) => node.state === 'member' && !nodes.includes(node))
+  return hasRemainingMember ? nodes : []
 }
 
 /** Describes the cost of `--dead` if the nodes are only partitioned, which the hive cannot tell from their death. */

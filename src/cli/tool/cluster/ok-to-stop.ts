@@ -24,10 +24,14 @@ export async function okToStop(node: string, wait: string, deps: OkToStopDepende
 
   const startMs = clock.monotonicMs()
   const endMs = startMs + waitMs
-  const pauseMs = (nowMs: number): number =>
-    Math.max(pauseMsMin, Math.min((nowMs - startMs) / 10, pauseMsMax, endMs - nowMs))
-  // `printed` has the reasons that were last shown, so that only changes are printed
-  for (let printed = ''; ; await clock.sleep(pauseMs(clock.monotonicMs()))) {
+  const pauseMs = (nowMs: number): number => {
+    const tenthOfWaitedMs = (nowMs - startMs) / 10
+    const remainingMs = endMs - nowMs
+    return Math.max(pauseMsMin, Math.min(tenthOfWaitedMs, pauseMsMax, remainingMs))
+  }
+
+  let previousReasons = ''
+  for (;;) {
     const check = await requestCheck(client, node).catch((thrown: unknown) => failedCheck(node, thrown))
     const isLast = check.ok || clock.monotonicMs() >= endMs
     if (isLast) for (const warning of check.warnings ?? []) io.printError(`Warning: ${warning}.`)
@@ -41,9 +45,10 @@ export async function okToStop(node: string, wait: string, deps: OkToStopDepende
       io.print(`Do not stop ${check.node}: ${reasons}`)
       return exitCodes.failure
     }
-    if (reasons !== printed) io.print(`Waiting: ${reasons}`)
+    if (reasons !== previousReasons) io.print(`Waiting: ${reasons}`)
     io.flush()
-    printed = reasons
+    previousReasons = reasons
+    await clock.sleep(pauseMs(clock.monotonicMs()))
   }
 }
 
@@ -53,12 +58,16 @@ async function requestCheck(client: ApiClient, node: string): Promise<StopCheck>
     return response.data as StopCheck
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
-    // A single server and an unknown node give 404 too. These two calls then throw with the cause
+    // A node before release 0.8 lacks the endpoint. A single server and an unknown node give 404 too, and for these,
+    // `readClusterStatus` and `olderStopCheck` throw an error that names the cause
     return olderStopCheck(client, await readClusterStatus(client), node)
   }
 }
 
-/** The node at --url may be restarting. Errors that no wait would end, such as a wrong name or password, are thrown. */
+/**
+ * Turns an error into a negative result, because the node at --url may be restarting. Throws errors that no wait would
+ * end, such as a wrong name or password.
+ */
 function failedCheck(node: string, thrown: unknown): StopCheck {
   if (!(thrown instanceof PromhiveError) || thrown.code === 'NOT_FOUND') throw thrown
   const { httpStatus } = thrown.detail

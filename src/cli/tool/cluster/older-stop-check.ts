@@ -20,12 +20,13 @@ export async function olderStopCheck(client: ApiClient, status: ClusterStatus, n
   const node = findNode(status.nodes, name || status.node)
   if (node === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(name)}`)
 
-  const replicas = (await client.request('GET', '/api/promhive/copies', [])).data as readonly ReplicaStatus[]
-  const byNode = Map.groupBy(replicas, (replica) => replica.node)
-  const reports = new Map(Array.from(byNode, ([number, own]) => [number, reportOf(own)]))
+  const { data } = await client.request('GET', '/api/promhive/copies')
+  const replicasByNode = Map.groupBy(data as readonly ReplicaStatus[], (replica) => replica.node)
+  const reports = new Map(Array.from(replicasByNode, ([number, replicas]) => [number, reportOf(replicas)]))
   const laggingServers = troubledNatsServers(status).map((server) => server.name)
 
-  // The state of NATS is up to half a minute old, so a node that has just stopped must be noticed by its replicas
+  // The state of NATS is up to half a minute old. So a node that has just stopped shows only in that it has shards, but
+  // reports no replicas
   const unresponsive = status.nodes
     .filter(({ number, shards }) => number !== node.number && shards > 0 && !reports.has(number))
     .map((other) => `${other.name} does not respond`)
@@ -38,8 +39,8 @@ export async function olderStopCheck(client: ApiClient, status: ClusterStatus, n
 }
 
 /**
- * A hive is not settled while it has damage, or while the responding node has records that NATS has yet to accept. So
- * the report can leave these out.
+ * Builds a node's report from its replicas. The report never shows damage or unsent samples, and need not: with damage,
+ * or with records that the responding node has yet to pass to NATS, the hive is not settled anyway.
  */
 function reportOf(replicas: readonly ReplicaStatus[]): NodeReport {
   const inSync = replicas.filter(({ behind }) => behind <= recordsBehindMax).map(({ shard }) => shard)

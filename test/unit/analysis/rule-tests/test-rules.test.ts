@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { utf8Bytes } from '../../../../src/core/base/bytes.ts'
 import type { CheckIo } from '../../../../src/cli/tool/check/io.ts'
 import { jsonDifference } from '../../../../src/analysis/rule-tests/json-difference.ts'
-import { junitCase, junitSuite, printJunit } from '../../../../src/cli/tool/junit.ts'
+import { addJunitCase, junitSuite, printJunit } from '../../../../src/cli/tool/junit.ts'
 import type { TestRulesOptions } from '../../../../src/cli/tool/test-rules.ts'
 import { testRules } from '../../../../src/cli/tool/test-rules.ts'
 import { readStart } from '../../../../src/analysis/rule-tests/test-file.ts'
@@ -262,7 +262,7 @@ it('a difference shows what is missing in red and what is too much in green, eac
 
 it('JUnit escapes what XML cannot hold', () => {
   const suite = junitSuite('a<b>&"\u0001')
-  junitCase(suite, 'n').error = "it's\nbad"
+  addJunitCase(suite, 'n').error = "it's\nbad"
   expect(printJunit([suite])).toBe(
     '<testsuites><testsuite name="a&lt;b&gt;&amp;&#34;\ufffd" tests="0" failures="0" errors="0" skipped="0" timestamp=""><testcase name="n"><error>it&#39;s&#xA;bad</error></testcase></testsuite></testsuites>',
   )
