@@ -3,7 +3,9 @@
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { resolvePlain } from '../yaml/scalar.ts'
 
-export type Dump = string | number | bigint | boolean | null | readonly Dump[] | FlowList | DumpMap
+type Scalar = string | number | bigint | boolean | null
+/** A value to print. */
+export type Dump = Scalar | readonly Dump[] | FlowList | DumpMap
 /** A list that is printed on one line: `[a, b]`. */
 export class FlowList {
   readonly items: readonly string[]
@@ -20,6 +22,12 @@ export class DumpMap {
 
 /** Long texts and flow lists are broken into lines once they pass this column. */
 const widthMax = 80
+const indentStep = 2
+/** The indentation of what surrounds the root, so that the entries of the root begin in column 0. */
+const rootIndent = -indentStep
+
+/** Whether a node is the whole document, a value in a map, or an item of a list. */
+type Placement = 'root' | 'value' | 'item'
 
 /** `printYamlSteps` yields after writing this many parts, so that other work can run. */
 const partsPerStep = 2_000
@@ -30,160 +38,179 @@ export function printYaml(root: Dump): string {
 
 export function* printYamlSteps(root: Dump): Steps<string> {
   const writer = new Writer()
-  yield* writer.node(root, -2, 'root')
-  return writer.done()
+  yield* writer.writeNode(root, rootIndent, 'root')
+  return writer.finish()
 }
 
 class Writer {
   /** Joined at the end, because a text that was built with `+=` keeps an object for each part. */
   readonly #parts: string[] = []
-  #stepEnd = partsPerStep
+  #yieldAtParts = partsPerStep
   #column = 0
 
-  done(): string {
+  finish(): string {
     if (this.#column > 0) this.#write('\n')
     return this.#parts.join('')
   }
+
   #write(text: string): void {
     this.#parts.push(text)
-    const line = text.lastIndexOf('\n')
-    this.#column = line < 0 ? this.#column + text.length : text.length - line - 1
+    const lastLineFeed = text.lastIndexOf('\n')
+    this.#column = lastLineFeed < 0 ? this.#column + text.length : text.length - lastLineFeed - 1
   }
+
   #newLine(indent: number): void {
     if (this.#column > 0) this.#write('\n')
     this.#write(' '.repeat(Math.max(0, indent)))
   }
-  /** @param indent the indentation of the surrounding map or list; -2 at the root. */
-  *node(value: Dump, indent: number, where: 'root' | 'value' | 'item'): Steps {
-    if (value instanceof FlowList) return this.#flow(value.items, indent, where)
-    if (value instanceof DumpMap) return yield* this.#map(value, indent, where)
-    if (isList(value)) return yield* this.#list(value, indent, where)
-    if (where !== 'root') this.#write(' ')
-    this.#scalar(value, indent, 'block')
+
+  /** @param indent the indentation of the surrounding map or list. */
+  *writeNode(value: Dump, indent: number, placement: Placement): Steps {
+    if (value instanceof FlowList) return this.#writeFlowList(value.items, indent, placement)
+    if (value instanceof DumpMap) return yield* this.#writeMap(value, indent, placement)
+    if (isList(value)) return yield* this.#writeList(value, indent, placement)
+    if (placement !== 'root') this.#write(' ')
+    this.#writeScalar(value, indent, 'block')
   }
-  *#map(map: DumpMap, indent: number, where: 'root' | 'value' | 'item'): Steps {
-    if (map.entries.length === 0) return this.#write(where === 'root' ? '{}' : ' {}')
-    const inner = indent + 2
+
+  *#writeMap(map: DumpMap, indent: number, placement: Placement): Steps {
+    if (map.entries.length === 0) return this.#write(placement === 'root' ? '{}' : ' {}')
+    const innerIndent = indent + indentStep
     for (const [i, [key, value]] of map.entries.entries()) {
-      if (where === 'item' && i === 0) this.#write(' ')
-      else this.#newLine(inner)
-      this.#scalar(key, inner, 'key')
+      if (placement === 'item' && i === 0) this.#write(' ')
+      else this.#newLine(innerIndent)
+      this.#writeScalar(key, innerIndent, 'key')
       this.#write(':')
-      yield* this.node(value, inner, 'value')
+      yield* this.writeNode(value, innerIndent, 'value')
     }
   }
-  *#list(list: readonly Dump[], indent: number, where: 'root' | 'value' | 'item'): Steps {
-    if (list.length === 0) return this.#write(where === 'root' ? '[]' : ' []')
-    const inner = where === 'value' ? indent : indent + 2 // lists in maps are not indented
+
+  *#writeList(list: readonly Dump[], indent: number, placement: Placement): Steps {
+    if (list.length === 0) return this.#write(placement === 'root' ? '[]' : ' []')
+    const innerIndent = placement === 'value' ? indent : indent + indentStep // lists in maps are not indented
     for (const [i, item] of list.entries()) {
-      if (where === 'item' && i === 0) this.#write(' ')
-      else this.#newLine(inner)
+      if (placement === 'item' && i === 0) this.#write(' ')
+      else this.#newLine(innerIndent)
       this.#write('-')
-      yield* this.node(item, inner, 'item')
-      if (this.#parts.length < this.#stepEnd) continue
-      this.#stepEnd = this.#parts.length + partsPerStep
+      yield* this.writeNode(item, innerIndent, 'item')
+      if (this.#parts.length < this.#yieldAtParts) continue
+      this.#yieldAtParts = this.#parts.length + partsPerStep
       yield
     }
   }
-  #flow(items: readonly string[], indent: number, where: 'root' | 'value' | 'item'): void {
-    if (where !== 'root') this.#write(' ')
+
+  #writeFlowList(items: readonly string[], indent: number, placement: Placement): void {
+    if (placement !== 'root') this.#write(' ')
     this.#write('[')
     items.forEach((item, i) => {
       if (i > 0) this.#write(',')
-      if (this.#column > widthMax) this.#newLine(indent + 2)
+      if (this.#column > widthMax) this.#newLine(indent + indentStep)
       else if (i > 0) this.#write(' ')
-      this.#scalar(item, indent, 'flow')
+      this.#writeScalar(item, indent, 'flow')
     })
     this.#write(']')
   }
-  #scalar(value: string | number | bigint | boolean | null, indent: number, position: 'key' | 'block' | 'flow'): void {
-    if (typeof value !== 'string')
-      return this.#write(value === null ? 'null' : typeof value === 'number' ? printFloat(value) : String(value))
-    const resolved = resolvePlain(value)
-    // The fast path, for keys and names
-    if (resolved.tag === '!!str' && /^\w+$/.test(value)) return this.#write(value)
 
-    const isKey = position === 'key'
-    const inFlow = position === 'flow'
-    const facts = analyse(value)
-    // YAML 1.1 would read a text such as `1:30` as a number in base 60
-    const canBePlain = resolved.tag === '!!str' && !/^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/.test(value)
+  /** @param position whether the scalar is a key, an item of a list in brackets (`flow`), or anything else. */
+  #writeScalar(value: Scalar, indent: number, position: 'key' | 'block' | 'flow'): void {
+    if (typeof value === 'number') return this.#write(printFloat(value))
+    if (typeof value !== 'string') return this.#write(String(value))
+    // Without quotes, a text such as `true` or `12` would be read as another type
+    const readsAsText = resolvePlain(value).tag === '!!str'
+    // The fast path, for keys and names
+    if (readsAsText && /^\w+$/.test(value)) return this.#write(value)
+
+    const innerIndent = indent + indentStep
+    const mayBreak = position !== 'key'
+    const styles = possibleStyles(value)
     if (value.includes('\n')) {
-      if (facts.block && !inFlow && !isKey) this.#literal(value, indent + 2)
-      else this.#double(value, indent + 2, !isKey)
-    } else if (!canBePlain) {
-      this.#double(value, indent + 2, !isKey)
-    } else if ((inFlow ? facts.flowPlain : facts.blockPlain) && !(value === '' && (inFlow || isKey))) {
-      this.#folded(value, indent + 2, !isKey)
-    } else if (facts.single) {
-      this.#write("'")
-      this.#folded(value.replaceAll("'", "''"), indent + 2, !isKey)
-      this.#write("'")
-    } else {
-      this.#double(value, indent + 2, !isKey)
+      if (styles.literalBlock && position === 'block') return this.#writeLiteralBlock(value, innerIndent)
+      return this.#writeDoubleQuoted(value, innerIndent, mayBreak)
     }
+    if (!readsAsText || base60Number.test(value)) return this.#writeDoubleQuoted(value, innerIndent, mayBreak)
+
+    const canBePlain = position === 'flow' ? styles.plainInFlow : styles.plainInBlock
+    const isEmptyKey = value === '' && position === 'key'
+    if (canBePlain && !isEmptyKey) return this.#writeWrapped(value, innerIndent, mayBreak)
+    if (!styles.singleQuoted) return this.#writeDoubleQuoted(value, innerIndent, mayBreak)
+
+    this.#write("'")
+    this.#writeWrapped(value.replaceAll("'", "''"), innerIndent, mayBreak)
+    this.#write("'")
   }
+
   /** Writes text that is broken at single spaces when the line is full. */
-  #folded(text: string, indent: number, mayBreak: boolean): void {
+  #writeWrapped(text: string, indent: number, mayBreak: boolean): void {
     if (!mayBreak || this.#column + text.length <= widthMax) return this.#write(text)
-    let run = ''
+    let pendingText = ''
     for (let i = 0; i < text.length; i++) {
-      const breaks =
-        text[i] === ' ' &&
-        i > 0 &&
-        i < text.length - 1 &&
-        text[i - 1] !== ' ' &&
-        text[i + 1] !== ' ' &&
-        this.#column + run.length > widthMax
-      if (!breaks) {
-        run += text[i]
+      const isLineFull = this.#column + pendingText.length > widthMax
+      if (!isLineFull || !isSingleInnerSpace(text, i)) {
+        pendingText += text[i]
         continue
       }
-      this.#write(run)
-      run = ''
+      this.#write(pendingText)
+      pendingText = ''
       this.#newLine(indent)
     }
-    this.#write(run)
+    this.#write(pendingText)
   }
+
   /** Writes text in double quotes, with escapes. */
-  #double(text: string, indent: number, mayBreak: boolean): void {
+  #writeDoubleQuoted(text: string, indent: number, mayBreak: boolean): void {
     this.#write('"')
-    let spaces = false
-    let run = ''
+    let followsSpace = false
+    let pendingText = ''
     const chars = Array.from(text)
     for (const [i, char] of chars.entries()) {
       if (char === ' ') {
-        if (mayBreak && !spaces && this.#column + run.length > widthMax && i > 0 && i < chars.length - 1) {
-          this.#write(run)
-          run = ''
+        const isInner = i > 0 && i < chars.length - 1
+        const isLineFull = this.#column + pendingText.length > widthMax
+        if (mayBreak && isLineFull && isInner && !followsSpace) {
+          this.#write(pendingText)
           this.#newLine(indent)
-          if (chars[i + 1] === ' ') run += '\\'
+          // A space at the beginning of a line must be escaped
+          pendingText = chars[i + 1] === ' ' ? '\\' : ''
         } else {
-          run += char
+          pendingText += char
         }
-        spaces = true
+        followsSpace = true
         continue
       }
-      run += escaped(char)
-      spaces = false
+      pendingText += escapeCharacter(char)
+      followsSpace = false
     }
-    this.#write(`${run}"`)
+    this.#write(`${pendingText}"`)
   }
+
   /** Writes a block after `|`. The header has the indentation if needed, and says whether final line ends are kept. */
-  #literal(text: string, indent: number): void {
-    const hint = /^[ \n]/.test(text) ? '2' : ''
-    const chomp = !text.endsWith('\n') ? '-' : text === '\n' || text.endsWith('\n\n') ? '+' : ''
-    this.#write(`|${hint}${chomp}\n`)
+  #writeLiteralBlock(text: string, indent: number): void {
+    const indentIndicator = /^[ \n]/.test(text) ? String(indentStep) : ''
+    this.#write(`|${indentIndicator}${chompingIndicator(text)}\n`)
     for (const [line] of text.matchAll(/[^\n]*\n|[^\n]+$/g))
       this.#write(line === '\n' ? line : ' '.repeat(indent) + line)
   }
+}
+
+/** YAML 1.1 would read a text such as `1:30` as a number in base 60. */
+const base60Number = /^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/
+
+function isSingleInnerSpace(text: string, index: number): boolean {
+  if (text[index] !== ' ' || index === 0 || index === text.length - 1) return false
+  return text[index - 1] !== ' ' && text[index + 1] !== ' '
+}
+
+/** `-` removes the final line end of a block, and `+` keeps all. Without an indicator, exactly one is kept. */
+function chompingIndicator(text: string): string {
+  if (!text.endsWith('\n')) return '-'
+  return text === '\n' || text.endsWith('\n\n') ? '+' : ''
 }
 
 function isList(value: Dump): value is readonly Dump[] {
   return Array.isArray(value)
 }
 
-const short: Readonly<Record<string, string>> = {
+const escapeLetters: Readonly<Record<string, string>> = {
   '\0': '0',
   '\x07': 'a',
   '\b': 'b',
@@ -201,17 +228,17 @@ const short: Readonly<Record<string, string>> = {
   '\u2029': 'P',
 }
 
-function escaped(char: string): string {
-  const letter = Object.hasOwn(short, char) ? short[char] : undefined
-  if (letter !== undefined && (char !== '\xa0' || !isPrintable(char))) return `\\${letter}`
-  if (isPrintable(char) && char !== '\ufeff') return char
+function escapeCharacter(char: string): string {
+  const letter = Object.hasOwn(escapeLetters, char) ? escapeLetters[char] : undefined
+  // The no-break space has a letter, but is printed as it is
+  if (letter !== undefined && char !== '\xa0') return `\\${letter}`
+  if (isPrintable(char)) return char
+
   const code = char.codePointAt(0)!
   const hex = code.toString(16).toUpperCase()
-  return code <= 0xff
-    ? `\\x${hex.padStart(2, '0')}`
-    : code <= 0xffff
-      ? `\\u${hex.padStart(4, '0')}`
-      : `\\U${hex.padStart(8, '0')}`
+  if (code <= 0xff) return `\\x${hex.padStart(2, '0')}`
+  if (code <= 0xffff) return `\\u${hex.padStart(4, '0')}`
+  return `\\U${hex.padStart(8, '0')}`
 }
 
 /**
@@ -229,29 +256,28 @@ function isPrintable(char: string): boolean {
   )
 }
 
-/** The YAML styles that can represent a text. */
-function analyse(text: string): { blockPlain: boolean; flowPlain: boolean; single: boolean; block: boolean } {
-  if (text === '') return { blockPlain: true, flowPlain: false, single: true, block: false }
-  // `flow` and `block` become true if the text has characters that need quotes inside or outside of brackets
-  let flow = /^(---|\.\.\.)/.test(text)
-  let block = flow
-  if (/^[#,[\]{}&*!|>'"%@`]/.test(text) || /^-(\s|$)/.test(text)) flow = block = true
-  if (/^[?:]/.test(text)) {
-    flow = true
-    if (/^.(\s|$)/.test(text)) block = true
-  }
-  if (/.[,?[\]{}:]/s.test(text)) flow = true
-  if (/.:(\s|$)/s.test(text) || /\s#/.test(text)) flow = block = true
-  const special = Array.from(text).some((char) => !isPrintable(char))
-  const edge = /^[ \n]|[ \n]$/.test(text)
-  const breakSpace = /\n /.test(text)
-  const spaceBreak = / \n/.test(text)
-  const plain = !edge && !breakSpace && !spaceBreak && !special && !text.includes('\n')
+/** The YAML styles that can represent a text. Plain is without quotes, and flow is within brackets. */
+type Styles = Readonly<{ plainInBlock: boolean; plainInFlow: boolean; singleQuoted: boolean; literalBlock: boolean }>
+
+function possibleStyles(text: string): Styles {
+  if (text === '') return { plainInBlock: true, plainInFlow: false, singleQuoted: true, literalBlock: false }
+
+  const startsWithDocumentMarker = /^(---|\.\.\.)/.test(text)
+  const startsWithIndicator = /^[#,[\]{}&*!|>'"%@`]/.test(text) || /^[-?:](\s|$)/.test(text)
+  const looksLikeKeyOrComment = /.:(\s|$)/s.test(text) || /\s#/.test(text)
+  const hasSyntax = startsWithDocumentMarker || startsWithIndicator || looksLikeKeyOrComment
+  const hasFlowSyntax = /[,?[\]{}:]/.test(text)
+
+  const hasUnprintable = Array.from(text).some((char) => !isPrintable(char))
+  const hasOuterSpace = text.startsWith(' ') || text.endsWith(' ')
+  const hasSpaceAfterBreak = text.includes('\n ')
+  const hasSpaceBeforeBreak = text.includes(' \n')
+  const canBePlain = !hasSyntax && !hasUnprintable && !hasOuterSpace && !text.includes('\n')
   return {
-    blockPlain: plain && !block,
-    flowPlain: plain && !flow,
-    single: !breakSpace && !spaceBreak && !special,
-    block: !spaceBreak && !special && !text.endsWith(' '),
+    plainInBlock: canBePlain,
+    plainInFlow: canBePlain && !hasFlowSyntax,
+    singleQuoted: !hasSpaceAfterBreak && !hasSpaceBeforeBreak && !hasUnprintable,
+    literalBlock: !hasSpaceBeforeBreak && !hasUnprintable && !text.endsWith(' '),
   }
 }
 
@@ -260,8 +286,8 @@ function printFloat(value: number): string {
   if (Number.isNaN(value)) return '.nan'
   if (!Number.isFinite(value)) return value > 0 ? '.inf' : '-.inf'
   if (value !== 0 && Math.abs(value) < 1e-4) {
-    const [digits, power] = value.toExponential().split('e')
-    return `${digits}e-${power!.slice(1).padStart(2, '0')}`
+    const [digits, negativeExponent] = value.toExponential().split('e-')
+    return `${digits}e-${negativeExponent!.padStart(2, '0')}`
   }
   return String(value)
 }

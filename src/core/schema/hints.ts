@@ -5,6 +5,8 @@ import { nearestName } from './problem.ts'
 type Section = Readonly<{ fields?: Keys; item?: object }>
 type Keys = Readonly<Record<string, Readonly<{ schema: object }>>>
 
+const namedSubsectionsMax = 3
+
 /** For a value of the wrong type. */
 export const expected = {
   text: 'expected a single value. Put quotes around a text that begins with { or [',
@@ -40,14 +42,16 @@ export function unknownKeyHint(name: string, keys: Keys, path: string): string {
   if (otherFile !== undefined) return otherFile.hint
 
   // The subsections that have such a key
-  const owners = Object.entries(keys).flatMap(([key, { schema }]) => {
+  const subsections = Object.entries(keys).flatMap(([key, { schema }]) => {
     const { fields, item } = schema as Section
-    if (Object.hasOwn(fields ?? {}, name)) return key
-    return Object.hasOwn((item as Section | undefined)?.fields ?? {}, name) ? `an item of ${key}` : []
+    if (Object.hasOwn(fields ?? {}, name)) return [key]
+    const itemFields = (item as Section | undefined)?.fields ?? {}
+    return Object.hasOwn(itemFields, name) ? [`an item of ${key}`] : []
   })
-  if (owners.length > 0) return `${name} belongs in ${owners.slice(0, 3).join(' or ')}: move it there, and indent it`
+  if (subsections.length > 0)
+    return `${name} belongs in ${subsections.slice(0, namedSubsectionsMax).join(' or ')}: move it there, and indent it`
 
-  const near = nearestName(name, Object.keys(keys))
-  if (near !== null) return `there is no such setting: did you mean ${near}?`
+  const similarName = nearestName(name, Object.keys(keys))
+  if (similarName !== null) return `there is no such setting: did you mean ${similarName}?`
   return 'there is no such setting here: check its spelling and its indentation'
 }

@@ -2,7 +2,7 @@
 // Source: prometheus/common config.HTTPClientConfig.
 //
 // Texts such as 'config.plain' are the Go types that Prometheus names in its error messages. `report` takes the key
-// that a problem concerns, or null for the whole section.
+// that a problem concerns, or null for the whole section. `reveal()` returns the text of a secret.
 import type { HttpClientOptions, OAuth2Options, TlsOptions, TlsVersion } from '../model/http-options.ts'
 import {
   address,
@@ -25,9 +25,8 @@ import type { FieldsValue, Report, ValueOf } from './schema.ts'
 const tlsVersions = ['TLS13', 'TLS12', 'TLS11', 'TLS10'] as const
 const tlsVersion = oneOf<TlsVersion>(tlsVersions, (text) => `unknown TLS version: ${text}`)
 
-/** The number of values that are not empty. */
-function given(...values: readonly { isEmpty: boolean }[] | readonly string[]): number {
-  return values.filter((value) => (typeof value === 'string' ? value !== '' : !value.isEmpty)).length
+function countNonEmpty(...values: readonly string[]): number {
+  return values.filter((value) => value !== '').length
 }
 
 export const tlsConfig = struct(
@@ -49,14 +48,15 @@ export const tlsConfig = struct(
   },
   {
     check(tls, report) {
-      if (given(tls.ca, tls.ca_file, tls.ca_ref) > 1)
+      const certSources = countNonEmpty(tls.cert, tls.cert_file, tls.cert_ref)
+      const keySources = countNonEmpty(tls.key.reveal(), tls.key_file, tls.key_ref)
+      if (countNonEmpty(tls.ca, tls.ca_file, tls.ca_ref) > 1)
         report(null, 'at most one of ca, ca_file & ca_ref must be configured')
-      if (given(tls.cert, tls.cert_file, tls.cert_ref) > 1)
-        report(null, 'at most one of cert, cert_file & cert_ref must be configured')
-      if (given(tls.key.reveal(), tls.key_file, tls.key_ref) > 1)
-        report(null, 'at most one of key and key_file must be configured')
-      const hasCert = given(tls.cert, tls.cert_file, tls.cert_ref) > 0
-      const hasKey = given(tls.key.reveal(), tls.key_file, tls.key_ref) > 0
+      if (certSources > 1) report(null, 'at most one of cert, cert_file & cert_ref must be configured')
+      if (keySources > 1) report(null, 'at most one of key and key_file must be configured')
+
+      const hasCert = certSources > 0
+      const hasKey = keySources > 0
       if (hasCert && !hasKey) {
         report(null, 'exactly one of key or key_file must be configured when a client certificate is configured')
       } else if (hasKey && !hasCert) {
@@ -76,7 +76,8 @@ const proxyFields = {
 }
 
 function checkProxy(value: FieldsValue<typeof proxyFields>, report: Report): void {
-  if (Object.keys(value.proxy_connect_header).length > 0 && !value.proxy_from_environment && value.proxy_url === '') {
+  const hasProxy = value.proxy_from_environment || value.proxy_url !== ''
+  if (Object.keys(value.proxy_connect_header).length > 0 && !hasProxy) {
     report(
       'proxy_connect_header',
       'if proxy_connect_header is configured, proxy_url or proxy_from_environment must also be configured',
@@ -104,10 +105,10 @@ const basicAuth = struct(
   },
   {
     check(auth, report) {
-      if (given(auth.username, auth.username_file, auth.username_ref) > 1) {
+      if (countNonEmpty(auth.username, auth.username_file, auth.username_ref) > 1) {
         report(null, 'at most one of basic_auth username, username_file & username_ref must be configured')
       }
-      if (given(auth.password.reveal(), auth.password_file, auth.password_ref) > 1) {
+      if (countNonEmpty(auth.password.reveal(), auth.password_file, auth.password_ref) > 1) {
         report(null, 'at most one of basic_auth password, password_file & password_ref must be configured')
       }
       refuseReferences(auth, ['username_ref', 'password_ref'], report)
@@ -125,7 +126,7 @@ const authorization = struct(
   },
   {
     check(auth, report) {
-      if (given(auth.credentials.reveal(), auth.credentials_file, auth.credentials_ref) > 1) {
+      if (countNonEmpty(auth.credentials.reveal(), auth.credentials_file, auth.credentials_ref) > 1) {
         report(null, 'at most one of authorization credentials & credentials_file must be configured')
       }
       const type = auth.type.trim()
@@ -166,13 +167,12 @@ const oauth2 = struct(
       if (oauth.client_id === '') report('client_id', 'oauth2 client_id must be configured')
       if (oauth.token_url === '') report('token_url', 'oauth2 token_url must be configured')
       if (oauth.grant_type === jwtBearer) {
-        if (
-          given(
-            oauth.client_certificate_key.reveal(),
-            oauth.client_certificate_key_file,
-            oauth.client_certificate_key_ref,
-          ) > 1
-        ) {
+        const keySources = countNonEmpty(
+          oauth.client_certificate_key.reveal(),
+          oauth.client_certificate_key_file,
+          oauth.client_certificate_key_ref,
+        )
+        if (keySources > 1) {
           report(
             null,
             `at most one of oauth2 client_certificate_key, client_certificate_key_file & client_certificate_key_ref must be configured using grant-type=${jwtBearer}`,
@@ -181,7 +181,7 @@ const oauth2 = struct(
         if (!['', 'RS256', 'RS384', 'RS512'].includes(oauth.signature_algorithm)) {
           report('signature_algorithm', 'valid signature algorithms are RS256, RS384 and RS512')
         }
-      } else if (given(oauth.client_secret.reveal(), oauth.client_secret_file, oauth.client_secret_ref) > 1) {
+      } else if (countNonEmpty(oauth.client_secret.reveal(), oauth.client_secret_file, oauth.client_secret_ref) > 1) {
         report(
           null,
           'at most one of oauth2 client_secret, client_secret_file & client_secret_ref must be configured using grant-type=client_credentials',
@@ -222,9 +222,14 @@ export const reservedHeaders: ReadonlySet<string> = new Set([
 
 /** `x-api-key` → `X-Api-Key`. @see Go http.CanonicalHeaderKey */
 export function canonicalHeader(name: string): string {
-  return /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(name)
-    ? name.toLowerCase().replace(/(^|-)([a-z])/g, (_, dash: string, letter: string) => dash + letter.toUpperCase())
-    : name
+  const isValid = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(name)
+  if (!isValid) return name
+  return name.toLowerCase().replace(/(^|-)([a-z])/g, (_, dash: string, letter: string) => dash + letter.toUpperCase())
+}
+
+function headerNameProblem(name: string): string | null {
+  const canonicalName = canonicalHeader(name)
+  return reservedHeaders.has(canonicalName) ? `setting header "${canonicalName}" is not allowed` : null
 }
 
 /** The keys of the HTTP client, to be spread into the fields of a section that has one. */
@@ -241,16 +246,7 @@ export function httpClientFields(
     follow_redirects: alwaysPrinted(bool(), defaults.followRedirects),
     enable_http2: alwaysPrinted(bool(), defaults.enableHttp2),
     ...proxyFields,
-    http_headers: field(
-      optional(
-        map(header, 'config.Headers', {
-          key: (name) =>
-            reservedHeaders.has(canonicalHeader(name))
-              ? `setting header "${canonicalHeader(name)}" is not allowed`
-              : null,
-        }),
-      ),
-    ),
+    http_headers: field(optional(map(header, 'config.Headers', { key: headerNameProblem }))),
   }
 }
 export type HttpClientValue = FieldsValue<ReturnType<typeof httpClientFields>>
@@ -259,21 +255,24 @@ export type HttpClientValue = FieldsValue<ReturnType<typeof httpClientFields>>
 export function checkHttpClient<V extends HttpClientValue>(value: V, report: Report): V {
   const hasToken = !value.bearer_token.isEmpty
   const hasTokenFile = value.bearer_token_file !== ''
+  const hasBearer = hasToken || hasTokenFile
+  const hasBasicOrOAuth2 = value.basic_auth !== null || value.oauth2 !== null
+
   let authorization: HttpClientValue['authorization'] = value.authorization
   if (hasToken && hasTokenFile) {
     report('bearer_token', 'at most one of bearer_token & bearer_token_file must be configured')
-  } else if ((value.basic_auth !== null || value.oauth2 !== null) && (hasToken || hasTokenFile)) {
+  } else if (hasBasicOrOAuth2 && hasBearer) {
     report(
       hasToken ? 'bearer_token' : 'bearer_token_file',
       'at most one of basic_auth, oauth2, bearer_token & bearer_token_file must be configured',
     )
-  } else if (authorization !== null && (hasToken || hasTokenFile)) {
+  } else if (authorization !== null && hasBearer) {
     report('authorization', 'authorization is not compatible with bearer_token & bearer_token_file')
-  } else if (authorization !== null && (value.basic_auth !== null || value.oauth2 !== null)) {
+  } else if (authorization !== null && hasBasicOrOAuth2) {
     report('authorization', 'at most one of basic_auth, oauth2 & authorization must be configured')
   } else if (value.oauth2 !== null && value.basic_auth !== null) {
     report('oauth2', 'at most one of basic_auth, oauth2 & authorization must be configured')
-  } else if (hasToken || hasTokenFile) {
+  } else if (hasBearer) {
     authorization = Object.freeze({
       type: 'Bearer',
       credentials: value.bearer_token,
@@ -281,10 +280,11 @@ export function checkHttpClient<V extends HttpClientValue>(value: V, report: Rep
       credentials_ref: '',
     })
   }
+
   checkProxy(value, report)
   if (authorization === value.authorization) return value
   // The token has moved to `authorization`, so its old keys are emptied
-  return { ...value, authorization, bearer_token: field(secret()).initial(), bearer_token_file: '' }
+  return { ...value, authorization, bearer_token: secret().zero(), bearer_token_file: '' }
 }
 
 /**
@@ -300,16 +300,11 @@ function refuseReferences(value: Readonly<Record<string, unknown>>, keys: readon
  * @see discovery/kubernetes, which forbids settings together with kubeconfig_file
  */
 export function isDefaultHttpClient(value: HttpClientValue): boolean {
-  const fields = httpClientFields()
-  return (
-    value.follow_redirects &&
-    value.enable_http2 &&
-    Object.entries(fields).every(
-      ([key, { schema }]) =>
-        key === 'follow_redirects' ||
-        key === 'enable_http2' ||
-        schema.isZero(value[key as keyof HttpClientValue] as never),
-    )
+  // These two are true by default. The default of every other key is its zero value
+  if (!value.follow_redirects || !value.enable_http2) return false
+  const { follow_redirects: _followRedirects, enable_http2: _enableHttp2, ...otherFields } = httpClientFields()
+  return Object.entries(otherFields).every(([key, { schema }]) =>
+    schema.isZero(value[key as keyof HttpClientValue] as never),
   )
 }
 
@@ -331,16 +326,14 @@ export function toTlsOptions(tls: TlsValue): TlsOptions {
 function toProxyOptions(
   value: FieldsValue<typeof proxyFields>,
 ): Pick<HttpClientOptions, 'proxyUrl' | 'noProxy' | 'proxyFromEnvironment' | 'proxyConnectHeader'> {
-  const headers = Object.entries(value.proxy_connect_header)
+  const headers = Object.entries(value.proxy_connect_header).map(
+    ([name, secrets]) => [name, secrets.map((secret) => secret.reveal())] as const,
+  )
   return {
     ...(value.proxy_url !== '' && { proxyUrl: value.proxy_url }),
     ...(value.no_proxy !== '' && { noProxy: value.no_proxy }),
     ...(value.proxy_from_environment && { proxyFromEnvironment: true }),
-    ...(headers.length > 0 && {
-      proxyConnectHeader: Object.freeze(
-        Object.fromEntries(headers.map(([name, values]) => [name, values.map((value) => value.reveal())])),
-      ),
-    }),
+    ...(headers.length > 0 && { proxyConnectHeader: Object.freeze(Object.fromEntries(headers)) }),
   }
 }
 
@@ -363,6 +356,14 @@ function toOAuth2Options(oauth: ValueOf<typeof oauth2>): OAuth2Options {
     ...(!tlsConfig.isZero(oauth.tls_config) && { tls: toTlsOptions(oauth.tls_config) }),
     ...toProxyOptions(oauth),
   })
+}
+
+function toHeaderOptions(headers: NonNullable<HttpClientValue['http_headers']>) {
+  const entries = Object.entries(headers).map(([name, { values, secrets, files }]) => {
+    const sources = Object.freeze({ values, secrets: secrets.map((secret) => secret.reveal()), files })
+    return [name, sources] as const
+  })
+  return Object.freeze(Object.fromEntries(entries))
 }
 
 /** Converts the settings to options of the HTTP client, in which secrets are plain text. */
@@ -389,16 +390,7 @@ export function toHttpClientOptions(value: HttpClientValue): HttpClientOptions {
     ...toProxyOptions(value),
     followRedirects: value.follow_redirects,
     enableHttp2: value.enable_http2,
-    ...(headers !== null && {
-      httpHeaders: Object.freeze(
-        Object.fromEntries(
-          Object.entries(headers).map(([name, { values, secrets, files }]) => [
-            name,
-            Object.freeze({ values, secrets: secrets.map((value) => value.reveal()), files }),
-          ]),
-        ),
-      ),
-    }),
+    ...(headers !== null && { httpHeaders: toHeaderOptions(headers) }),
   })
 }
 

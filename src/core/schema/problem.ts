@@ -21,41 +21,50 @@ export type ConfigProblem = Readonly<{
   hint?: string
 }>
 
-/** `prometheus.yml:12:5: scrape_configs[0].scrape_interval: not a valid duration string: "abc"`. */
+/**
+ * `prometheus.yml:12:5: scrape_configs[0].scrape_interval: not a valid duration string: "abc"`. `showHidden` makes
+ * invisible characters visible.
+ */
 export function printProblem(problem: ConfigProblem): string {
-  const place = problem.line > 0 ? `${problem.file}:${problem.line}:${problem.column}` : problem.file
+  const location = problem.line > 0 ? `${problem.file}:${problem.line}:${problem.column}` : problem.file
   return showHidden(
-    problem.path === '' ? `${place}: ${problem.message}` : `${place}: ${problem.path}: ${problem.message}`,
+    problem.path === '' ? `${location}: ${problem.message}` : `${location}: ${problem.path}: ${problem.message}`,
   )
 }
 
 /** The line of `printProblem`, followed by indented ones for a person who edits the file. */
 export function explainProblem(problem: ConfigProblem): string {
   const { excerpt, hint } = problem
-  return [
-    printProblem(problem),
-    ...(excerpt === undefined ? [] : [`    ${excerpt.line} | ${showHidden(excerpt.text)}`]),
-    ...(hint === undefined ? [] : [`    hint: ${showHidden(hint)}`]),
-  ].join('\n')
+  const lines = [printProblem(problem)]
+  if (excerpt !== undefined) lines.push(`    ${excerpt.line} | ${showHidden(excerpt.text)}`)
+  if (hint !== undefined) lines.push(`    hint: ${showHidden(hint)}`)
+  return lines.join('\n')
 }
 
 /** Whether `explainProblem` has added this line. Such a line has no secrets. */
 export const isExplanation = (line: string): boolean => /^ {4}(\d+ \| |hint: )/.test(line)
 
+/** Names with a larger edit distance are never similar. For short names, the limit is lower. */
+const similarDistanceMax = 4
+/** Longer texts are not compared letter by letter, which takes quadratic time. */
+const comparedLengthMax = 100
+
 /** A hint for a misspelt name; undefined if no known name is similar. */
-export function spellingHint(name: string, known: Iterable<string>): string | undefined {
-  const near = nearestName(name, known)
-  return near === null ? undefined : `did you mean ${near}?`
+export function spellingHint(name: string, validNames: Iterable<string>): string | undefined {
+  const nearest = nearestName(name, validNames)
+  return nearest === null ? undefined : `did you mean ${nearest}?`
 }
 
 /** The known name that is most similar to a misspelt one, or null if none is similar. */
-export function nearestName(name: string, known: Iterable<string>): string | null {
+export function nearestName(name: string, validNames: Iterable<string>): string | null {
   let best: string | null = null
-  let bestDistance = Math.min(4, Math.floor(name.length / 3) + 1)
-  for (const candidate of known) {
+  let bestDistance = Math.min(similarDistanceMax, Math.floor(name.length / 3) + 1)
+  for (const candidate of validNames) {
     if (Math.abs(candidate.length - name.length) > bestDistance) continue
     const distance = editDistance(name, candidate)
-    if (distance <= bestDistance && (best === null || distance < bestDistance)) {
+    // The first match may be at the limit. A later one must be closer than the best so far
+    const isBetter = best === null ? distance <= bestDistance : distance < bestDistance
+    if (isBetter) {
       best = candidate
       bestDistance = distance
     }
@@ -65,21 +74,23 @@ export function nearestName(name: string, known: Iterable<string>): string | nul
 
 /** The number of insertions, deletions, replacements and swaps of neighbours that convert one text to the other. */
 function editDistance(a: string, b: string): number {
-  if (a.length > 100 || b.length > 100) return a === b ? 0 : 100
-  // Rows of the usual table: entry j of row i is the distance between the first i of `a` and the first j of `b`
-  let beforeLast: number[] = []
-  let last = Array.from({ length: b.length + 1 }, (_, j) => j)
+  if (a.length > comparedLengthMax || b.length > comparedLengthMax) return a === b ? 0 : comparedLengthMax
+
+  // Entry j of row i is the distance between the first i characters of `a` and the first j of `b`
+  let rowBeforePrevious: number[] = []
+  let previousRow = Array.from({ length: b.length + 1 }, (_, j) => j)
   for (let i = 1; i <= a.length; i++) {
     const row = [i]
     for (let j = 1; j <= b.length; j++) {
-      const same = a[i - 1] === b[j - 1]
-      let cost = Math.min(last[j]! + 1, row[j - 1]! + 1, last[j - 1]! + (same ? 0 : 1))
-      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1])
-        cost = Math.min(cost, beforeLast[j - 2]! + 1)
-      row.push(cost)
+      const deletion = previousRow[j]! + 1
+      const insertion = row[j - 1]! + 1
+      const replacement = previousRow[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)
+      const areSwapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
+      const swap = areSwapped ? rowBeforePrevious[j - 2]! + 1 : Infinity
+      row.push(Math.min(deletion, insertion, replacement, swap))
     }
-    beforeLast = last
-    last = row
+    rowBeforePrevious = previousRow
+    previousRow = row
   }
-  return last[b.length]!
+  return previousRow[b.length]!
 }

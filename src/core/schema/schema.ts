@@ -6,8 +6,9 @@
 //
 // As in Prometheus' own decoder, null in the file means the zero value, and a missing key means the default.
 //
-// Throughout this file, `at` is an offset in the text, `path` names a value (`scrape_configs[0].job_name`), and `into`
-// is the Go type that Prometheus names in its error messages.
+// Throughout this file, `at` is an offset in the text, `path` names a value (`scrape_configs[0].job_name`), and
+// `goType` is the Go type that Prometheus names in its error messages. Functions that return `Steps` are generators,
+// which yield so that a large file does not block the thread. `finishSteps` runs one to its end.
 import { Secret } from '../base/secret.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
@@ -30,10 +31,10 @@ type ReadSteps<T> = (node: YamlNode, reader: Reader, path: string) => Steps<T | 
  */
 type Read<T> = ((node: YamlNode, reader: Reader, path: string) => T | undefined) & Readonly<{ steps?: ReadSteps<T> }>
 
+/** Makes a `read` function from a generator, which stays available as its `steps`. */
 function stepwise<T>(steps: ReadSteps<T>): Read<T> {
-  return Object.assign((node: YamlNode, reader: Reader, path: string) => finishSteps(steps(node, reader, path)), {
-    steps,
-  })
+  const read = (node: YamlNode, reader: Reader, path: string) => finishSteps(steps(node, reader, path))
+  return Object.assign(read, { steps })
 }
 
 /** Like `schema.read`, in steps between the items of lists. */
@@ -107,17 +108,19 @@ export class Reader {
 
   /** Counts a value that was read. Returns whether a step should end here. */
   endsStep(): boolean {
-    return ++this.#valuesRead % valuesPerStep === 0
+    this.#valuesRead++
+    return this.#valuesRead % valuesPerStep === 0
   }
 
   /**
    * The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files.
-   * `typeName` is '' for a map with arbitrary keys.
+   * `typeName` is null for a map with arbitrary keys.
    */
-  alreadySet(name: string, typeName: string, firstAt: number): string {
+  duplicateKeyMessage(name: string, typeName: string | null, firstAt: number): string {
     if (this.yamlVersion === 3)
       return `mapping key ${quote(name)} already defined at line ${this.tree.place(firstAt).line}`
-    return typeName === '' ? `key ${quote(name)} already set in map` : `field ${name} already set in type ${typeName}`
+    if (typeName === null) return `key ${quote(name)} already set in map`
+    return `field ${name} already set in type ${typeName}`
   }
 
   /** Reports a problem. Returns undefined, so that a failing `read` can return the call. */
@@ -146,20 +149,19 @@ export class Reader {
    */
   problemIn(value: object, where: Where, message: string, hint?: string): void {
     const place = this.#places.get(value)
-    const steps =
-      where === null ? [] : Array.isArray(where) ? (where as readonly (string | number)[]) : [where as string]
     let node: YamlNode | undefined = place?.node
     let at = node?.at ?? 0
     let path = place?.path ?? ''
 
-    for (const step of steps) {
-      path = typeof step === 'number' ? `${path}[${step}]` : joinPath(path, step)
+    for (const step of pathSteps(where)) {
       if (typeof step === 'number') {
+        path = `${path}[${step}]`
         node = node?.kind === 'list' ? node.items[step] : undefined
         at = node?.at ?? at
       } else {
+        path = joinPath(path, step)
         const pair: YamlPair | undefined =
-          node?.kind === 'map' ? node.pairs.find((p) => p.key.text === step) : undefined
+          node?.kind === 'map' ? node.pairs.find((pair) => pair.key.text === step) : undefined
         node = pair?.value
         at = pair?.key.at ?? at
       }
@@ -180,24 +182,29 @@ export class Reader {
   /** Whether the file contains the key in this struct, even with the value null. */
   hasKey(value: object, key: string): boolean {
     const node = this.#places.get(value)?.node
-    return node?.kind === 'map' && node.pairs.some((p) => p.key.text === key)
+    return node?.kind === 'map' && node.pairs.some((pair) => pair.key.text === key)
   }
 }
 
 const problemsMax = 1000
 const valuesPerStep = 100
 
+function pathSteps(where: Where): readonly (string | number)[] {
+  if (where === null) return []
+  return typeof where === 'string' ? [where] : where
+}
+
 function joinPath(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`
 }
 
 /** Reports "cannot unmarshal !!str `abc` into int", the message of go-yaml. */
-function mismatch(node: YamlNode, reader: Reader, path: string, into: string, hint: string): undefined {
+function reportWrongType(node: YamlNode, reader: Reader, path: string, goType: string, hint: string): undefined {
   // Text from an environment variable is not quoted, because it may be a secret in the wrong place
   if (node.tag === expandedTag)
-    return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`, hint)
+    return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${goType}`, hint)
 
-  return reader.problem(node.at, path, `cannot unmarshal ${tagOf(node)}${excerptOf(node)} into ${into}`, hint)
+  return reader.problem(node.at, path, `cannot unmarshal ${tagOf(node)}${excerptOf(node)} into ${goType}`, hint)
 }
 
 function tagOf(node: YamlNode): string {
@@ -223,7 +230,7 @@ export function alwaysPrinted<T>(schema: Schema<T>, initial?: T): Field<T> {
 }
 
 type TextOptions = {
-  /** Returns the problem with the text, or null. Not called for null. */
+  /** Returns the problem with the text, or null. It is not called if the value in the file is null. */
   check?: (text: string) => string | null
   /** The Go type in the message about values that are not text. */
   into?: string
@@ -233,9 +240,9 @@ export function text(options: TextOptions = {}): Schema<string> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return ''
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, options.into ?? 'string', expected.text)
-      const why = options.check?.(node.text) ?? null
-      return why === null ? node.text : reader.problem(node.at, path, why)
+      if (node.kind !== 'scalar') return reportWrongType(node, reader, path, options.into ?? 'string', expected.text)
+      const problem = options.check?.(node.text) ?? null
+      return problem === null ? node.text : reader.problem(node.at, path, problem)
     },
     zero: () => '',
     isZero: (value) => value === '',
@@ -245,11 +252,11 @@ export function text(options: TextOptions = {}): Schema<string> {
 
 /** A path. Relative ones are joined with the directory of the file. */
 export function filePath(options: TextOptions = {}): Schema<string> {
-  const inner = text(options)
+  const textSchema = text(options)
   return {
-    ...inner,
+    ...textSchema,
     read(node, reader, path) {
-      const value = inner.read(node, reader, path)
+      const value = textSchema.read(node, reader, path)
       if (value !== undefined && value !== '') reader.fileNames.push({ at: node.at, path })
       return value === undefined ? undefined : joinDirectory(reader.directory, value)
     },
@@ -259,21 +266,26 @@ export function filePath(options: TextOptions = {}): Schema<string> {
 /** Joins paths like Go's filepath.Join, which removes `..` and double slashes. */
 export function joinDirectory(directory: string, path: string): string {
   if (path === '' || path.startsWith('/') || directory === '') return path
-  const rooted = directory.startsWith('/')
+  const isAbsolute = directory.startsWith('/')
   const parts: string[] = []
   for (const part of `${directory}/${path}`.split('/')) {
     if (part === '' || part === '.') continue
     if (part !== '..') parts.push(part)
     else if (parts.length > 0 && parts.at(-1) !== '..') parts.pop()
-    else if (!rooted) parts.push(part)
+    else if (!isAbsolute) parts.push(part)
   }
-  return (rooted ? '/' : '') + parts.join('/') || '.'
+  const joined = parts.join('/')
+  if (isAbsolute) return `/${joined}`
+  return joined === '' ? '.' : joined
 }
 
-/** One of several texts. `why` returns the message for others. */
-export function oneOf<const T extends string>(values: readonly T[], why: (text: string) => string): Schema<T | ''> {
-  const inner = text({ check: (value) => (values.includes(value as T) ? null : why(value)) })
-  return inner as Schema<T | ''>
+/** One of several texts. `describeInvalid` returns the message for any other. */
+export function oneOf<const T extends string>(
+  values: readonly T[],
+  describeInvalid: (text: string) => string,
+): Schema<T | ''> {
+  const textSchema = text({ check: (value) => (values.includes(value as T) ? null : describeInvalid(value)) })
+  return textSchema as Schema<T | ''>
 }
 
 export function secret(): Schema<Secret> {
@@ -281,7 +293,7 @@ export function secret(): Schema<Secret> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return empty
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string', expected.text)
+      if (node.kind !== 'scalar') return reportWrongType(node, reader, path, 'string', expected.text)
       reader.secrets.set(node, path)
       return new Secret(node.text)
     },
@@ -293,8 +305,8 @@ export function secret(): Schema<Secret> {
 
 /** A URL that Go can parse, which may be relative; '' for none. Its password is not printed. */
 export function url(): Schema<string> {
-  const inner = text({ check: (value) => parseGoUrl(value).problem })
-  return { ...inner, print: redactUrl }
+  const textSchema = text({ check: (value) => parseGoUrl(value).problem })
+  return { ...textSchema, print: redactUrl }
 }
 
 /** Any text that may be a URL. Its password is not printed. */
@@ -307,7 +319,7 @@ export function bool(): Schema<boolean> {
     read(node, reader, path) {
       if (isNull(node)) return false
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
-      return resolved?.tag === '!!bool' ? resolved.value : mismatch(node, reader, path, 'bool', expected.bool)
+      return resolved?.tag === '!!bool' ? resolved.value : reportWrongType(node, reader, path, 'bool', expected.bool)
     },
     zero: () => false,
     isZero: (value) => !value,
@@ -316,13 +328,14 @@ export function bool(): Schema<boolean> {
 }
 
 /** @param convert returns null for a number that the Go type cannot hold. */
-function number(into: string, convert: (value: number) => number | null): Schema<number> {
+function number(goType: string, convert: (value: number) => number | null): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
-      const value = resolved?.tag === '!!int' || resolved?.tag === '!!float' ? convert(Number(resolved.value)) : null
-      return value ?? mismatch(node, reader, path, into, expected.number)
+      const isNumber = resolved?.tag === '!!int' || resolved?.tag === '!!float'
+      const value = isNumber ? convert(Number(resolved.value)) : null
+      return value ?? reportWrongType(node, reader, path, goType, expected.number)
     },
     zero: () => 0,
     isZero: (value) => value === 0,
@@ -334,12 +347,12 @@ export function float(): Schema<number> {
   return number('float64', (value) => value)
 }
 
-export function int(into = 'int'): Schema<number> {
-  return number(into, (value) => (Math.abs(value) <= 2 ** 63 ? Math.trunc(value) : null))
+export function int(goType = 'int'): Schema<number> {
+  return number(goType, (value) => (Math.abs(value) <= 2 ** 63 ? Math.trunc(value) : null))
 }
 
-export function uint(into = 'uint'): Schema<number> {
-  return number(into, (value) => (value >= 0 && value <= 2 ** 64 ? Math.trunc(value) : null))
+export function uint(goType = 'uint'): Schema<number> {
+  return number(goType, (value) => (value >= 0 && value <= 2 ** 64 ? Math.trunc(value) : null))
 }
 
 /** An integer; a bigint if it has more digits than a number can represent. */
@@ -347,13 +360,9 @@ export function uint64(): Schema<number | bigint> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
-      const isFinite = resolved?.tag === '!!int' || (resolved?.tag === '!!float' && Number.isFinite(resolved.value))
-      // Anything that is not a finite number becomes -1, which the next check refuses
-      const value = isFinite
-        ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value)
-        : -1n
-      if (value < 0n || value >= 1n << 64n) return mismatch(node, reader, path, 'uint64', expected.number)
+      const value = node.kind === 'scalar' ? truncatedInteger(node) : null
+      const isInRange = value !== null && value >= 0n && value < 2n ** 64n
+      if (!isInRange) return reportWrongType(node, reader, path, 'uint64', expected.number)
       return value <= Number.MAX_SAFE_INTEGER ? Number(value) : value
     },
     zero: () => 0,
@@ -362,9 +371,16 @@ export function uint64(): Schema<number | bigint> {
   }
 }
 
+/** Null if the scalar is not a finite number. */
+function truncatedInteger(node: YamlScalar): bigint | null {
+  const resolved = resolveTyped(node)
+  if (resolved.tag === '!!int') return resolved.value
+  return resolved.tag === '!!float' && Number.isFinite(resolved.value) ? BigInt(Math.trunc(resolved.value)) : null
+}
+
 /** A duration in milliseconds. */
 export function duration(): Schema<number> {
-  return measure(
+  return quantity(
     (text) => {
       const { ms, problem } = parseDuration(text)
       return problem === null ? ms : { problem }
@@ -374,16 +390,18 @@ export function duration(): Schema<number> {
   )
 }
 
+const nanosecondsPerMs = 1e6
+
 /** A duration in Go's format, text with units, or a number of nanoseconds. The value is in milliseconds. */
 export function goDuration(): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'time.Duration', expected.duration)
+      if (node.kind !== 'scalar') return reportWrongType(node, reader, path, 'time.Duration', expected.duration)
       const resolved = resolveTyped(node)
-      if (resolved.tag === '!!int') return Number(resolved.value) / 1e6
+      if (resolved.tag === '!!int') return Number(resolved.value) / nanosecondsPerMs
       const value = readGoDuration(node.text)
-      return typeof value === 'number' ? value : mismatch(node, reader, path, 'time.Duration', expected.duration)
+      return typeof value === 'number' ? value : reportWrongType(node, reader, path, 'time.Duration', expected.duration)
     },
     zero: () => 0,
     isZero: (value) => value === 0,
@@ -393,10 +411,11 @@ export function goDuration(): Schema<number> {
 
 /** A size in bytes. Numbers without a unit are rejected. */
 export function size(): Schema<number> {
-  return measure(readSize, printSize, expected.size)
+  return quantity(readSize, printSize, expected.size)
 }
 
-function measure(
+/** A number with a unit, such as a duration or a size. */
+function quantity(
   parse: (text: string) => number | { problem: string },
   print: (value: number) => string,
   hint: string,
@@ -404,7 +423,7 @@ function measure(
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string', expected.text)
+      if (node.kind !== 'scalar') return reportWrongType(node, reader, path, 'string', expected.text)
       const value = parse(node.text)
       return typeof value === 'number' ? value : reader.problem(node.at, path, value.problem, hint)
     },
@@ -426,31 +445,35 @@ export function optional<T>(schema: Schema<T>): Schema<T | null> {
 }
 
 /**
- * A list. `nullItem` is the message about an item that is null; without it, such an item is the zero value.
+ * A list. `nullItemMessage` is reported for an item that is null; without it, such an item is the zero value.
  * The list itself is null if it is missing or null in the file, for callers that distinguish this from an empty list.
  */
 export function nullableList<T>(
   item: Schema<T>,
-  into: string,
-  nullItem: string | null = null,
+  goType: string,
+  nullItemMessage: string | null = null,
 ): Schema<readonly T[] | null> {
   return {
     item,
-    read: readList(item, into, nullItem, null),
+    read: readList(item, goType, { nullItemMessage, valueForNull: null }),
     zero: () => null,
     isZero: (value) => value === null || value.length === 0,
     print: (value) => (value ?? []).map((entry) => item.print(entry)),
   }
 }
 
-export function list<T>(item: Schema<T>, into = '[]string', nullItem: string | null = null): Schema<readonly T[]> {
-  const inner = nullableList(item, into, nullItem)
+export function list<T>(
+  item: Schema<T>,
+  goType = '[]string',
+  nullItemMessage: string | null = null,
+): Schema<readonly T[]> {
+  const nullable = nullableList(item, goType, nullItemMessage)
   return {
-    ...inner,
-    read: readList(item, into, nullItem, noItems),
+    ...nullable,
+    read: readList(item, goType, { nullItemMessage, valueForNull: noItems }),
     zero: () => noItems,
     isZero: (value) => value.length === 0,
-    print: (value) => inner.print(value),
+    print: (value) => nullable.print(value),
   }
 }
 
@@ -458,26 +481,25 @@ const noItems: readonly never[] = Object.freeze([])
 
 function readList<T, Null>(
   item: Schema<T>,
-  into: string,
-  nullItem: string | null,
-  ifNull: Null,
+  goType: string,
+  { nullItemMessage, valueForNull }: Readonly<{ nullItemMessage: string | null; valueForNull: Null }>,
 ): Read<readonly T[] | Null> {
   return stepwise<readonly T[] | Null>(function* (node, reader, path) {
-    if (isNull(node)) return ifNull
-    if (node.kind !== 'list') return mismatch(node, reader, path, into, expected.list)
+    if (isNull(node)) return valueForNull
+    if (node.kind !== 'list') return reportWrongType(node, reader, path, goType, expected.list)
 
-    const out: T[] = []
+    const items: T[] = []
     for (const [i, child] of node.items.entries()) {
       const itemPath = `${path}[${i}]`
-      const isRefused = nullItem !== null && isNull(child)
+      const isRefused = nullItemMessage !== null && isNull(child)
       const value = isRefused
-        ? reader.problem(child.at, itemPath, nullItem)
+        ? reader.problem(child.at, itemPath, nullItemMessage)
         : yield* readSteps(item, child, reader, itemPath)
-      if (value !== undefined) out.push(value)
+      if (value !== undefined) items.push(value)
       if (reader.endsStep()) yield
     }
     // Invalid items are left out. The list itself fails only if all of them are invalid
-    return out.length === 0 && node.items.length > 0 ? undefined : Object.freeze(out)
+    return items.length === 0 && node.items.length > 0 ? undefined : Object.freeze(items)
   })
 }
 
@@ -487,53 +509,52 @@ function readList<T, Null>(
  */
 export function map<T>(
   item: Schema<T>,
-  into = 'map[string]string',
+  goType = 'map[string]string',
   options: { key?: (name: string) => string | null } = {},
 ): Schema<Readonly<Record<string, T>>> {
   return {
     item,
     read(node, reader, path) {
       if (isNull(node)) return Object.freeze({})
-      if (node.kind !== 'map') return mismatch(node, reader, path, into, expected.settings)
+      if (node.kind !== 'map') return reportWrongType(node, reader, path, goType, expected.settings)
 
       const entries: [string, T][] = []
-      const seen = new Map<string, number>()
-      let broken = false
+      const keyOffsets = new Map<string, number>()
+      let isBroken = false
       for (const { key, value } of node.pairs) {
         const name = key.text
         const itemPath = joinPath(path, name)
-        const firstAt = seen.get(name)
-        const why = firstAt !== undefined ? reader.alreadySet(name, '', firstAt) : (options.key?.(name) ?? null)
-        seen.set(name, key.at)
-        if (why !== null) {
-          reader.problem(key.at, itemPath, why)
-          broken = true
+        const firstAt = keyOffsets.get(name)
+        const keyProblem =
+          firstAt === undefined ? (options.key?.(name) ?? null) : reader.duplicateKeyMessage(name, null, firstAt)
+        keyOffsets.set(name, key.at)
+        if (keyProblem !== null) {
+          reader.problem(key.at, itemPath, keyProblem)
+          isBroken = true
           continue
         }
-        const read = item.read(value, reader, itemPath)
-        if (read === undefined) broken = true
-        else entries.push([name, read])
+        const itemValue = item.read(value, reader, itemPath)
+        if (itemValue === undefined) isBroken = true
+        else entries.push([name, itemValue])
       }
-      if (broken) return undefined
+      if (isBroken) return undefined
 
-      const out = Object.freeze(Object.fromEntries(entries))
-      reader.remember(out, node, path, { broken: false })
-      return out
+      const result = Object.freeze(Object.fromEntries(entries))
+      reader.remember(result, node, path, { broken: false })
+      return result
     },
     zero: () => Object.freeze({}),
     isZero: (value) => Object.keys(value).length === 0,
-    print: (value) =>
-      new DumpMap(
-        Object.keys(value)
-          .sort(byYamlKey)
-          .map((key) => [key, item.print(value[key]!)] as const),
-      ),
+    print(value) {
+      const keys = Object.keys(value).sort(byYamlKey)
+      return new DumpMap(keys.map((key) => [key, item.print(value[key]!)] as const))
+    },
   }
 }
 
 /** A map `{name: value}` of labels. A name may be any non-empty UTF-8 text. */
-export function labelSet(into = 'map[model.LabelName]model.LabelValue'): Schema<Readonly<Record<string, string>>> {
-  return map(text(), into, { key: (name) => (isValidName(name) ? null : `${quote(name)} is not a valid label name`) })
+export function labelSet(goType = 'map[model.LabelName]model.LabelValue'): Schema<Readonly<Record<string, string>>> {
+  return map(text(), goType, { key: (name) => (isValidName(name) ? null : `${quote(name)} is not a valid label name`) })
 }
 
 export function isValidName(name: string): boolean {
@@ -542,19 +563,22 @@ export function isValidName(name: string): boolean {
 
 /** The order in which go-yaml prints keys: digits compare as numbers. @see go-yaml keyList */
 function byYamlKey(a: string, b: string): number {
-  const x = a.match(/\d+|\D/g) ?? []
-  const y = b.match(/\d+|\D/g) ?? []
-  for (let i = 0; i < Math.min(x.length, y.length); i++) {
-    if (x[i] === y[i]) continue
-    const leftDigits = /^\d/.test(x[i]!)
-    const rightDigits = /^\d/.test(y[i]!)
-    if (leftDigits && rightDigits && Number(x[i]) !== Number(y[i])) return Number(x[i]) - Number(y[i])
-    const leftLetter = /\p{L}/u.test(x[i]!)
-    const rightLetter = /\p{L}/u.test(y[i]!)
-    if (leftLetter !== rightLetter) return leftLetter ? 1 : -1
-    return x[i]! < y[i]! ? -1 : 1
+  // A token is a run of digits, or any other single character
+  const leftTokens = a.match(/\d+|\D/g) ?? []
+  const rightTokens = b.match(/\d+|\D/g) ?? []
+  for (let i = 0; i < Math.min(leftTokens.length, rightTokens.length); i++) {
+    const left = leftTokens[i]!
+    const right = rightTokens[i]!
+    if (left === right) continue
+
+    const areNumbers = /^\d/.test(left) && /^\d/.test(right)
+    if (areNumbers && Number(left) !== Number(right)) return Number(left) - Number(right)
+    const isLeftLetter = /\p{L}/u.test(left)
+    const isRightLetter = /\p{L}/u.test(right)
+    if (isLeftLetter !== isRightLetter) return isLeftLetter ? 1 : -1
+    return left < right ? -1 : 1
   }
-  return x.length - y.length
+  return leftTokens.length - rightTokens.length
 }
 
 /**
@@ -569,12 +593,13 @@ export function anything({ keepsLargeIntegers = false } = {}): Schema<unknown> {
     const resolved = resolveScalar(node)
     if (resolved.tag === '!!null') return null
     if (resolved.tag !== '!!int') return resolved.value
-    return keepsLargeIntegers && !Number.isSafeInteger(Number(resolved.value)) ? resolved.value : Number(resolved.value)
+    const asNumber = Number(resolved.value)
+    return keepsLargeIntegers && !Number.isSafeInteger(asNumber) ? resolved.value : asNumber
   }
   const print = (value: unknown): Dump => {
     if (Array.isArray(value)) return value.map(print)
     if (typeof value === 'object' && value !== null)
-      return new DumpMap(Object.entries(value).map(([key, inner]) => [key, print(inner)]))
+      return new DumpMap(Object.entries(value).map(([key, child]) => [key, print(child)]))
     return typeof value === 'bigint' ? Number(value) : (value as string | number | boolean | null)
   }
   return { read, zero: () => null, isZero: (value) => value === null, print }
@@ -598,30 +623,32 @@ export function struct<F extends Fields>(
   options: { check?: Check<FieldsValue<F>> } = {},
 ): StructSchema<F> {
   const names = Object.keys(fields)
-  const known = new Map(Object.entries(fields))
+  const fieldsByName = new Map(Object.entries(fields))
   type Value = FieldsValue<F>
   const valueOf = (value: Value, name: string): unknown => (value as Record<string, unknown>)[name]
-  const zero = (): Value =>
-    Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value
+  const fromFields = (pick: (field: Field<unknown>) => unknown): Value =>
+    Object.freeze(Object.fromEntries(names.map((name) => [name, pick(fields[name]!)]))) as Value
+  const zero = (): Value => fromFields((field) => field.schema.zero())
+  const isZeroField = (value: Value, name: string): boolean => fields[name]!.schema.isZero(valueOf(value, name))
 
   return {
     fields,
-    defaults: () => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.initial()]))) as Value,
+    defaults: () => fromFields((field) => field.initial()),
     read: stepwise(function* (node, reader, path) {
       if (isNull(node)) {
         const empty = zero()
         reader.remember(empty, node, path, { broken: false })
         return empty
       }
-      if (node.kind !== 'map') return mismatch(node, reader, path, typeName, expected.settings)
+      if (node.kind !== 'map') return reportWrongType(node, reader, path, typeName, expected.settings)
 
-      const out: Record<string, unknown> = {}
-      let broken = false
-      const seen = new Set<string>()
+      const values: Record<string, unknown> = {}
+      let isBroken = false
+      const seenNames = new Set<string>()
       for (const { key, value } of node.pairs) {
         const name = key.text
-        const member = known.get(name)
-        if (member === undefined) {
+        const definition = fieldsByName.get(name)
+        if (definition === undefined) {
           if (!reader.ignoreUnknown) {
             reader.problem(
               key.at,
@@ -632,43 +659,41 @@ export function struct<F extends Fields>(
           }
           continue
         }
-        if (seen.has(name)) {
+        if (seenNames.has(name)) {
           const first = node.pairs.find((pair) => pair.key.text === name)!
-          reader.problem(key.at, joinPath(path, name), reader.alreadySet(name, typeName, first.key.at))
+          reader.problem(key.at, joinPath(path, name), reader.duplicateKeyMessage(name, typeName, first.key.at))
           continue
         }
 
-        seen.add(name)
-        const read = yield* readSteps(member.schema, value, reader, joinPath(path, name))
-        if (read === undefined) broken = true
-        out[name] = read === undefined ? member.initial() : read
+        seenNames.add(name)
+        const fieldValue = yield* readSteps(definition.schema, value, reader, joinPath(path, name))
+        if (fieldValue === undefined) isBroken = true
+        values[name] = fieldValue === undefined ? definition.initial() : fieldValue
       }
-      for (const name of names) if (!seen.has(name)) out[name] = fields[name]!.initial()
+      for (const name of names) if (!seenNames.has(name)) values[name] = fields[name]!.initial()
 
       // A struct with invalid values is still returned, with defaults in their place, but is marked as broken
-      let result = out as Value
-      reader.remember(result, node, path, { broken })
-      if (!broken && options.check !== undefined) {
-        const before = reader.problems.length
+      let result = values as Value
+      reader.remember(result, node, path, { broken: isBroken })
+      if (!isBroken && options.check !== undefined) {
+        const problemsBefore = reader.problems.length
         const changed = options.check(result, (...problem) => reader.problemIn(result, ...problem))
-        const failed = reader.problems.length > before
+        const hasFailed = reader.problems.length > problemsBefore
         if (changed !== undefined && changed !== result) result = reader.moved(result, changed as Value)
-        if (failed) reader.remember(result, node, path, { broken: true })
+        if (hasFailed) reader.remember(result, node, path, { broken: true })
       }
       return Object.freeze(result)
     }),
     zero,
-    isZero: (value) => names.every((name) => fields[name]!.schema.isZero(valueOf(value, name))),
-    print: (value) =>
-      new DumpMap(
-        names
-          .filter((name) => fields[name]!.isAlwaysPrinted || !fields[name]!.schema.isZero(valueOf(value, name)))
-          .map((name) => [name, fields[name]!.schema.print(valueOf(value, name))] as const),
-      ),
+    isZero: (value) => names.every((name) => isZeroField(value, name)),
+    print(value) {
+      const printedNames = names.filter((name) => fields[name]!.isAlwaysPrinted || !isZeroField(value, name))
+      return new DumpMap(printedNames.map((name) => [name, fields[name]!.schema.print(valueOf(value, name))] as const))
+    },
   }
 }
 
 function unknownField(name: string, typeName: string, names: Iterable<string>): string {
-  const near = nearestName(name, names)
-  return `field ${name} not found in type ${typeName}${near === null ? '' : `, did you mean ${near}?`}`
+  const nearest = nearestName(name, names)
+  return `field ${name} not found in type ${typeName}${nearest === null ? '' : `, did you mean ${nearest}?`}`
 }

@@ -5,6 +5,8 @@ import { bool, field, map, secret, struct, text } from './schema.ts'
 import type { ValueOf } from './schema.ts'
 
 const sessionNames = /^[\w+=,.@-]{2,64}$/
+const tagKeyBytesMax = 128
+const tagValueBytesMax = 256
 
 /**
  * AWS request signing for Alertmanagers and remote write. 'sigv4.plain' is the Go type that Prometheus' errors name.
@@ -27,27 +29,32 @@ export const sigv4Config = struct(
   },
   {
     check(value, report) {
-      if ((value.access_key === '') !== value.secret_key.isEmpty) {
+      const hasAccessKey = value.access_key !== ''
+      const hasSecretKey = !value.secret_key.isEmpty
+      if (hasAccessKey !== hasSecretKey) {
         report(
           null,
           'must provide a AWS SigV4 Access key and Secret Key if credentials are specified in the SigV4 config',
         )
       }
-      if (value.external_id !== '' && value.role_arn === '')
-        report('external_id', 'external_id can only be used with role_arn')
+
       const { session_name: session, tags } = value
-      if (session !== '' && value.role_arn === '') report('session_name', 'session_name can only be used with role_arn')
+      const hasRole = value.role_arn !== ''
+      if (value.external_id !== '' && !hasRole) report('external_id', 'external_id can only be used with role_arn')
+      if (session !== '' && !hasRole) report('session_name', 'session_name can only be used with role_arn')
       else if (session !== '' && !sessionNames.test(session))
         report(
           'session_name',
           `session_name must match ${sessionNames.source} (2-64 alphanumeric and +=,.@- characters)`,
         )
-      if (Object.keys(tags).length > 0 && value.role_arn === '') report('tags', 'tags can only be used with role_arn')
-      for (const [key, text] of Object.entries(tags)) {
+
+      if (Object.keys(tags).length > 0 && !hasRole) report('tags', 'tags can only be used with role_arn')
+      for (const [key, tagValue] of Object.entries(tags)) {
         if (key === '') report('tags', 'tag key must not be empty')
-        const bytes = (of: string): number => Buffer.byteLength(of)
-        if (bytes(key) > 128) report('tags', `tag key ${quote(key)} exceeds maximum length of 128`)
-        if (bytes(text) > 256) report('tags', `tag value for key ${quote(key)} exceeds maximum length of 256`)
+        if (Buffer.byteLength(key) > tagKeyBytesMax)
+          report('tags', `tag key ${quote(key)} exceeds maximum length of ${tagKeyBytesMax}`)
+        if (Buffer.byteLength(tagValue) > tagValueBytesMax)
+          report('tags', `tag value for key ${quote(key)} exceeds maximum length of ${tagValueBytesMax}`)
       }
     },
   },

@@ -1,5 +1,6 @@
 // Finds references to environment variables that stay in a configuration as text. A reference is a valid password, so
-// the mistake would otherwise show only when a request fails. For the same reason, it is a warning and not an error.
+// the mistake would otherwise show only when a request fails. And because it may really be the password, the finding is
+// a warning and not an error.
 import { variableNamesIn } from '../yaml/environment.ts'
 import { expandedTag } from '../yaml/scalar.ts'
 import { printProblem } from './problem.ts'
@@ -46,10 +47,11 @@ export function otherSyntaxWarnings({ secrets, tree, file }: Reader): string[] {
 
 /** The name to show in a warning; null if the secret does not look like a reference. */
 function referencedName(secret: string): string | null {
-  const enclosed = enclosedReference.exec(secret)
-  if (enclosed !== null) return enclosed[1] ?? enclosed[2]!
+  const [, nameInBraces, nameInParentheses] = enclosedReference.exec(secret) ?? []
+  const enclosedName = nameInBraces ?? nameInParentheses
+  if (enclosedName !== undefined) return enclosedName
 
-  const name = bareReference.exec(secret)?.[1]
+  const [, name] = bareReference.exec(secret) ?? []
   if (name === undefined) return null
   // A text such as `$uperSecret1` may be a real password, which must not reach the log
   return conventionalName.test(name) ? name : 'NAME'

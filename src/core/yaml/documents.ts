@@ -1,6 +1,7 @@
-// Runs the parser of the `yaml` package in steps. Its lexer and parser are incremental, but its composer takes a whole
-// document at once. So the finished items of open lists are taken from the parser, and composed as small documents. An
-// alias stands in for them:
+// Runs the parser of the `yaml` package in steps, between which other work can run. The package has three stages: the
+// lexer makes lexemes of the text, the parser makes a tree of tokens, and the composer makes a document. The first two
+// are incremental, but the composer takes a whole document at once. So the finished items of lists that are still open
+// are taken from the parser, and composed as small documents. A YAML alias stands in for them:
 //
 //   - a              - *‹a, b›
 //   - b      ──▶     - c
@@ -32,8 +33,8 @@ const options = {
   prettyErrors: false,
   logLevel: 'silent',
 } as const
-/** The parser may still move comments between the last items of a list. */
-const openItems = 2
+/** The last items of an open list stay with the parser, which may still move comments between them. */
+const unfinishedItems = 2
 /**
  * Only this many open levels are searched for lists. Deeper nesting is refused later anyway, and searching all levels
  * in each step would take quadratic time.
@@ -53,33 +54,43 @@ export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<Firs
   // With a %TAG directive, lists are not divided: items composed on their own would lack the prefixes that it defines
   let mayDivide = true
   // Whether the parser is still in the first document, whose errors are the only ones reported
-  let isFirst = true
+  let isInFirstDocument = true
   const compose = (token: CST.Token): void => {
     if (token.type === 'directive' && token.source.startsWith('%TAG')) mayDivide = false
-    if (token.type === 'document') isFirst = false
+    if (token.type === 'document') isInFirstDocument = false
     appendAll(documents, [...composer.next(token)])
   }
-  const errors: YAMLError[] = []
-  let lexemes = 0
+  const earlyErrors: YAMLError[] = []
+  const composeFinishedItems = (): void => {
+    for (const openList of parser.stack.slice(0, levelsMax).filter(isList)) {
+      const errors = lists.takeFinished(openList)
+      if (isInFirstDocument) appendAll(earlyErrors, errors)
+    }
+  }
+
+  let lexemeCount = 0
   for (const lexeme of new Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) compose(token)
-    if (++lexemes % lexemesPerStep !== 0) continue
-    for (const token of mayDivide ? parser.stack.slice(0, levelsMax) : []) {
-      const found = isList(token) ? lists.takeFinished(token) : []
-      if (isFirst) appendAll(errors, found)
-    }
+    lexemeCount++
+    if (lexemeCount % lexemesPerStep !== 0) continue
+    if (mayDivide) composeFinishedItems()
     yield
   }
   for (const token of parser.end()) compose(token)
   appendAll(documents, [...composer.end()])
+
   const [first] = documents
   if (first === undefined) return null
   return {
     contents: first.contents,
-    errors: errors.length === 0 ? first.errors : [...errors, ...first.errors].sort((a, b) => a.pos[0] - b.pos[0]),
+    errors: earlyErrors.length === 0 ? first.errors : [...earlyErrors, ...first.errors].sort(byOffset),
     count: documents.length,
     itemsOf: (list) => lists.itemsOf(list),
   }
+}
+
+function byOffset({ pos: [aStart] }: YAMLError, { pos: [bStart] }: YAMLError): number {
+  return aStart - bStart
 }
 
 function isList(token: CST.Token): token is ListToken {
@@ -89,33 +100,36 @@ function isList(token: CST.Token): token is ListToken {
 /** The first items of lists, which have been composed already. */
 class ComposedLists {
   /** The composed items of each list, by the name of its alias. The name has a space, so no real alias can equal it. */
-  readonly #items = new Map<string, unknown[]>()
+  readonly #itemsByAlias = new Map<string, unknown[]>()
 
+  /** All items of a list: those that its alias stands for, if it has one, and then the others. */
   itemsOf({ items }: YAMLSeq): readonly unknown[] {
-    const composed = isAlias(items[0]) ? this.#items.get(items[0].source) : undefined
+    const composed = isAlias(items[0]) ? this.#itemsByAlias.get(items[0].source) : undefined
     return composed?.concat(items.slice(1)) ?? items
   }
 
   /** Replaces the finished items of an open list by an alias. Returns their errors. */
   takeFinished(list: ListToken): readonly YAMLError[] {
-    const name = `list ${list.offset}`
-    const earlier = this.#items.get(name)
+    const aliasName = `list ${list.offset}`
+    const earlierItems = this.#itemsByAlias.get(aliasName)
     // After an earlier call, the list begins with the alias, which is not a real item
-    const skipped = earlier === undefined ? 0 : 1
-    if (list.items.length <= skipped + openItems) return []
-    const { contents, errors } = composeAlone(list, list.items.splice(0, list.items.length - openItems))
-    const items = earlier ?? []
-    if (isSeq(contents)) appendAll(items, contents.items.slice(skipped))
-    this.#items.set(name, items)
-    // Some errors are reported where the previous item ends
-    const end = (items.at(-1) as Node | undefined)?.range?.[2] ?? list.offset
+    const aliasCount = earlierItems === undefined ? 0 : 1
+    if (list.items.length <= aliasCount + unfinishedItems) return []
+
+    const finishedItems = list.items.splice(0, list.items.length - unfinishedItems)
+    const { contents, errors } = composeAlone(list, finishedItems)
+    const items = earlierItems ?? []
+    if (isSeq(contents)) appendAll(items, contents.items.slice(aliasCount))
+    this.#itemsByAlias.set(aliasName, items)
+
+    // The alias must end where the last composed item ends, because some errors of the next item are reported there
+    const lastItem = items.at(-1) as Node | undefined
+    const [, , end = list.offset] = lastItem?.range ?? []
     const { indent } = list
+    const source = `*${aliasName}`
     const dash: CST.SourceToken[] =
       list.type === 'block-seq' ? [{ type: 'seq-item-ind', offset: end, indent, source: '-' }] : []
-    list.items.unshift({
-      start: dash,
-      value: { type: 'alias', offset: end - name.length - 1, indent, source: `*${name}` },
-    })
+    list.items.unshift({ start: dash, value: { type: 'alias', offset: end - source.length, indent, source } })
     return errors
   }
 }
@@ -123,9 +137,12 @@ class ComposedLists {
 /** Composes some items of a list as a document that has only these. */
 function composeAlone(list: ListToken, items: CST.CollectionItem[]): Document.Parsed {
   const { offset, indent } = list
-  const end = list.type === 'flow-collection' && { end: [{ type: 'flow-seq-end', offset, indent, source: ']' }] }
-  // A parser completes the items of a list only when it closes the list
-  const closing = new Parser()
-  closing.stack.push({ type: 'document', offset, start: [] }, { ...list, items, ...end } as ListToken)
-  return [...new Composer(options).compose(closing.end())][0]!
+  const closingBracket = { type: 'flow-seq-end', offset, indent, source: ']' }
+  const partialList = { ...list, items, ...(list.type === 'flow-collection' && { end: [closingBracket] }) } as ListToken
+
+  // A parser completes the items of a list only when it closes the list. So a new one gets the list, and ends at once
+  const parser = new Parser()
+  parser.stack.push({ type: 'document', offset, start: [] }, partialList)
+  const [document] = [...new Composer(options).compose(parser.end())]
+  return document!
 }

@@ -14,13 +14,19 @@ type ExpandOptions = Readonly<{
   escape?: (text: string, path: string) => string
 }>
 
-/** Finds the escape `$${env:`, a complete reference, or the beginning of an invalid one. */
+/**
+ * Finds the escape `$${env:`, a complete reference, or the beginning of an invalid one. Only a complete reference has
+ * the groups: the name, and the default if there is one.
+ */
 const references = /\$\$\{env:|\$\{env:(?:([A-Za-z_]\w*)(?::-([^{}]*))?\})?/g
 const syntaxAdvice =
   'invalid reference to the environment: write ${env:NAME}, or ${env:NAME:-default} without braces in the default'
 const problemsMax = 100
 
-/** Keys stay as they are, and inserted text is not searched again. No problem contains the value of a variable. */
+/**
+ * Returns a tree with replaced values, in steps between which other work can run. Keys stay as they are, and inserted
+ * text is not searched again. No problem contains the value of a variable.
+ */
 export function* expandEnvironment(
   tree: YamlTree,
   { file, env, escape = (text) => text }: ExpandOptions,
@@ -30,17 +36,17 @@ export function* expandEnvironment(
   function expandScalar(node: YamlScalar, path: string): YamlScalar {
     if (!node.text.includes('${env:')) return node
 
-    const refuse = (message: string): string => {
+    const reportAndOmit = (message: string): string => {
       if (problems.length < problemsMax) problems.push({ file, ...tree.place(node.at), path, message })
       return ''
     }
-    const text = node.text.replace(references, (found, name?: string, fallback?: string) => {
-      if (found.startsWith('$$')) return escape(found.slice(1), path)
-      if (name === undefined) return refuse(syntaxAdvice)
+    const text = node.text.replace(references, (reference, name?: string, fallback?: string) => {
+      if (reference.startsWith('$$')) return escape(reference.slice(1), path)
+      if (name === undefined) return reportAndOmit(syntaxAdvice)
 
       // As in a shell, the default also replaces an empty value
       const value = fallback === undefined ? env(name) : env(name) || fallback
-      return value === undefined ? refuse(`environment variable ${name} is not set`) : escape(value, path)
+      return value === undefined ? reportAndOmit(`environment variable ${name} is not set`) : escape(value, path)
     })
     // The tag marks the text as coming from the environment, so that error messages do not quote it
     return { ...node, text, plain: false, tag: expandedTag, variables: referencedNames(node.text) }
@@ -57,19 +63,24 @@ export function* expandEnvironment(
     }
 
     const pairs: YamlPair[] = []
-    for (const { key, value } of node.pairs)
-      pairs.push({ key, value: yield* expand(value, path === '' ? key.text : `${path}.${key.text}`) })
+    for (const { key, value } of node.pairs) {
+      const valuePath = path === '' ? key.text : `${path}.${key.text}`
+      pairs.push({ key, value: yield* expand(value, valuePath) })
+    }
     return { ...node, pairs }
   }
 
-  return { ...tree, root: yield* expand(tree.root, ''), problems }
+  const rootPath = ''
+  return { ...tree, root: yield* expand(tree.root, rootPath), problems }
 }
 
 const referencedNames = (text: string): string[] => [...text.matchAll(references)].flatMap(([, name]) => name ?? [])
 
 /** The names of the variables in the text of a file, except for lines that are comments. */
 export function variableNamesIn(text: string): string[] {
-  return text.includes('${env:') ? referencedNames(text.replace(/^[ \t]*#.*/gm, '')) : []
+  if (!text.includes('${env:')) return []
+  const withoutCommentLines = text.replace(/^[ \t]*#.*/gm, '')
+  return referencedNames(withoutCommentLines)
 }
 
 /**

@@ -6,8 +6,10 @@ import type { YamlNode } from './tree.ts'
 
 export function printFlow(node: YamlNode): string {
   if (node.kind === 'list') return `[${node.items.map(printFlow).join(', ')}]`
-  if (node.kind === 'map')
-    return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
+  if (node.kind === 'map') {
+    const pairs = node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`)
+    return `{${pairs.join(', ')}}`
+  }
 
   // Text from an environment variable keeps the tag that marks it as such
   if (node.tag === expandedTag) return `${expandedTag} ${printJson(node.text)}`

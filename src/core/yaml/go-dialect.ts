@@ -9,6 +9,9 @@
 //   'b:1'
 //   ]
 //
+// YAML calls the style within brackets and braces "flow", and the style with indentation "block". A plain scalar has no
+// quotes.
+//
 // Source: go.yaml.in/yaml v2 and v3, scannerc.go (their scanners differ in comments alone).
 import type { Steps } from '../base/steps.ts'
 
@@ -17,10 +20,10 @@ export type StrictYaml = Readonly<{
   /** Converts an offset in `text` to one in the original. */
   originalAt(at: number): number
   /**
-   * Explanations for errors that the parser may report in less clear words. They are used only if the parser reports an
+   * Likely mistakes, which the parser may report in less clear words. They are used only if the parser reports an
    * error.
    */
-  doubts: readonly Doubt[]
+  suspicions: readonly Suspicion[]
   /** The quoted texts that do not end in their first line, which may lack their closing quote. */
   longQuotes: readonly Span[]
   /** Whether the text is one document without anchors, aliases and tags, and was converted to its end. */
@@ -29,19 +32,25 @@ export type StrictYaml = Readonly<{
 
 type Span = Readonly<{ start: number; end: number }>
 
-/** `certain`: go-yaml reports an error here, too. */
-export type Doubt = Readonly<{ at: number; message: string; certain: boolean }>
+/** `at` is an offset in the original. `certain`: go-yaml reports an error here, too. */
+export type Suspicion = Readonly<{ at: number; message: string; certain: boolean }>
 
 const tokensPerStep = 2_000
 
+/** Converts a text in steps, between which other work can run. */
 export function* strictYaml(original: string): Steps<StrictYaml> {
   // The line ends CR of old Macs and NEL of mainframes are replaced by LF, which has the same length, so offsets do not
   // change
   const source = /[\r\u0085]/.test(original) ? original.replace(/\r(?!\n)|\u0085/g, '\n') : original
   const rewriting = new Rewriting(source)
   const scanner = new Scanner(source, rewriting)
-  for (let tokens = 1; scanner.next(); tokens++) if (tokens % tokensPerStep === 0) yield
-  return { ...rewriting.finish(), doubts: scanner.doubts, longQuotes: scanner.longQuotes, isSimple: scanner.isSimple }
+  for (let tokenCount = 1; scanner.next(); tokenCount++) if (tokenCount % tokensPerStep === 0) yield
+  return {
+    ...rewriting.finish(),
+    suspicions: scanner.suspicions,
+    longQuotes: scanner.longQuotes,
+    isSimple: scanner.isSimple,
+  }
 }
 
 /** A copy of a text in which some parts are replaced, from start to end. */
@@ -53,28 +62,32 @@ class Rewriting {
   readonly #oldStarts: number[] = []
   readonly #oldEnds: number[] = []
   /** The offset in the original up to which `#parts` covers it. */
-  #copied = 0
+  #copiedUntil = 0
   /** The length of the new text so far. */
-  #length = 0
+  #newLength = 0
 
   constructor(source: string) {
     this.#source = source
   }
-  replace(from: number, to: number, by: string): void {
-    this.#parts.push(this.#source.slice(this.#copied, from), by)
-    this.#length += from - this.#copied + by.length
-    this.#copied = to
-    this.#newEnds.push(this.#length)
+
+  replace(from: number, to: number, replacement: string): void {
+    this.#parts.push(this.#source.slice(this.#copiedUntil, from), replacement)
+    this.#newLength += from - this.#copiedUntil + replacement.length
+    this.#copiedUntil = to
+    this.#newEnds.push(this.#newLength)
     this.#oldStarts.push(from)
     this.#oldEnds.push(to)
   }
+
   finish(): Pick<StrictYaml, 'text' | 'originalAt'> {
     if (this.#parts.length === 0) return { text: this.#source, originalAt: (at) => at }
-    this.#parts.push(this.#source.slice(this.#copied))
+    this.#parts.push(this.#source.slice(this.#copiedUntil))
     const text = this.#parts.join('')
     return { text, originalAt: (at) => this.#originalAt(at) }
   }
+
   #originalAt(at: number): number {
+    // A binary search for the number of replacements that end at or before `at`
     let low = 0
     let high = this.#newEnds.length
     while (low < high) {
@@ -82,8 +95,12 @@ class Rewriting {
       if (this.#newEnds[middle]! <= at) low = middle + 1
       else high = middle
     }
-    const behind = low === 0 ? at : this.#oldEnds[low - 1]! + at - this.#newEnds[low - 1]!
-    return low === this.#oldStarts.length ? behind : Math.min(behind, this.#oldStarts[low]!)
+
+    const previous = low - 1
+    const shift = low === 0 ? 0 : this.#oldEnds[previous]! - this.#newEnds[previous]!
+    // An offset within a replacement must not pass the start of what it has replaced
+    const hasNext = low < this.#oldStarts.length
+    return hasNext ? Math.min(at + shift, this.#oldStarts[low]!) : at + shift
   }
 }
 
@@ -97,6 +114,10 @@ function isBlank(char: string | undefined): boolean {
 }
 function isBlankOrEnd(char: string | undefined): boolean {
   return char === undefined || isBlank(char) || isLineEnd(char)
+}
+
+function endsQuotedWord(char: string | undefined, quote: string): boolean {
+  return isBlankOrEnd(char) || char === quote || char === '\\'
 }
 
 /** Whether a character is a space that YAML does not accept as one. Text copied from web pages may have such spaces. */
@@ -118,417 +139,475 @@ function lineEndValue(char: string): string {
  * Folds text of several lines: removes spaces around line ends, replaces a single line end by a space,
  * and keeps all but the first of several line ends.
  */
-class Folded {
+class FoldedText {
   text = ''
   #blanks = ''
-  /** The first line end since the last character: '' if there is none, and `escaped` if it follows a backslash. */
-  #firstEnd = ''
-  #moreEnds = ''
+  /** The first line end since the last character: '' if there is none, or `escapedLineEnd` after a backslash. */
+  #firstLineEnd = ''
+  #laterLineEnds = ''
 
   add(part: string): void {
-    this.settle()
+    this.flush()
     this.text += part
   }
-  blank(char: string): void {
-    if (this.#firstEnd === '') this.#blanks += char
+
+  addBlank(char: string): void {
+    if (this.#firstLineEnd === '') this.#blanks += char
   }
-  lineEnd(char: string): void {
-    if (this.#firstEnd === '') this.#firstEnd = lineEndValue(char)
-    else this.#moreEnds += lineEndValue(char)
+
+  addLineEnd(char: string): void {
+    if (this.#firstLineEnd === '') this.#firstLineEnd = lineEndValue(char)
+    else this.#laterLineEnds += lineEndValue(char)
   }
+
   /** Reads a line end after a backslash. It is ignored, and so are the spaces that follow it. */
-  escapedLineEnd(): void {
-    this.settle()
-    this.#firstEnd = escaped
+  addEscapedLineEnd(): void {
+    this.flush()
+    this.#firstLineEnd = escapedLineEnd
   }
+
   /** Writes the spaces and line ends since the last character. */
-  settle(): void {
-    if (this.#firstEnd === '') this.text += this.#blanks
-    else if (this.#firstEnd === escaped) this.text += this.#moreEnds
-    else if (this.#firstEnd !== '\n') this.text += this.#firstEnd + this.#moreEnds
-    else this.text += this.#moreEnds === '' ? ' ' : this.#moreEnds
-    this.#blanks = this.#firstEnd = this.#moreEnds = ''
+  flush(): void {
+    if (this.#firstLineEnd === '') this.text += this.#blanks
+    else if (this.#firstLineEnd === escapedLineEnd) this.text += this.#laterLineEnds
+    else if (this.#firstLineEnd !== '\n') this.text += this.#firstLineEnd + this.#laterLineEnds
+    else this.text += this.#laterLineEnds === '' ? ' ' : this.#laterLineEnds
+    this.#blanks = ''
+    this.#firstLineEnd = ''
+    this.#laterLineEnds = ''
   }
 }
-const escaped = '\\'
+const escapedLineEnd = '\\'
 
-const doubtsMax = 1000
-const oddSpace = 'found a no-break space where a space is meant'
+const suspicionsMax = 1000
+const oddSpaceMessage = 'found a no-break space where a space is meant'
 const endsPlainInFlow = new Set([',', '?', '[', ']', '{', '}'])
+/** `---` and `...` */
+const documentMarkLength = 3
+/** As YAML demands, a key must be in the same line as its colon, and at most this far before it. */
+const keyLengthMax = 1024
+/** The indentation outside of all block collections. */
+const topLevelIndent = -1
+/**
+ * `|` or `>`, then a chomping indicator and an indentation in either order, and a comment. Chomping says what becomes
+ * of the final line ends: `-` removes all, `+` keeps all, and otherwise one is kept.
+ */
+const blockHeader = /^[|>](?:([+-])([1-9])?|([1-9])([+-])?)?[ \t]*(?:#[^\r\n\u0085\u2028\u2029]*)?/
+const blockHeaderLengthMax = 4096
+const unknownIndent = 0
 
-type SimpleKey = Readonly<{ line: number; at: number; column: number }>
+type KeyPosition = Readonly<{ line: number; at: number; column: number }>
 
 /**
  * Finds the tokens like go-yaml. If it finds an error, it leaves the rest of the text to the parser, which then reports
  * the error.
  */
 class Scanner {
-  readonly doubts: Doubt[] = []
+  readonly suspicions: Suspicion[] = []
   readonly longQuotes: Span[] = []
   isSimple = true
   readonly #text: string
-  readonly #out: Rewriting
+  readonly #rewriting: Rewriting
   #hasBegun = false
-  #at = 0
+  #offset = 0
   #line = 0
   #lineStart = 0
   /** Columns of the enclosing block collections, the innermost last. */
   readonly #indents: number[] = []
-  /** The number of open brackets and braces. YAML calls the style within them "flow". */
+  /** The number of open brackets and braces. */
   #flowLevel = 0
   /** Whether a key may begin here. */
-  #keyAllowed = true
+  #isKeyAllowed = true
   /** The value that becomes a key if a `:` follows, outside of brackets. */
-  #key: SimpleKey | null = null
+  #possibleKey: KeyPosition | null = null
 
-  constructor(text: string, out: Rewriting) {
+  constructor(text: string, rewriting: Rewriting) {
     this.#text = text
-    this.#out = out
+    this.#rewriting = rewriting
   }
 
   /** Reads one token. Returns false at the end of the text, and at an error. */
   next(): boolean {
-    if (!this.#toToken()) return false
-    const isValid = this.#token()
+    if (!this.#skipToToken()) return false
+    const isValid = this.#readToken()
     this.isSimple &&= isValid
     this.#hasBegun = true
     return isValid
   }
 
   get #column(): number {
-    return this.#at - this.#lineStart
+    return this.#offset - this.#lineStart
   }
+
   get #indent(): number {
-    return this.#indents.at(-1) ?? -1
+    return this.#indents.at(-1) ?? topLevelIndent
   }
-  #doubt(at: number, message: string, { certain = false } = {}): void {
-    if (this.doubts.length < doubtsMax || certain) this.doubts.push({ at, message, certain })
+
+  #addSuspicion(at: number, message: string, { certain = false } = {}): void {
+    if (this.suspicions.length < suspicionsMax || certain) this.suspicions.push({ at, message, certain })
   }
-  #newLine(): void {
-    this.#at = afterLineEnd(this.#text, this.#at)
-    this.#lineStart = this.#at
+
+  #passLineEnd(): void {
+    this.#offset = afterLineEnd(this.#text, this.#offset)
+    this.#lineStart = this.#offset
     this.#line++
   }
+
   #isDocumentMark(): boolean {
     const text = this.#text
-    const at = this.#at
-    return (
-      at === this.#lineStart && (text.startsWith('---', at) || text.startsWith('...', at)) && isBlankOrEnd(text[at + 3])
-    )
+    const offset = this.#offset
+    if (offset !== this.#lineStart) return false
+    const hasMark = text.startsWith('---', offset) || text.startsWith('...', offset)
+    return hasMark && isBlankOrEnd(text[offset + documentMarkLength])
   }
 
   /** Skips spaces, comments and line ends. Returns false at the end of the text. */
-  #toToken(): boolean {
+  #skipToToken(): boolean {
     const text = this.#text
-    const from = this.#at
+    const from = this.#offset
     const inFlow = this.#flowLevel > 0
-    let joined = false
+    let hasJoinedLines = false
     for (;;) {
-      while (isBlank(text[this.#at])) this.#at++
-      if (text[this.#at] === '#') {
-        const start = this.#at
+      while (isBlank(text[this.#offset])) this.#offset++
+      if (text[this.#offset] === '#') {
+        const start = this.#offset
         const length = text.slice(start).search(lineEnd)
-        this.#at = length === -1 ? text.length : start + length
-        if (!inFlow && start > 0 && !isBlankOrEnd(text[start - 1])) this.#out.replace(start, start, ' ')
+        this.#offset = length === -1 ? text.length : start + length
+        const lacksSpaceBefore = start > 0 && !isBlankOrEnd(text[start - 1])
+        if (!inFlow && lacksSpaceBefore) this.#rewriting.replace(start, start, ' ')
       }
-      const char = text[this.#at]
+      const char = text[this.#offset]
       if (!isLineEnd(char)) break
-      const end = this.#at
-      this.#newLine()
-      if (inFlow) joined = true
+      const end = this.#offset
+      this.#passLineEnd()
+      if (inFlow) hasJoinedLines = true
       else {
-        this.#keyAllowed = true
-        if (char === '\u2028' || char === '\u2029') this.#out.replace(end, this.#at, '\n')
+        this.#isKeyAllowed = true
+        if (char === '\u2028' || char === '\u2029') this.#rewriting.replace(end, this.#offset, '\n')
       }
     }
-    if (this.#at >= text.length) return false
-    if (!inFlow && from <= this.#lineStart && text.slice(this.#lineStart, this.#at).includes('\t'))
-      this.#doubt(this.#lineStart, 'found a tab character in the indentation: use spaces')
-    if (joined) this.#out.replace(from, this.#at, ' ')
+    if (this.#offset >= text.length) return false
+
+    const isFirstInLine = from <= this.#lineStart
+    if (!inFlow && isFirstInLine && text.slice(this.#lineStart, this.#offset).includes('\t'))
+      this.#addSuspicion(this.#lineStart, 'found a tab character in the indentation: use spaces')
+    if (hasJoinedLines) this.#rewriting.replace(from, this.#offset, ' ')
     return true
   }
 
-  /** Reads one token. @returns false if go-yaml would stop with an error. */
-  #token(): boolean {
+  /** Returns false if go-yaml would stop with an error. */
+  #readToken(): boolean {
     const text = this.#text
-    const char = text[this.#at]!
-    const next = text[this.#at + 1]
+    const char = text[this.#offset]!
+    const next = text[this.#offset + 1]
     const inFlow = this.#flowLevel > 0
     if (!inFlow) while (this.#indent > this.#column) this.#indents.pop()
-    if (this.#at === this.#lineStart && char === '%') {
-      while (this.#at < text.length && !isLineEnd(text[this.#at])) this.#at++
+
+    // A directive, such as `%YAML 1.1`
+    if (this.#offset === this.#lineStart && char === '%') {
+      while (this.#offset < text.length && !isLineEnd(text[this.#offset])) this.#offset++
       return true
     }
     if (this.#isDocumentMark()) {
       if (inFlow) return false
       if (this.#hasBegun) this.isSimple = false
       this.#indents.length = 0
-      this.#keyAllowed = false
-      this.#at += 3
+      this.#isKeyAllowed = false
+      this.#offset += documentMarkLength
       return true
     }
+
     switch (char) {
       case '[':
       case '{':
-        this.#mayBeKey()
+        this.#notePossibleKey()
         this.#flowLevel++
-        this.#keyAllowed = true
-        this.#at++
+        this.#isKeyAllowed = true
+        this.#offset++
         return true
       case ']':
       case '}':
         if (!inFlow) return false
         this.#flowLevel--
-        this.#keyAllowed = false
-        this.#at++
+        this.#isKeyAllowed = false
+        this.#offset++
         return true
       case ',':
-        this.#keyAllowed = true
-        this.#at++
+        this.#isKeyAllowed = true
+        this.#offset++
         return inFlow
       case '-':
         if (!isBlankOrEnd(next)) break
-        return this.#indicator()
+        return this.#readIndicator()
       case '?':
         if (!inFlow && !isBlankOrEnd(next)) break
-        return this.#indicator()
+        return this.#readIndicator()
       case ':':
         if (!inFlow && !isBlankOrEnd(next)) break
-        return this.#value()
+        return this.#readColon()
       case '&':
       case '*':
       case '!':
-        this.isSimple = false
-        this.#mayBeKey()
-        this.#keyAllowed = false
-        while (!isBlankOrEnd(text[this.#at]) && !(inFlow && /[,[\]{}]/.test(text[this.#at]!))) this.#at++
-        // A colon after the name of an anchor does not belong to the name
-        if (char !== '!' && text[this.#at - 1] === ':') this.#out.replace(--this.#at, this.#at, ' ')
+        this.#readAnchorOrTag(char)
         return true
       case '|':
       case '>':
-        return !inFlow && this.#blockScalar(char === '|')
+        return !inFlow && this.#readBlockScalar(char === '|' ? 'literal' : 'folded')
       case "'":
       case '"': {
-        this.#mayBeKey()
-        this.#keyAllowed = false
-        const start = this.#at
+        this.#notePossibleKey()
+        this.#isKeyAllowed = false
+        const start = this.#offset
         const line = this.#line
-        const isValid = this.#quoted(char)
-        if (!isValid || this.#line !== line) this.longQuotes.push({ start, end: this.#at })
+        const isValid = this.#readQuoted(char)
+        if (!isValid || this.#line !== line) this.longQuotes.push({ start, end: this.#offset })
         return isValid
       }
       case '%':
       case '@':
       case '`':
-        this.#doubt(this.#at, `found character '${char}' that cannot start any token`, { certain: true })
+        this.#addSuspicion(this.#offset, `found character '${char}' that cannot start any token`, { certain: true })
         return false
     }
-    this.#mayBeKey()
-    this.#keyAllowed = false
-    return this.#plain()
+    this.#notePossibleKey()
+    this.#isKeyAllowed = false
+    return this.#readPlain()
+  }
+
+  /** Reads an anchor (`&`), an alias (`*`) or a tag (`!`). */
+  #readAnchorOrTag(indicator: string): void {
+    const text = this.#text
+    const inFlow = this.#flowLevel > 0
+    this.isSimple = false
+    this.#notePossibleKey()
+    this.#isKeyAllowed = false
+    while (!isBlankOrEnd(text[this.#offset])) {
+      if (inFlow && /[,[\]{}]/.test(text[this.#offset]!)) break
+      this.#offset++
+    }
+
+    // A colon after the name of an anchor does not belong to the name
+    if (indicator !== '!' && text[this.#offset - 1] === ':') {
+      this.#offset--
+      this.#rewriting.replace(this.#offset, this.#offset, ' ')
+    }
   }
 
   /** Notes that the token at this position becomes a key if a `:` follows. */
-  #mayBeKey(): void {
-    if (this.#flowLevel === 0 && this.#keyAllowed) this.#key = { line: this.#line, at: this.#at, column: this.#column }
+  #notePossibleKey(): void {
+    if (this.#flowLevel === 0 && this.#isKeyAllowed)
+      this.#possibleKey = { line: this.#line, at: this.#offset, column: this.#column }
   }
+
   /** Begins a block collection at this column, if that is indented more than the current one. */
-  #open(column: number): void {
+  #openBlock(column: number): void {
     if (this.#flowLevel === 0 && this.#indent < column) this.#indents.push(column)
   }
+
   /** Reads `-` or `?`. */
-  #indicator(): boolean {
-    this.#open(this.#column)
-    this.#key = null
-    this.#keyAllowed = true
-    this.#at++
-    return true
-  }
-  /** Reads `:`. As YAML demands, its key must be in the same line, and at most 1,024 characters before it. */
-  #value(): boolean {
-    if (this.#flowLevel === 0) {
-      const key = this.#key
-      const known = key !== null && key.line === this.#line && this.#at - key.at <= 1024
-      this.#open(known ? key.column : this.#column)
-      this.#key = null
-      this.#keyAllowed = !known
-    } else this.#keyAllowed = false
-    this.#at++
+  #readIndicator(): boolean {
+    this.#openBlock(this.#column)
+    this.#possibleKey = null
+    this.#isKeyAllowed = true
+    this.#offset++
     return true
   }
 
-  #quoted(quote: string): boolean {
+  #readColon(): boolean {
+    if (this.#flowLevel === 0) {
+      const key = this.#possibleKey
+      const hasKey = key !== null && key.line === this.#line && this.#offset - key.at <= keyLengthMax
+      this.#openBlock(hasKey ? key.column : this.#column)
+      this.#possibleKey = null
+      this.#isKeyAllowed = !hasKey
+    } else this.#isKeyAllowed = false
+    this.#offset++
+    return true
+  }
+
+  #readQuoted(quote: string): boolean {
     const text = this.#text
-    const start = this.#at++
+    const isSingleQuoted = quote === "'"
+    const start = this.#offset
+    this.#offset++
     const firstLine = this.#line
-    const value = new Folded()
+    const value = new FoldedText()
     // Whether the text has an escape that YAML 1.2 lacks, so that it must be rewritten even if it has one line
-    let respell = false
+    let needsRewriting = false
+
     for (;;) {
       if (this.#isDocumentMark()) return false
-      const char = text[this.#at]
+      const char = text[this.#offset]
       if (char === undefined) return false
       if (isBlank(char)) {
-        value.blank(char)
-        this.#at++
+        value.addBlank(char)
+        this.#offset++
       } else if (isLineEnd(char)) {
-        value.lineEnd(char)
-        this.#newLine()
-      } else if (char === quote && !(quote === "'" && text[this.#at + 1] === "'")) {
-        value.settle()
-        this.#at++
-        break
-      } else if (char === "'" && quote === "'") {
+        value.addLineEnd(char)
+        this.#passLineEnd()
+      } else if (isSingleQuoted && char === "'" && text[this.#offset + 1] === "'") {
         value.add("'")
-        this.#at += 2
-      } else if (char !== '\\' || quote === "'") {
-        const from = this.#at++
-        while (
-          this.#at < text.length &&
-          !isBlankOrEnd(text[this.#at]) &&
-          text[this.#at] !== quote &&
-          text[this.#at] !== '\\'
-        )
-          this.#at++
-        value.add(text.slice(from, this.#at))
-      } else if (isLineEnd(text[this.#at + 1])) {
-        value.escapedLineEnd()
-        this.#at++
-        this.#newLine()
+        this.#offset += 2
+      } else if (char === quote) {
+        value.flush()
+        this.#offset++
+        break
+      } else if (char !== '\\' || isSingleQuoted) {
+        const wordStart = this.#offset
+        this.#offset++
+        while (!endsQuotedWord(text[this.#offset], quote)) this.#offset++
+        value.add(text.slice(wordStart, this.#offset))
+      } else if (isLineEnd(text[this.#offset + 1])) {
+        value.addEscapedLineEnd()
+        this.#offset++
+        this.#passLineEnd()
       } else {
         // Escapes are kept, because the replacement is in double quotes, too. But YAML 1.2 has no \'
-        const isQuote = text[this.#at + 1] === "'"
-        respell ||= isQuote
-        value.add(isQuote ? "'" : text.slice(this.#at, this.#at + 2))
-        this.#at += 2
+        const isQuote = text[this.#offset + 1] === "'"
+        needsRewriting ||= isQuote
+        value.add(isQuote ? "'" : text.slice(this.#offset, this.#offset + 2))
+        this.#offset += 2
       }
     }
-    if (this.#line !== firstLine && this.#isKey()) return false
-    if (respell || this.#line !== firstLine) {
-      this.#out.replace(
-        start,
-        this.#at,
-        quote === "'" ? JSON.stringify(value.text) : `"${value.text.replaceAll('\n', '\\n')}"`,
-      )
+
+    const hasSeveralLines = this.#line !== firstLine
+    if (hasSeveralLines && this.#isBeforeColon()) return false
+    if (needsRewriting || hasSeveralLines) {
+      const oneLine = isSingleQuoted ? JSON.stringify(value.text) : `"${value.text.replaceAll('\n', '\\n')}"`
+      this.#rewriting.replace(start, this.#offset, oneLine)
     }
     return true
   }
 
-  #plain(): boolean {
+  #readPlain(): boolean {
     const text = this.#text
     const inFlow = this.#flowLevel > 0
-    const start = this.#at
+    const start = this.#offset
     const firstLine = this.#line
-    const value = new Folded()
-    if (isOddSpace(text[start])) this.#doubt(start, oddSpace)
-    let end = { at: this.#at, line: this.#line, lineStart: this.#lineStart }
-    // Whether a line end was passed
-    let broken = false
-    while (!this.#isDocumentMark() && text[this.#at] !== '#') {
-      const from = this.#at
-      for (let char = text[this.#at]; !isBlankOrEnd(char); char = text[++this.#at]) {
-        if (char === ':' && isOddSpace(text[this.#at + 1])) this.#doubt(this.#at + 1, oddSpace)
-        if (char === ':' ? isBlankOrEnd(text[this.#at + 1]) : inFlow && endsPlainInFlow.has(char!)) break
+    const value = new FoldedText()
+    if (isOddSpace(text[start])) this.#addSuspicion(start, oddSpaceMessage)
+    // The position after the last word. The scanner looks further, and then returns to this position
+    let end = { at: this.#offset, line: this.#line, lineStart: this.#lineStart }
+    let hasPassedLineEnd = false
+
+    while (!this.#isDocumentMark() && text[this.#offset] !== '#') {
+      const from = this.#offset
+      // Reads a word
+      for (; !isBlankOrEnd(text[this.#offset]); this.#offset++) {
+        const char = text[this.#offset]!
+        if (char === ':') {
+          if (isOddSpace(text[this.#offset + 1])) this.#addSuspicion(this.#offset + 1, oddSpaceMessage)
+          if (isBlankOrEnd(text[this.#offset + 1])) break
+        } else if (inFlow && endsPlainInFlow.has(char)) break
       }
-      if (this.#at > from) {
-        value.add(text.slice(from, this.#at))
-        end = { at: this.#at, line: this.#line, lineStart: this.#lineStart }
+      if (this.#offset > from) {
+        value.add(text.slice(from, this.#offset))
+        end = { at: this.#offset, line: this.#line, lineStart: this.#lineStart }
       }
-      if (this.#at >= text.length || !isBlankOrEnd(text[this.#at])) break
-      for (let char = text[this.#at]; char !== undefined && isBlankOrEnd(char); char = text[this.#at]) {
+      if (this.#offset >= text.length || !isBlankOrEnd(text[this.#offset])) break
+
+      // Reads the spaces and line ends after the word
+      for (let char = text[this.#offset]; char !== undefined && isBlankOrEnd(char); char = text[this.#offset]) {
         if (isBlank(char)) {
-          value.blank(char)
-          this.#at++
+          value.addBlank(char)
+          this.#offset++
         } else {
-          value.lineEnd(char)
-          this.#newLine()
-          broken = true
+          value.addLineEnd(char)
+          this.#passLineEnd()
+          hasPassedLineEnd = true
         }
       }
       if (!inFlow && this.#column <= this.#indent) break
     }
+
     if (end.at === start) return false
-    this.#at = end.at
+    this.#offset = end.at
     this.#line = end.line
     this.#lineStart = end.lineStart
-    if (broken) this.#keyAllowed = true
+    if (hasPassedLineEnd) this.#isKeyAllowed = true
     if (end.line === firstLine) return true
-    if (this.#isKey()) return false
-    this.#out.replace(start, end.at, JSON.stringify(value.text))
+    if (this.#isBeforeColon()) return false
+    this.#rewriting.replace(start, end.at, JSON.stringify(value.text))
     return true
   }
 
   /**
    * Whether a colon follows. A key of several lines is invalid, and must not become valid by being written on one line.
    */
-  #isKey(): boolean {
-    let at = this.#at
+  #isBeforeColon(): boolean {
+    let at = this.#offset
     while (isBlank(this.#text[at])) at++
     return this.#text[at] === ':' && (this.#flowLevel > 0 || isBlankOrEnd(this.#text[at + 1]))
   }
 
-  /** Reads `|` or `>` with the lines that belong to it. */
-  #blockScalar(literal: boolean): boolean {
+  /** Reads `|` (literal) or `>` (folded) with the lines that belong to it. */
+  #readBlockScalar(style: 'literal' | 'folded'): boolean {
     const text = this.#text
-    const start = this.#at
-    const atIndent = this.#column === this.#indent // the text is not indented more than its key, which only go-yaml accepts
-    const header = /^[|>](?:([+-])([1-9])?|([1-9])([+-])?)?[ \t]*(?:#[^\r\n\u0085\u2028\u2029]*)?/.exec(
-      text.slice(start, start + 4096),
+    const start = this.#offset
+    // Only go-yaml accepts a header that is not indented more than its key, so the replacement gets a space
+    const padding = this.#column === this.#indent ? ' ' : ''
+
+    const [header, chompFirst, indentSecond, indentFirst, chompSecond] = blockHeader.exec(
+      text.slice(start, start + blockHeaderLengthMax),
     )!
-    const chomp = header[1] ?? header[4] ?? ''
-    const increment = Number(header[2] ?? header[3] ?? 0)
-    this.#at += header[0].length
-    while (this.#at < text.length && !isLineEnd(text[this.#at])) {
-      if (!header[0].includes('#')) return false
-      this.#at++
+    const chomp = chompFirst ?? chompSecond
+    const relativeIndent = indentFirst ?? indentSecond
+    this.#offset += header.length
+    // Only a very long comment may go on after the matched header
+    while (this.#offset < text.length && !isLineEnd(text[this.#offset])) {
+      if (!header.includes('#')) return false
+      this.#offset++
     }
-    if (this.#at < text.length) this.#newLine()
-    // 0 means that the indentation is not known yet
-    let indent = increment === 0 ? 0 : Math.max(this.#indent, 0) + increment
+    if (this.#offset < text.length) this.#passLineEnd()
+    let indent = relativeIndent === undefined ? unknownIndent : Math.max(this.#indent, 0) + Number(relativeIndent)
 
     /** The line ends of the empty lines since the last line with text. */
     let emptyLines = ''
     // Skips empty lines. If the header gave no indentation, takes it from the first line with text. Returns false if
     // there are tabs in the indentation
-    const skipEmpty = (): boolean => {
-      let widest = 0
+    const skipEmptyLines = (): boolean => {
+      let widestIndent = 0
       for (;;) {
-        while ((indent === 0 || this.#column < indent) && text[this.#at] === ' ') this.#at++
-        widest = Math.max(widest, this.#column)
-        if ((indent === 0 || this.#column < indent) && text[this.#at] === '\t') return false
-        const char = text[this.#at]
+        while (text[this.#offset] === ' ' && (indent === unknownIndent || this.#column < indent)) this.#offset++
+        widestIndent = Math.max(widestIndent, this.#column)
+        if (text[this.#offset] === '\t' && (indent === unknownIndent || this.#column < indent)) return false
+        const char = text[this.#offset]
         if (!isLineEnd(char)) break
         emptyLines += lineEndValue(char!)
-        this.#newLine()
+        this.#passLineEnd()
       }
-      if (indent === 0) indent = Math.max(widest, this.#indent + 1, 1)
+      if (indent === unknownIndent) indent = Math.max(widestIndent, this.#indent + 1, 1)
       return true
     }
-    if (!skipEmpty()) return false
+    if (!skipEmptyLines()) return false
+
     let value = ''
-    let lastEnd = ''
+    let lastLineEnd = ''
     let wasIndented = false
-    while (this.#column === indent && this.#at < text.length) {
-      const isIndented = isBlank(text[this.#at])
-      if (!literal && !wasIndented && !isIndented && lastEnd === '\n') value += emptyLines === '' ? ' ' : ''
-      else value += lastEnd
+    while (this.#column === indent && this.#offset < text.length) {
+      const isIndented = isBlank(text[this.#offset])
+      // Folding replaces a single line end by a space, except next to a line that is indented further
+      const isFolded = style === 'folded' && lastLineEnd === '\n' && !wasIndented && !isIndented
+      if (!isFolded) value += lastLineEnd
+      else if (emptyLines === '') value += ' '
       value += emptyLines
       emptyLines = ''
       wasIndented = isIndented
-      const from = this.#at
-      while (this.#at < text.length && !isLineEnd(text[this.#at])) this.#at++
-      value += text.slice(from, this.#at)
-      lastEnd = this.#at < text.length ? lineEndValue(text[this.#at]!) : ''
-      if (this.#at < text.length) this.#newLine()
-      if (!skipEmpty()) return false
+
+      const from = this.#offset
+      while (this.#offset < text.length && !isLineEnd(text[this.#offset])) this.#offset++
+      value += text.slice(from, this.#offset)
+      lastLineEnd = this.#offset < text.length ? lineEndValue(text[this.#offset]!) : ''
+      if (this.#offset < text.length) this.#passLineEnd()
+      if (!skipEmptyLines()) return false
     }
-    if (chomp !== '-') value += lastEnd
+
+    if (chomp !== '-') value += lastLineEnd
     if (chomp === '+') value += emptyLines
-    if (this.#at < text.length || lastEnd !== '') this.#at = this.#lineStart
-    this.#key = null
-    this.#keyAllowed = true
-    this.#out.replace(start, this.#at, `${atIndent ? ' ' : ''}${JSON.stringify(value)}\n`)
+    if (this.#offset < text.length || lastLineEnd !== '') this.#offset = this.#lineStart
+    this.#possibleKey = null
+    this.#isKeyAllowed = true
+    this.#rewriting.replace(start, this.#offset, `${padding}${JSON.stringify(value)}\n`)
     return true
   }
 }

@@ -10,67 +10,77 @@ export type KeyPath = readonly string[]
 /**
  * Copies the first item of the list `key` in `source` to a position of that list in `text`. The position after the last
  * item appends it. Null if that is not possible, for example because the replaced item has an anchor that others use.
- * @param changed the paths of the only values in which the new item differs from the old one. The other values keep
- * their spelling and comments. With null, the whole item is replaced.
+ * @param changedPaths the paths of the only values in which the new item differs from the old one. The other values
+ * keep their spelling and comments. With null, the whole item is replaced.
  */
 export function* withListItem(
   text: string,
   key: string,
   index: number,
   source: string,
-  changed: readonly KeyPath[] | null,
+  changedPaths: readonly KeyPath[] | null,
 ): Steps<string | null> {
-  if (changed?.length === 0) return text
+  if (changedPaths?.length === 0) return text
   // In this rewriting of the text every value is on one line, so that the indentation shows where the items are
   const strict = yield* strictYaml(text)
   const items = yield* listItems(strict, key)
   const position = Math.min(index, items.length - 1)
   const item = items[position]
-  if (item === undefined) return editedDocument(text, key, index, source, changed)
+  if (item === undefined) return editWholeDocument(text, key, index, source, changedPaths)
+
   // Parsing and printing a document cannot be done in steps. So edit a small document with only one item: the replaced
   // one, or the last one when appending
-  const from = strict.originalAt(item.start)
-  const lines = withoutEmptyEnd(text.slice(from, strict.originalAt(item.end)))
-  const edited = editedDocument(`${key}:\n${lines}`, key, index - position, source, changed)
+  const itemStart = strict.originalAt(item.start)
+  const lines = withoutTrailingEmptyLines(text.slice(itemStart, strict.originalAt(item.end)))
+  const edited = editWholeDocument(`${key}:\n${lines}`, key, index - position, source, changedPaths)
   if (edited === null) return null
+
   // The library indents items by two spaces. Restores the file's own indentation, and removes the line with the key
   const indented = edited.replaceAll('\n  ', `\n${' '.repeat(item.column)}`).slice(`${key}:\n`.length)
-  const start = text.slice(0, from) + indented
-  const result = start + text.slice(from + lines.length)
+  const textThroughItem = text.slice(0, itemStart) + indented
+  const result = textThroughItem + text.slice(itemStart + lines.length)
+
   // A block scalar at the end of the item would take in an indented comment that follows
-  const isIntact = (yield* strictYaml(result)).text.startsWith((yield* strictYaml(start)).text)
-  return isIntact ? result : editedDocument(text, key, index, source, changed)
+  const strictResult = yield* strictYaml(result)
+  const strictThroughItem = yield* strictYaml(textThroughItem)
+  const isIntact = strictResult.text.startsWith(strictThroughItem.text)
+  return isIntact ? result : editWholeDocument(text, key, index, source, changedPaths)
 }
 
 /** Removes the empty lines at the end, unless a block scalar has a `+` in its header: they may then be its value. */
-function withoutEmptyEnd(lines: string): string {
-  return /[|>]\d?\+/.test(lines) ? lines : lines.slice(0, lines.indexOf('\n', lines.trimEnd().length) + 1 || undefined)
+function withoutTrailingEmptyLines(lines: string): string {
+  const keepsFinalLineEnds = /[|>]\d?\+/.test(lines)
+  if (keepsFinalLineEnds) return lines
+  const lastLineEnd = lines.indexOf('\n', lines.trimEnd().length)
+  return lastLineEnd === -1 ? lines : lines.slice(0, lastLineEnd + 1)
 }
 
 /** Does the work of `withListItem` in one step, by parsing and printing the whole text. */
-function editedDocument(
+function editWholeDocument(
   text: string,
   key: string,
   index: number,
   source: string,
-  changed: readonly KeyPath[] | null,
+  changedPaths: readonly KeyPath[] | null,
 ): string | null {
   // In this schema all scalars are texts, so they are printed as they were written
   const document = parseDocument(text, { schema: 'failsafe' })
   const list = document.get(key)
   const item = parseDocument(source, { schema: 'failsafe' }).getIn([key, 0])
   if (!isSeq(list) || !isNode(item) || index > list.items.length) return null
+
   const replaced = list.items[index]
-  if (changed !== null && isSelfContained(replaced) && isSelfContained(item))
-    for (const path of changed) copyValue(item, replaced, path)
+  if (changedPaths !== null && isSelfContained(replaced) && isSelfContained(item))
+    for (const path of changedPaths) copyValue(item, replaced, path)
   else {
     if (isNode(replaced)) item.commentBefore = replaced.commentBefore ?? null
     list.items[index] = item
   }
+
   try {
     return document.toString({ lineWidth: 0 })
   } catch {
-    return null
+    return null // for example, an alias has lost its anchor
   }
 }
 
@@ -90,14 +100,17 @@ function copyValue(from: YAMLMap, to: YAMLMap, path: KeyPath): void {
   const parent = path.slice(0, -1)
   // A key without a value, such as `labels:`, is not a map yet
   if (parent.length > 0 && !isMap(to.getIn(parent))) to.deleteIn(parent)
-  const value = from.getIn(path, true)
-  const before = to.getIn(path, true)
-  if (isNode(value) && isNode(before)) value.comment ??= before.comment ?? null
+
+  const keepScalarNode = true
+  const value = from.getIn(path, keepScalarNode)
+  const oldValue = to.getIn(path, keepScalarNode)
+  if (isNode(value) && isNode(oldValue)) value.comment ??= oldValue.comment ?? null
+
   // A new key is copied as a node, so that it keeps its quotes
   const siblings = parent.length === 0 ? from : from.getIn(parent)
   const pair = isMap(siblings)
     ? siblings.items.find(({ key }) => isScalar(key) && key.value === path.at(-1))
     : undefined
   if (pair !== undefined) to.setIn([...parent, pair.key], value)
-  else if (before !== undefined) to.deleteIn(path)
+  else if (oldValue !== undefined) to.deleteIn(path)
 }

@@ -12,48 +12,64 @@ const linesPerStep = 1_000
 
 /** Empty if the list is missing or in brackets, or if its items may depend on other parts of the text. */
 export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<readonly ItemLines[]> {
-  // A simple text is one document without anchors, aliases and tags
-  const header = isSimple ? new RegExp(String.raw`(?:^|\n)${key}:(?: +#[^\n]*| *\r?)\n`).exec(text) : null
-  if (header === null) return []
+  // Only in a simple text, which is one document without anchors, aliases and tags, are the items independent
+  if (!isSimple) return []
+  // The line with the key, which has nothing else but a comment
+  const keyLine = new RegExp(String.raw`(?:^|\n)${key}:(?: +#[^\n]*| *\r?)\n`).exec(text)
+  if (keyLine === null) return []
+
   const items: ItemLines[] = []
   const indentation = / */y
-  for (let start = header.index + header[0].length, end = 0, lines = 1; start < text.length; start = end, lines++) {
-    if (lines % linesPerStep === 0) yield
-    end = text.indexOf('\n', start) + 1 || text.length
+  let end = keyLine.index + keyLine[0].length
+  for (let lineCount = 1; end < text.length; lineCount++) {
+    if (lineCount % linesPerStep === 0) yield
+    const start = end
+    const lineFeed = text.indexOf('\n', start)
+    end = lineFeed === -1 ? text.length : lineFeed + 1
+
     indentation.lastIndex = start
     indentation.test(text)
-    const at = indentation.lastIndex
-    // Skips empty lines and comments
-    if (at === end || '#\r\n'.includes(text[at]!)) continue
-    const column = at - start
-    const last = items.at(-1)
-    if (last !== undefined && column > last.column) last.end = end
-    else if (column === (last?.column ?? column) && /^-[ \r\n]/.test(text.slice(at, at + 2)))
+    const contentStart = indentation.lastIndex
+    const isEmptyOrComment = contentStart === end || '#\r\n'.includes(text[contentStart]!)
+    if (isEmptyOrComment) continue
+
+    const column = contentStart - start
+    const lastItem = items.at(-1)
+    if (lastItem !== undefined && column > lastItem.column) {
+      lastItem.end = end
+      continue
+    }
+    const isInListColumn = lastItem === undefined || column === lastItem.column
+    if (isInListColumn && /^-[ \r\n]/.test(text.slice(contentStart, contentStart + 2))) {
       items.push({ start, end, column })
+      continue
+    }
+
     // The list ends at the next top-level key. Anything else is left to the parser
-    else return /[a-z]/.test(text[start]!) ? items : []
+    const isTopLevelKey = /[a-z]/.test(text[start]!)
+    return isTopLevelKey ? items : []
   }
   return items
 }
 
-/** `key` names a list at the top level. Items with the same digest have the same value. */
+/** The items that the caller has parsed before, in the top-level list `key`. Equal digests mean equal values. */
 export type KnownItems = Readonly<{ key: string; has: (digest: string) => boolean }>
 
 /** Removes the known items from the text. `digests` has an entry for every item of the list, in order. */
 export function* withoutKnownItems(
   strict: StrictYaml,
-  known: KnownItems,
+  knownItems: KnownItems,
 ): Steps<Readonly<{ text: string; digests: readonly string[] }>> {
   const digests: string[] = []
   const parts: string[] = []
-  let copied = 0
-  for (const { start, end } of yield* listItems(strict, known.key)) {
+  let copiedUntil = 0
+  for (const { start, end } of yield* listItems(strict, knownItems.key)) {
     yield
     const digest = hexOf(sha256(strict.text.slice(start, end)))
     digests.push(digest)
-    if (!known.has(digest)) continue
-    parts.push(strict.text.slice(copied, start))
-    copied = end
+    if (!knownItems.has(digest)) continue
+    parts.push(strict.text.slice(copiedUntil, start))
+    copiedUntil = end
   }
-  return { text: [...parts, strict.text.slice(copied)].join(''), digests }
+  return { text: [...parts, strict.text.slice(copiedUntil)].join(''), digests }
 }

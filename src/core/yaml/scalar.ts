@@ -9,6 +9,7 @@ export type Resolved =
   | Readonly<{ tag: '!!float'; value: number }>
   | Readonly<{ tag: '!!str' | '!!timestamp'; value: string }>
 
+const typeTags = ['!!bool', '!!int', '!!float', '!!timestamp']
 const nullTexts = ['', '~', 'null', 'Null', 'NULL']
 const booleans = new Map<string, boolean>([
   ...['y', 'Y', 'yes', 'Yes', 'YES', 'on', 'On', 'ON', 'true', 'True', 'TRUE'].map((text) => [text, true] as const),
@@ -27,8 +28,9 @@ export function isNull(node: YamlNode): boolean {
 
 export function resolveScalar(node: YamlScalar): Resolved {
   if (isNull(node)) return { tag: '!!null' }
-  const resolvable = node.tag === '' ? node.plain : ['!!bool', '!!int', '!!float', '!!timestamp'].includes(node.tag)
-  if (!resolvable) return { tag: '!!str', value: node.text }
+  // An empty tag means that the file has none
+  const isTyped = node.tag === '' ? node.plain : typeTags.includes(node.tag)
+  if (!isTyped) return { tag: '!!str', value: node.text }
   return resolvePlain(node.text)
 }
 
@@ -43,24 +45,29 @@ export function resolveTyped(node: YamlScalar): Resolved {
 /** The value of unquoted text. */
 export function resolvePlain(text: string): Resolved {
   if (nullTexts.includes(text)) return { tag: '!!null' }
-  const truth = booleans.get(text)
-  if (truth !== undefined) return { tag: '!!bool', value: truth }
+  const boolean = booleans.get(text)
+  if (boolean !== undefined) return { tag: '!!bool', value: boolean }
   const special = specialFloats.get(text)
   if (special !== undefined) return { tag: '!!float', value: special }
 
   if (!/^[-+.0-9]/.test(text)) return { tag: '!!str', value: text }
   if (timestamp.test(text)) return { tag: '!!timestamp', value: text }
 
-  const plain = text.startsWith('.') ? text : text.replaceAll('_', '')
-  const int = parseInteger(plain)
+  const numberText = text.startsWith('.') ? text : text.replaceAll('_', '')
+  const int = parseInteger(numberText)
   if (int !== null) return { tag: '!!int', value: int }
-  if (/^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$/.test(plain)) {
-    const value = Number(plain)
+  if (floatPattern.test(numberText)) {
+    const value = Number(numberText)
     if (Number.isFinite(value)) return { tag: '!!float', value }
   }
   return { tag: '!!str', value: text }
 }
 
+const floatPattern = /^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$/
+/** Groups: the sign, and the digits with their prefix: hexadecimal, binary, octal or decimal. */
+const integerPattern = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/
+const uint64Max = 2n ** 64n - 1n
+const int64Min = -(2n ** 63n)
 const timestamp = /^\d{4}-\d{1,2}-\d{1,2}([Tt ]\d{1,2}:\d{1,2}:\d{1,2}(\.\d+)?(Z|[-+]\d{2}:\d{2})?)?$/
 
 /**
@@ -68,12 +75,12 @@ const timestamp = /^\d{4}-\d{1,2}-\d{1,2}([Tt ]\d{1,2}:\d{1,2}:\d{1,2}(\.\d+)?(Z
  * into 64 bits.
  */
 function parseInteger(text: string): bigint | null {
-  const match = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/.exec(text)
+  const match = integerPattern.exec(text)
   if (match === null) return null
 
   const [, sign, digits] = match
   // BigInt knows all these prefixes, except for the bare 0 of an octal number
-  const size = BigInt(digits!.replace(/^0(?=\d)/, '0o'))
-  if (size > 0xffffffffffffffffn || (sign === '-' && size > 0x8000000000000000n)) return null
-  return sign === '-' ? -size : size
+  const magnitude = BigInt(digits!.replace(/^0(?=\d)/, '0o'))
+  const value = sign === '-' ? -magnitude : magnitude
+  return value >= int64Min && value <= uint64Max ? value : null
 }

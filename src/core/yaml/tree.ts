@@ -48,7 +48,7 @@ export type YamlTree = Readonly<{
   documents: number
   problems: readonly YamlProblem[]
   /**
-   * With the `known` argument of `parseYamlSteps`: a digest for each item of that list, parsed or left out, by which
+   * With `knownItems` of `parseYamlSteps`: a digest for each item of that list, parsed or left out, by which
    * the caller finds the items that it already has.
    */
   itemDigests: readonly string[]
@@ -75,21 +75,31 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
 }
 
 /**
- * @param known items of a top-level list that the caller already has, and that are not parsed again. If any are left
- * out, the positions in the tree are wrong.
+ * @param knownItems items of a top-level list that the caller already has, and that are not parsed again. If any are
+ * left out, the positions in the tree are wrong.
  */
-export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, known?: KnownItems): Steps<YamlTree> {
+export function* parseYamlSteps(
+  text: string,
+  file: string,
+  version: 2 | 3 = 2,
+  knownItems?: KnownItems,
+): Steps<YamlTree> {
   const problems: YamlProblem[] = []
-  const place = placesIn(text)
+  const place = positionFinder(text)
   const explanation: YamlTree['explanation'] = (at, hint) => {
     const { line, column } = place(at)
-    const shown = maskedLine(restOfLine(text, at - column + 1))
-    return { ...(shown.trim() !== '' && { excerpt: { line, text: shown } }), ...(hint !== undefined && { hint }) }
+    const lineStart = at - column + 1
+    const masked = maskedLine(restOfLine(text, lineStart))
+    return { ...(masked.trim() !== '' && { excerpt: { line, text: masked } }), ...(hint !== undefined && { hint }) }
   }
-  const report = (at: number, message: string, explained: Explanation = {}): void =>
-    void problems.push({ file, ...place(at), path: '', message, ...explained })
-  /** A tree without content, with the problems so far and this number of documents. */
-  const empty = (documents: number): YamlTree => ({
+  const report = (at: number, message: string, explained: Explanation = {}): void => {
+    problems.push({ file, ...place(at), path: '', message, ...explained })
+  }
+  const reportForFile = (message: string): void => {
+    problems.push({ file, line: 0, column: 0, path: '', message })
+  }
+  /** A tree without content, with the problems so far. */
+  const emptyTree = ({ documents }: Pick<YamlTree, 'documents'>): YamlTree => ({
     root: nullAt(0),
     documents,
     problems,
@@ -99,74 +109,72 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
   })
 
   if (text.length > limits.configBytesMax) {
-    problems.push({
-      file,
-      line: 0,
-      column: 0,
-      path: '',
-      message: `file has ${text.length} characters, limit ${limits.configBytesMax}`,
-    })
-    return empty(0)
+    reportForFile(`file has ${text.length} characters, limit ${limits.configBytesMax}`)
+    return emptyTree({ documents: 0 })
   }
 
-  const control = notAllowed.exec(text)
+  const control = controlCharacter.exec(text)
   if (control !== null) {
-    report(
-      control.index,
-      `yaml: control characters are not allowed${control[0] === '\0' ? ': is this UTF-16 without a byte-order mark?' : ''}`,
-    )
-    return empty(1)
+    const advice = text[control.index] === '\0' ? ': is this UTF-16 without a byte-order mark?' : ''
+    report(control.index, `yaml: control characters are not allowed${advice}`)
+    return emptyTree({ documents: 1 })
   }
 
   // Rewrites go-yaml's dialect into YAML that the library accepts. `strict.originalAt` maps offsets back to the file
   const strict = yield* strictYaml(text)
-  const remaining = known === undefined ? { text: strict.text, digests: [] } : yield* withoutKnownItems(strict, known)
+  const remaining =
+    knownItems === undefined ? { text: strict.text, digests: [] } : yield* withoutKnownItems(strict, knownItems)
   let document: FirstDocument | null
   try {
     document = yield* firstDocument(remaining.text)
   } catch (thrown) {
-    // A RangeError is a stack overflow in the library
-    const why = thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)
-    problems.push({ file, line: 0, column: 0, path: '', message: `yaml: ${why}` })
-    return empty(0)
+    reportForFile(failureMessage(thrown))
+    return emptyTree({ documents: 0 })
   }
-  if (document === null) return empty(0)
+  if (document === null) return emptyTree({ documents: 0 })
 
-  // The rewriting has noted suspicious places (doubts). One that is a certain error, or is within a line of the
-  // library's first error, is reported instead of the library's errors
+  // The rewriting has noted suspicious places. One that is a certain error, or is within a line of the library's first
+  // error, is reported instead of the library's errors
   const firstError = document.errors[0]
   if (firstError !== undefined) {
-    const { line } = place(strict.originalAt(firstError.pos[0]))
-    const cause = strict.doubts.find((doubt) => doubt.certain || Math.abs(place(doubt.at).line - line) <= 1)
+    const { line } = place(strict.originalAt(errorOffset(firstError)))
+    const cause = strict.suspicions.find(({ at, certain }) => certain || Math.abs(place(at).line - line) <= 1)
     if (cause !== undefined) {
       report(cause.at, `yaml: ${cause.message}`, explanation(cause.at))
-      return empty(document.count)
+      return emptyTree({ documents: document.count })
     }
   }
 
   // A quote that is not closed runs until the next one, where the parser then fails
   const explainSyntax = (error: YAMLError, at: number): Explanation => {
     const quote = strict.longQuotes.find(({ start, end }) => start <= at && place(end).line >= place(at).line)
-    if (quote === undefined) return explanation(at, isOfIndentation(error) ? indentationHint : undefined)
+    if (quote === undefined) return explanation(at, isIndentationError(error) ? indentationHint : undefined)
     return explanation(quote.start, `the quote that opens in line ${place(quote.start).line} is not closed there`)
   }
 
   for (const error of document.errors) {
-    const at = strict.originalAt(error.pos[0])
+    const at = strict.originalAt(errorOffset(error))
     const { line } = place(at)
-    // one problem for each line, because others are usually consequences
+    // Reports one problem for each line, because others are usually consequences
     if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue
     const lineStart = text.lastIndexOf('\n', at - 1) + 1
-    const hint = hintFor(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
-    report(at, `yaml: ${syntaxMessage(error)}${hint}`, error === firstError ? explainSyntax(error, at) : {})
+    const [lineText] = text.slice(lineStart).split('\n', 1)
+    const cause = likelyCause(lineText!.replace(/\r$/, ''))
+    report(at, `yaml: ${syntaxMessage(error)}${cause}`, error === firstError ? explainSyntax(error, at) : {})
   }
-  if (problems.length > 0) return empty(document.count)
+  if (problems.length > 0) return emptyTree({ documents: document.count })
 
   const root = yield* convertDocument(document, strict.originalAt, version, report)
   return root === null || problems.length > 0
-    ? empty(document.count)
+    ? emptyTree({ documents: document.count })
     : { root, documents: document.count, problems, place, explanation, itemDigests: remaining.digests }
 }
+
+const errorOffset = ({ pos: [start] }: YAMLError): number => start
+
+/** A RangeError is a stack overflow, which too deep a nesting has caused. */
+const failureMessage = (thrown: unknown): string =>
+  `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`
 
 /** The parser's message without the text that it quotes, which may be a password that begins with `|` or the like. */
 function syntaxMessage({ message }: YAMLError): string {
@@ -178,7 +186,7 @@ const indentationHint =
   'check the indentation of this line and its neighbours: the keys of one section must begin in the same column. ' +
   'A value that contains a colon and a space needs quotes'
 
-function isOfIndentation({ code, message }: YAMLError): boolean {
+function isIndentationError({ code, message }: YAMLError): boolean {
   const isMissingIndicator = code === 'MISSING_CHAR' && /without - indicator|Implicit map keys/.test(message)
   return isMissingIndicator || ['BAD_INDENT', 'BLOCK_AS_IMPLICIT_KEY', 'MULTILINE_IMPLICIT_KEY'].includes(code)
 }
@@ -187,12 +195,11 @@ function isOfIndentation({ code, message }: YAMLError): boolean {
 const restOfLine = (text: string, at: number): string =>
   text.slice(at, at + lineCharactersMax).split(/[\r\n\u0085\u2028\u2029]/, 1)[0]!
 
-/** A likely cause of a syntax error in this line, to append to the message. */
-function hintFor(line: string): string {
-  return (
-    hiddenCharacter(line) ||
-    (line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : '')
-  )
+/** A likely cause of a syntax error in this line, to append to the message; '' if none is found. */
+function likelyCause(line: string): string {
+  const invisibleCharacter = hiddenCharacter(line)
+  if (invisibleCharacter !== '') return invisibleCharacter
+  return line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : ''
 }
 
 type Report = (at: number, message: string) => void
@@ -212,17 +219,17 @@ function* convertDocument(
   /** `converted` is null while the anchor's node is being converted. */
   const anchors = new Map<string, { converted: Converted | null }>()
   /** The nodes that are spelled out in the file, without those that aliases repeat. */
-  let written = 0
-  let visited = 0
+  let writtenNodes = 0
+  let visitedNodes = 0
   /** Thrown to end the conversion after a problem has been reported. */
-  const stop = new Error('stop')
+  const stopSignal = new Error('stop')
   const fail = (at: number, message: string): never => {
     report(at, message)
-    throw stop
+    throw stopSignal
   }
 
-  /** The node's offset in the file, or `at` if it has none. Also enforces the limit of depth. */
-  const offsetOf = (node: Node, at: number, depth: number): number => {
+  /** The node's offset in the file, or `at` if it has none. Fails if the node is nested too deeply. */
+  const checkedOffset = (node: Node, at: number, depth: number): number => {
     const start = node.range?.[0]
     const offset = start === undefined ? at : originalAt(start)
     return depth > depthMax ? fail(offset, `yaml: more than ${depthMax} lists and maps within each other`) : offset
@@ -231,22 +238,22 @@ function* convertDocument(
   /** Converts a scalar or an alias. This is no generator, because one for each of these many nodes would be slow. */
   const convertLeaf = (node: Node | null, at: number, depth: number): Converted => {
     if (node === null) return { node: nullAt(at), size: 1 }
-    const offset = offsetOf(node, at, depth)
+    const offset = checkedOffset(node, at, depth)
     if (isAlias(node)) {
       const { converted } = anchors.get(node.source) ?? fail(offset, `yaml: unknown anchor '${node.source}' referenced`)
       return converted ?? fail(offset, `yaml: anchor '${node.source}' value contains itself`)
     }
-    written++
-    const converted = { node: isScalar(node) ? scalarOf(node, offset, report) : nullAt(offset), size: 1 }
+    writtenNodes++
+    const converted = { node: isScalar(node) ? convertScalar(node, offset, report) : nullAt(offset), size: 1 }
     if (node.anchor !== undefined) anchors.set(node.anchor, { converted })
     return converted
   }
 
-  function* collection(node: YAMLMap | YAMLSeq, at: number, depth: number): Steps<Converted> {
-    const offset = offsetOf(node, at, depth)
+  function* convertCollection(node: YAMLMap | YAMLSeq, at: number, depth: number): Steps<Converted> {
+    const offset = checkedOffset(node, at, depth)
     const anchor: { converted: Converted | null } = { converted: null }
     if (node.anchor !== undefined) anchors.set(node.anchor, anchor)
-    written++
+    writtenNodes++
     const tag = shortTag(node.tag)
 
     // The children of a map are its keys and values in turn
@@ -261,7 +268,7 @@ function* convertDocument(
     for (const child of children) {
       const fallbackOffset: number = key?.at ?? offset
       const converted: Converted = isCollection(child)
-        ? yield* collection(child, fallbackOffset, depth + 1)
+        ? yield* convertCollection(child, fallbackOffset, depth + 1)
         : convertLeaf(child, fallbackOffset, depth + 1)
       size += converted.size
       if (!isMap(node)) items.push(converted.node)
@@ -271,36 +278,55 @@ function* convertDocument(
         else report(key.at, `yaml: invalid map key: a ${key.kind}`)
         key = null
       }
-      if (++visited % nodesPerStep === 0) yield
+      visitedNodes++
+      if (visitedNodes % nodesPerStep === 0) yield
     }
 
-    const made: YamlNode = isMap(node)
-      ? { kind: 'map', pairs: merged(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }
+    const result: YamlNode = isMap(node)
+      ? { kind: 'map', pairs: resolveMerges(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }
       : { kind: 'list', items, tag: tag === '!!seq' ? '' : tag, at: offset }
-    return (anchor.converted = { node: made, size })
+    anchor.converted = { node: result, size }
+    return anchor.converted
   }
 
+  const fileStart = 0
+  const rootDepth = 0
   try {
-    const { node, size } = isCollection(contents) ? yield* collection(contents, 0, 0) : convertLeaf(contents, 0, 0)
-    if (hasExcessiveAliasing(size, size - written)) report(0, 'yaml: document contains excessive aliasing')
+    const { node, size } = isCollection(contents)
+      ? yield* convertCollection(contents, fileStart, rootDepth)
+      : convertLeaf(contents, fileStart, rootDepth)
+    if (hasExcessiveAliasing(size, size - writtenNodes)) report(fileStart, 'yaml: document contains excessive aliasing')
     return node
   } catch (thrown) {
-    if (thrown !== stop) report(0, `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`)
+    if (thrown !== stopSignal) report(fileStart, failureMessage(thrown))
     return null
   }
 }
 
-/**
- * go-yaml's guard against documents that aliases blow up. Aliases may make up 99% of the nodes of a small document. The
- * limit falls linearly to 10% for large ones.
- * @param size the number of nodes with all aliases written out, of which `repeated` come from aliases.
- */
-function hasExcessiveAliasing(size: number, repeated: number): boolean {
-  const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
-  return repeated > 100 && size > 1000 && repeated / size > allowed
+/** go-yaml's guard against documents that aliases blow up. */
+const aliasLimits = {
+  /** Documents with no more nodes, or no more repeated nodes, than these are always accepted. */
+  harmless: { nodes: 1000, repeatedNodes: 100 },
+  /** The share of nodes that may come from aliases. It falls linearly between these two sizes. */
+  small: { nodes: 400_000, share: 0.99 },
+  large: { nodes: 4_000_000, share: 0.1 },
 }
 
-function scalarOf(node: Scalar, at: number, report: Report): YamlScalar {
+/** @param size the number of nodes with all aliases written out, of which `repeated` come from aliases. */
+function hasExcessiveAliasing(size: number, repeated: number): boolean {
+  const { harmless } = aliasLimits
+  if (size <= harmless.nodes || repeated <= harmless.repeatedNodes) return false
+  return repeated / size > allowedAliasShare(size)
+}
+
+function allowedAliasShare(size: number): number {
+  const { small, large } = aliasLimits
+  if (size <= small.nodes) return small.share
+  if (size >= large.nodes) return large.share
+  return small.share - ((small.share - large.share) * (size - small.nodes)) / (large.nodes - small.nodes)
+}
+
+function convertScalar(node: Scalar, at: number, report: Report): YamlScalar {
   const tag = shortTag(node.tag)
   const text = (node.value as string | null) ?? ''
   const decoded = tag === '!!binary' ? decodeBinary(text) : text
@@ -309,27 +335,27 @@ function scalarOf(node: Scalar, at: number, report: Report): YamlScalar {
 }
 
 /** Replaces `<<` by the pairs that it refers to. Equal keys are resolved like in go-yaml. */
-function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
+function resolveMerges(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
   if (!pairs.some(({ key }) => isMerge(key))) return pairs
 
-  const out: YamlPair[] = []
-  /** The index in `out` of each key that a merge has added. Any later pair replaces such a key. */
+  const result: YamlPair[] = []
+  /** The index in `result` of each key that a merge has added. Any later pair replaces such a key. */
   const mergedKeys = new Map<string, number>()
   const add = (pair: YamlPair, { fromMerge }: Readonly<{ fromMerge: boolean }>): void => {
     const index = mergedKeys.get(pair.key.text)
     if (index !== undefined) {
-      out[index] = pair
+      result[index] = pair
       if (!fromMerge) mergedKeys.delete(pair.key.text)
       return
     }
 
     // A merged pair replaces an earlier explicit one only in version 2
-    const explicitIndex = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
+    const explicitIndex = fromMerge ? result.findIndex(({ key }) => key.text === pair.key.text) : -1
     if (explicitIndex >= 0) {
-      if (version === 2) out[explicitIndex] = pair
+      if (version === 2) result[explicitIndex] = pair
     } else {
-      if (fromMerge) mergedKeys.set(pair.key.text, out.length)
-      out.push(pair)
+      if (fromMerge) mergedKeys.set(pair.key.text, result.length)
+      result.push(pair)
     }
   }
 
@@ -341,30 +367,31 @@ function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
     // The first map of a list wins, so it is added last
     const sources = pair.value.kind === 'list' ? pair.value.items.toReversed() : [pair.value]
     for (const source of sources) {
-      if (source.kind === 'map') for (const inner of source.pairs) add(inner, { fromMerge: true })
+      if (source.kind === 'map') for (const mergedPair of source.pairs) add(mergedPair, { fromMerge: true })
       else report(source.at, 'yaml: map merge requires map or sequence of maps as the value')
     }
   }
-  return out
+  return result
 }
 
 /** Characters that go-yaml refuses everywhere. */
 // oxlint-disable-next-line no-control-regex
-const notAllowed = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/
+const controlCharacter = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/
 
 /** Returns a function that finds the line and column of an offset, with the line ends of go-yaml. */
-function placesIn(text: string): YamlTree['place'] {
-  let starts: number[] | null = null
+function positionFinder(text: string): YamlTree['place'] {
+  let lineStarts: number[] | null = null
   return (at) => {
-    starts ??= [0, ...text.matchAll(/\r\n?|[\n\u0085\u2028\u2029]/g).map((end) => end.index + end[0].length)]
+    lineStarts ??= [0, ...text.matchAll(/\r\n?|[\n\u0085\u2028\u2029]/g).map((end) => end.index + end[0].length)]
+    // A binary search for the number of lines that start at or before the offset
     let low = 1
-    let high = starts.length
+    let high = lineStarts.length
     while (low < high) {
       const middle = (low + high) >> 1
-      if (starts[middle]! <= at) low = middle + 1
+      if (lineStarts[middle]! <= at) low = middle + 1
       else high = middle
     }
-    return { line: low, column: at - starts[low - 1]! + 1 }
+    return { line: low, column: at - lineStarts[low - 1]! + 1 }
   }
 }
 
@@ -373,9 +400,9 @@ function placesIn(text: string): YamlTree['place'] {
  * Null if the text is not base64.
  */
 function decodeBinary(text: string): string | null {
-  const packed = text.replace(/[\r\n]/g, '')
-  if (packed.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(packed)) return null
-  const bytes = Uint8Array.from(atob(packed), (char) => char.charCodeAt(0))
+  const base64 = text.replace(/[\r\n]/g, '')
+  if (base64.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(base64)) return null
+  const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0))
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
   } catch {
@@ -389,5 +416,6 @@ function isMerge(key: YamlScalar): boolean {
 
 function shortTag(tag: string | undefined): string {
   const prefix = 'tag:yaml.org,2002:'
-  return tag === undefined ? '' : tag.startsWith(prefix) ? `!!${tag.slice(prefix.length)}` : tag
+  if (tag === undefined) return ''
+  return tag.startsWith(prefix) ? `!!${tag.slice(prefix.length)}` : tag
 }

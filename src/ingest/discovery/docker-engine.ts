@@ -1,7 +1,7 @@
 // The API of Docker's engine, for containers and for swarms. Source: prometheus discovery/moby.
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../core/model/http-options.ts'
 import { listOf, type Api } from '../../core/cloud/api.ts'
-import { keyed, type Meta } from './meta-labels.ts'
+import { prefixKeys, type Meta } from './meta-labels.ts'
 
 type Host = Readonly<{ host: string; http: HttpClientOptions }>
 export type Filters = readonly Readonly<{ name: string; values: readonly string[] }>[]
@@ -15,13 +15,16 @@ type Network = Readonly<{
   Ingress?: boolean
 }>
 
+/** Is assumed for an engine that does not report its version. */
+const oldestApiVersion = '1.24'
+
 /** The HTTP options apply only to http:// and https://. A Unix socket or tcp:// gets the defaults. */
 export function engineHttp({ host, http }: Host): HttpClientOptions {
   return /^https?:/i.test(host) ? http : defaultHttpClientOptions
 }
 
 export class DockerEngine {
-  readonly #base: string
+  readonly #baseUrl: string
   readonly #unixSocket: string | undefined
   /** The version of the API that the engine reports, such as `1.40`; null until the first request has asked. */
   #version: string | null = null
@@ -30,20 +33,17 @@ export class DockerEngine {
     const isSocket = host.startsWith('unix://')
     this.#unixSocket = isSocket ? host.slice('unix://'.length) : undefined
     // Over a Unix socket, the host `docker` is only a placeholder.
-    this.#base = isSocket ? 'http://docker' : host.replace(/^tcp:/i, 'http:').replace(/\/+$/, '')
+    this.#baseUrl = isSocket ? 'http://docker' : host.replace(/^tcp:/i, 'http:').replace(/\/+$/, '')
   }
 
   async list<T>(api: Api, path: string, filters: Filters = []): Promise<readonly T[]> {
     const unixSocket = this.#unixSocket
     if (this.#version === null) {
-      const { headers } = await api.request(`${this.#base}/_ping`, { unixSocket })
-      this.#version = headers['api-version'] ?? '1.24'
+      const { headers } = await api.request(`${this.#baseUrl}/_ping`, { unixSocket })
+      this.#version = headers['api-version'] ?? oldestApiVersion
     }
-    // The engine expects filters as `{ name: { value: true } }`.
-    const wanted: Record<string, Record<string, boolean>> = {}
-    for (const { name, values } of filters) for (const value of values.toSorted()) (wanted[name] ??= {})[value] = true
-    const query = Object.keys(wanted).length === 0 ? '' : `?filters=${encodeURIComponent(JSON.stringify(wanted))}`
-    return listOf(await api.json<readonly T[] | null>(`${this.#base}/v${this.#version}${path}${query}`, { unixSocket }))
+    const url = `${this.#baseUrl}/v${this.#version}${path}${filterQuery(filters)}`
+    return listOf(await api.json<readonly T[] | null>(url, { unixSocket }))
   }
 
   /** The labels of every network, by its id. */
@@ -58,9 +58,21 @@ export class DockerEngine {
           network_scope: network.Scope,
           network_internal: network.Internal ?? false,
           network_ingress: network.Ingress ?? false,
-          ...keyed('network_label_', network.Labels),
+          ...prefixKeys('network_label_', network.Labels),
         },
       ]),
     )
   }
+}
+
+/** The engine expects filters as `{ name: { value: true } }`. */
+function filterQuery(filters: Filters): string {
+  const valuesByName: Record<string, Record<string, boolean>> = {}
+  for (const { name, values } of filters) {
+    for (const value of values.toSorted()) {
+      valuesByName[name] ??= {}
+      valuesByName[name][value] = true
+    }
+  }
+  return Object.keys(valuesByName).length === 0 ? '' : `?filters=${encodeURIComponent(JSON.stringify(valuesByName))}`
 }

@@ -3,8 +3,8 @@
 import type { Disk } from '../../core/ports/disk.ts'
 import { unlessAbsent } from '../../core/base/file-errors.ts'
 
-/** An element of a segment's pattern: any run of characters, or one character of a set. */
-type Token = 'run' | ((char: string) => boolean)
+/** An element of a segment's pattern: `*` for any run of characters, or a test of one character. */
+type Token = 'star' | ((char: string) => boolean)
 
 /**
  * The matching paths, sorted by segment. Throws a SyntaxError for an invalid pattern.
@@ -13,7 +13,7 @@ type Token = 'run' | ((char: string) => boolean)
  */
 export function glob(disk: Disk, pattern: string, onUnknown?: (path: string, thrown: unknown) => void): string[] {
   /** Runs `find`, which reads `path`. Returns no matches if the path is absent or `onUnknown` has taken the error. */
-  const attempt = (path: string, find: () => string[]): string[] => {
+  const tryFinding = (path: string, find: () => string[]): string[] => {
     try {
       return unlessAbsent(find) ?? []
     } catch (thrown) {
@@ -22,87 +22,110 @@ export function glob(disk: Disk, pattern: string, onUnknown?: (path: string, thr
       return []
     }
   }
-  if (!/[*?[\\]/.test(pattern)) return attempt(pattern, () => (disk.exists(pattern) ? [pattern] : []))
-  const slash = pattern.lastIndexOf('/')
-  const tokens = parseSegment(pattern.slice(slash + 1))
-  const directories = slash === -1 ? ['.'] : slash === 0 ? ['/'] : glob(disk, pattern.slice(0, slash), onUnknown)
+
+  const hasSpecialCharacters = /[*?[\\]/.test(pattern)
+  if (!hasSpecialCharacters) return tryFinding(pattern, () => (disk.exists(pattern) ? [pattern] : []))
+
+  const lastSlash = pattern.lastIndexOf('/')
+  const tokens = parseSegment(pattern.slice(lastSlash + 1))
+  const matchingNames = (directory: string): string[] => {
+    const names = tryFinding(directory, () => (disk.stat(directory).isDirectory ? disk.list(directory) : []))
+    return names.filter((name) => matches(tokens, Array.from(name)))
+  }
+  if (lastSlash === -1) return matchingNames('.')
+
+  const directories = lastSlash === 0 ? ['/'] : glob(disk, pattern.slice(0, lastSlash), onUnknown)
   return directories.flatMap((directory) => {
-    const prefix = slash === -1 ? '' : directory === '/' ? '/' : `${directory}/`
-    return attempt(directory, () => (disk.stat(directory).isDirectory ? disk.list(directory) : []))
-      .filter((name) => matches(tokens, Array.from(name)))
-      .map((name) => prefix + name)
+    const prefix = directory === '/' ? '/' : `${directory}/`
+    return matchingNames(directory).map((name) => prefix + name)
   })
 }
 
 function parseSegment(pattern: string): Token[] {
   const chars = Array.from(pattern)
-  const tokens: Token[] = []
-  let at = 0
+  let index = 0
+
   /** Consumes and returns the next character, skipping a backslash that escapes it. */
-  const literal = (): string => {
-    if (chars[at] === '\\') at++
-    const char = chars[at++]
+  const readLiteral = (): string => {
+    if (chars[index] === '\\') index++
+    const char = chars[index]
     if (char === undefined) throw new SyntaxError('syntax error in pattern')
+    index++
     return char
   }
-  while (at < chars.length) {
-    const char = chars[at]!
-    if (char === '*') {
-      at++
-      if (tokens.at(-1) !== 'run') tokens.push('run')
-    } else if (char === '?') {
-      at++
-      tokens.push(() => true)
-    } else if (char === '[') {
-      at++
-      const negated = chars[at] === '^'
-      if (negated) at++
-      const ranges: [string, string][] = []
-      while (ranges.length === 0 || chars[at] !== ']') {
-        if (chars[at] === ']' || chars[at] === '-') throw new SyntaxError('syntax error in pattern')
-        const from = literal()
-        let to = from
-        if (chars[at] === '-') {
-          at++
-          if (chars[at] === ']') throw new SyntaxError('syntax error in pattern')
-          to = literal()
-        }
-        ranges.push([from, to])
+
+  /** Reads what follows a `[`, up to and including the `]`. */
+  const readCharacterClass = (): Token => {
+    const isNegated = chars[index] === '^'
+    if (isNegated) index++
+
+    const ranges: { first: number; last: number }[] = []
+    while (ranges.length === 0 || chars[index] !== ']') {
+      if (chars[index] === ']' || chars[index] === '-') throw new SyntaxError('syntax error in pattern')
+      const first = codePoint(readLiteral())
+      let last = first
+      if (chars[index] === '-') {
+        index++
+        if (chars[index] === ']') throw new SyntaxError('syntax error in pattern')
+        last = codePoint(readLiteral())
       }
-      at++
-      tokens.push((c) => ranges.some(([from, to]) => codeOf(from) <= codeOf(c) && codeOf(c) <= codeOf(to)) !== negated)
+      ranges.push({ first, last })
+    }
+    index++
+
+    return (char) => {
+      const isInRange = ranges.some(({ first, last }) => first <= codePoint(char) && codePoint(char) <= last)
+      return isNegated ? !isInRange : isInRange
+    }
+  }
+
+  const tokens: Token[] = []
+  while (index < chars.length) {
+    if (chars[index] === '*') {
+      index++
+      if (tokens.at(-1) !== 'star') tokens.push('star')
+    } else if (chars[index] === '?') {
+      index++
+      tokens.push(() => true)
+    } else if (chars[index] === '[') {
+      index++
+      tokens.push(readCharacterClass())
     } else {
-      const wanted = literal()
-      tokens.push((c) => c === wanted)
+      const literal = readLiteral()
+      tokens.push((char) => char === literal)
     }
   }
   return tokens
 }
 
-function codeOf(char: string): number {
+function codePoint(char: string): number {
   return char.codePointAt(0)!
 }
 
 /** Matches a name. Backtracks only to the last `*`, so it takes O(tokens × characters). */
 function matches(tokens: readonly Token[], chars: readonly string[]): boolean {
-  let token = 0
-  let char = 0
-  // The index of the last `*` (-1 if there was none), and the position in the name where its match ends so far.
-  let runToken = -1
-  let runChar = 0
-  while (char < chars.length) {
-    const now = tokens[token]
-    if (now === 'run') {
-      runToken = token++
-      runChar = char
-    } else if (now !== undefined && now(chars[char]!)) {
-      token++
-      char++
-    } else if (runToken >= 0) {
-      token = runToken + 1
-      char = ++runChar
+  let tokenIndex = 0
+  let charIndex = 0
+  let lastStarIndex: number | null = null
+  /** The position in the name where the match of the last `*` ends so far. */
+  let starMatchEnd = 0
+  while (charIndex < chars.length) {
+    const token = tokens[tokenIndex]
+    if (token === 'star') {
+      lastStarIndex = tokenIndex
+      starMatchEnd = charIndex
+      tokenIndex++
+    } else if (token !== undefined && token(chars[charIndex]!)) {
+      tokenIndex++
+      charIndex++
+    } else if (lastStarIndex !== null) {
+      // Lets the last `*` take one more character, and tries the tokens after it again
+      starMatchEnd++
+      tokenIndex = lastStarIndex + 1
+      charIndex = starMatchEnd
     } else return false
   }
-  while (tokens[token] === 'run') token++
-  return token === tokens.length
+
+  while (tokens[tokenIndex] === 'star') tokenIndex++
+  return tokenIndex === tokens.length
 }

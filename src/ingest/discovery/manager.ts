@@ -1,12 +1,14 @@
 // Runs the discovery sections of a configuration. Equal sections run once, even if several jobs have them.
 // A reload restarts only changed sections.
 //
-//   sections of a set (a scrape job, an alertmanager entry) ─▶ providers ─▶ groups by source ─▶ at most every `updateIntervalMs` ─▶ onGroups(set, all its groups)
+//   sections of a set ─▶ providers ─▶ groups by source ─▶ at most every `updateIntervalMs` ─▶ onGroups(set, its groups)
 //
 // A section is one entry of a list such as `dns_sd_configs`. A set is the name of whatever has such lists: a scrape job
-// or an entry of `alertmanagers`. Groups are target groups.
+// or an entry of `alertmanagers`. Groups are target groups, and a source is the name of a group. A provider is a
+// running section. A trouble is a problem that the status pages show.
 import { sameValue } from '../../core/base/secret.ts'
 import { messageOf } from '../../core/base/errors.ts'
+import { addTo } from '../../core/base/multi-map.ts'
 import { labelsEqual } from '../../core/model/labels.ts'
 import type { TargetGroup } from '../../core/model/target-group.ts'
 import type { Timer } from '../../core/ports/clock.ts'
@@ -16,8 +18,8 @@ import { type DiscoveryConfig, openMechanism } from './open.ts'
 /** One running discovery section. */
 type Provider = {
   readonly config: DiscoveryConfig
-  /** The section as text (`textOf`), to find equal sections quickly. */
-  readonly text: string
+  /** The `groupingKey` of the section, to find equal sections quickly. */
+  readonly key: string
   readonly mechanism: Mechanism
   /** The first set that contained the section. It is a label of the section's metrics. */
   readonly firstSet: string
@@ -36,7 +38,7 @@ type Provider = {
   sets: Set<string>
   /** Unique among the manager's providers. It makes the sources of their groups unique. */
   readonly number: number
-  /** The current problems, by the part of the section that they concern, or `wholeSection`. */
+  /** The current problems, by the part of the section that they concern, such as a file. */
   readonly troubles: Map<string, Readonly<{ reason: string; sinceMs: number }>>
 }
 
@@ -61,20 +63,19 @@ export class DiscoveryManager {
   readonly #updateIntervalMs: number
   readonly #onGroups: (set: string, groups: readonly TargetGroup[]) => void
   #providers: Provider[] = []
-  /** The `number` of the next provider. */
-  #numbers = 0
+  #nextProviderNumber = 0
   #sets = new Set<string>()
   /** The sets whose groups must be sent again. */
-  readonly #dirty = new Set<string>()
-  #timer: Timer | null = null
-  /** When groups were last sent, in milliseconds of the monotonic clock. */
-  #lastSent = -Infinity
+  readonly #dirtySets = new Set<string>()
+  #sendTimer: Timer | null = null
+  /** When groups were last sent, on the monotonic clock. */
+  #lastSentMs = -Infinity
   #waitMs = firstWaitMs
   /** Problems of sections that could not be opened. */
-  #unopened: DiscoveryTrouble[] = []
-  #reopening: Timer | null = null
+  #openFailures: DiscoveryTrouble[] = []
+  #reopenTimer: Timer | null = null
   /** True during `apply`, which sends all updates at its end. */
-  #applying = false
+  #isApplying = false
 
   /** @param name `scrape` or `notify`, a label of the metrics. */
   constructor(
@@ -88,6 +89,7 @@ export class DiscoveryManager {
     this.#updateIntervalMs = updateIntervalMs
     this.#onGroups = onGroups
     const { metrics } = ports
+    // Calling `labels` creates the series, so that they are exported before their first use
     metrics.failedConfigs.labels(name)
     for (const counter of [metrics.receivedUpdates, metrics.updates, metrics.updatesDelayed]) counter.labels(name)
   }
@@ -99,118 +101,146 @@ export class DiscoveryManager {
    * @param all false sends groups only to sets that are new or have other sections than before.
    */
   apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, { all = true } = {}): void {
-    const before = this.#providers
-    const next = new Set<Provider>()
-    const byText = Map.groupBy(before, ({ text }) => text)
-    const fresh: Provider[] = []
-    // The sets of each provider before this call.
-    const served = new Map(before.map((provider) => [provider, provider.sets]))
-    const changed = new Set<string>()
-    const unopened = this.#unopened
-    this.#unopened = []
-    for (const provider of before) provider.sets = new Set()
-    for (const [set, configs] of sets) {
-      for (const config of configs) {
-        const text = textOf(config)
-        const similar = byText.get(text) ?? []
-        const known = similar.find((one) => sameValue(one.config, config))
-        const provider = known ?? this.#open(config, text, set, unopened)
-        if (provider === null) continue
-        if (known === undefined) {
-          fresh.push(provider)
-          byText.set(text, [...similar, provider])
-        }
-        next.add(provider)
-        if (!served.get(provider)?.has(set)) changed.add(set)
-        provider.sets.add(set)
-      }
-    }
+    const oldProviders = this.#providers
+    const oldSetsByProvider = new Map(oldProviders.map((provider) => [provider, provider.sets]))
+    const { providers, newProviders } = this.#assignProviders(sets)
+
     const { clock, metrics } = this.#ports
-    this.#reopening?.cancel()
-    if (this.#unopened.length > 0) this.#reopening = clock.after(reopenMs, () => this.apply(sets, { all: false }))
-    metrics.failedConfigs.labels(this.#name).set(this.#unopened.length)
-    this.#providers = [...next]
-    const gone = before.filter((provider) => !next.has(provider))
-    for (const [provider, before] of served) for (const set of before) if (!provider.sets.has(set)) changed.add(set)
-    for (const set of sets.keys()) if (!this.#sets.has(set)) changed.add(set)
+    this.#reopenTimer?.cancel()
+    if (this.#openFailures.length > 0) this.#reopenTimer = clock.after(reopenMs, () => this.apply(sets, { all: false }))
+    metrics.failedConfigs.labels(this.#name).set(this.#openFailures.length)
+    this.#providers = [...providers]
+    const removedProviders = oldProviders.filter((provider) => !providers.has(provider))
+
+    // A set has changed if it has gained or lost a provider, or is new
+    const changedSets = new Set<string>()
+    for (const provider of providers)
+      for (const set of provider.sets) if (!oldSetsByProvider.get(provider)?.has(set)) changedSets.add(set)
+    for (const [provider, oldSets] of oldSetsByProvider)
+      for (const set of oldSets) if (!provider.sets.has(set)) changedSets.add(set)
+    for (const set of sets.keys()) if (!this.#sets.has(set)) changedSets.add(set)
+
     for (const set of this.#sets) {
       if (sets.has(set)) continue
-      this.#dirty.delete(set)
+      this.#dirtySets.delete(set)
       metrics.discoveredTargets.remove(this.#name, set)
       metrics.lastUpdate.remove(this.#name, set)
     }
     this.#sets = new Set(sets.keys())
-    if (all) this.#dirty.clear()
-    for (const set of sets.keys()) if (all || changed.has(set)) this.#dirty.add(set)
-    this.#applying = true
-    // A new provider takes the groups of a removed one that had the same kind and one of the same sets.
-    const goneBySet = Map.groupBy(
-      gone.flatMap((old) => Array.from(served.get(old)!, (set) => ({ set, old }))),
-      ({ set }) => set,
-    )
-    const replaceable = new Set(gone)
-    for (const provider of fresh) {
-      const candidates = [...provider.sets].flatMap((set) => goneBySet.get(set) ?? [])
-      const replaced = candidates.find(
-        ({ old }) => replaceable.has(old) && old.config.kind === provider.config.kind,
-      )?.old
+    if (all) this.#dirtySets.clear()
+    for (const set of sets.keys()) if (all || changedSets.has(set)) this.#dirtySets.add(set)
+
+    this.#isApplying = true
+    this.#startProviders(newProviders, removedProviders, oldSetsByProvider)
+    // Close the old providers last, so that Kubernetes watches which a new provider shares stay open
+    for (const provider of removedProviders) this.#close(provider)
+    this.#isApplying = false
+
+    this.#waitMs = firstWaitMs
+    this.#send()
+  }
+
+  /** Finds or opens a provider for each section. Equal sections share one. Rewrites the `sets` of all providers. */
+  #assignProviders(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>) {
+    const providersByKey = Map.groupBy(this.#providers, ({ key }) => key)
+    for (const provider of this.#providers) provider.sets = new Set()
+    const earlierFailures = this.#openFailures
+    this.#openFailures = []
+
+    const providers = new Set<Provider>()
+    const newProviders: Provider[] = []
+    for (const [set, configs] of sets) {
+      for (const config of configs) {
+        const key = groupingKey(config)
+        const candidates = providersByKey.get(key) ?? []
+        const existing = candidates.find((candidate) => sameValue(candidate.config, config))
+        const provider = existing ?? this.#open(config, key, set, earlierFailures)
+        if (provider === null) continue
+        if (existing === undefined) {
+          newProviders.push(provider)
+          providersByKey.set(key, [...candidates, provider])
+        }
+        providers.add(provider)
+        provider.sets.add(set)
+      }
+    }
+    return { providers, newProviders }
+  }
+
+  /** A new provider inherits the groups of a removed one that had the same kind and one of the same sets. */
+  #startProviders(
+    newProviders: readonly Provider[],
+    removedProviders: readonly Provider[],
+    oldSetsByProvider: ReadonlyMap<Provider, ReadonlySet<string>>,
+  ): void {
+    const removedBySet = new Map<string, Set<Provider>>()
+    for (const removed of removedProviders)
+      for (const set of oldSetsByProvider.get(removed)!) addTo(removedBySet, set, removed)
+
+    const replaceable = new Set(removedProviders)
+    for (const provider of newProviders) {
+      const candidates = [...provider.sets].flatMap((set) => [...(removedBySet.get(set) ?? [])])
+      const replaced = candidates.find((old) => replaceable.has(old) && old.config.kind === provider.config.kind)
       if (replaced !== undefined) {
         replaceable.delete(replaced)
         this.#inherit(provider, replaced)
       }
       provider.mechanism.start((groups) => this.#receive(provider, groups))
     }
-    // Close the old providers last, so that Kubernetes watches which a new provider shares stay open
-    for (const provider of gone) this.#close(provider)
-    this.#applying = false
-    this.#waitMs = firstWaitMs
-    this.#send()
   }
 
   /** Current problems, for every set that contains the affected section. */
   troubles(): DiscoveryTrouble[] {
-    const ofProviders = this.#providers.flatMap(({ config, sets, troubles }) =>
+    const providerTroubles = this.#providers.flatMap(({ config, sets, troubles }) =>
       [...sets].flatMap((set) =>
-        Array.from(troubles.values(), (one) => ({ set, mechanism: mechanismOf(config), ...one })),
+        Array.from(troubles.values(), (trouble) => ({ set, mechanism: mechanismName(config), ...trouble })),
       ),
     )
-    return [...this.#unopened, ...ofProviders]
+    return [...this.#openFailures, ...providerTroubles]
   }
 
   /** Sets that may lack targets: one of their sections has not reported yet, or has been failing for a minute. */
   unseen(): string[] {
-    const beforeMs = this.#ports.clock.nowMs() - troubleMsMax
-    const isUnseen = ({ hasResult, inherited, troubles }: Provider): boolean =>
-      (!hasResult && inherited === null) || Array.from(troubles.values()).some(({ sinceMs }) => sinceMs < beforeMs)
-    return [...new Set(this.#providers.filter(isUnseen).flatMap(({ sets }) => [...sets]))].sort()
+    const cutoffMs = this.#ports.clock.nowMs() - troubleMsMax
+    const mayLackTargets = ({ hasResult, inherited, troubles }: Provider): boolean => {
+      const hasNoGroupsYet = !hasResult && inherited === null
+      return hasNoGroupsYet || troubles.values().some(({ sinceMs }) => sinceMs < cutoffMs)
+    }
+    const affectedSets = this.#providers.filter(mayLackTargets).flatMap(({ sets }) => [...sets])
+    return [...new Set(affectedSets)].sort()
   }
 
   stop(): void {
-    this.#reopening?.cancel()
-    this.#timer?.cancel()
-    this.#timer = null
+    this.#reopenTimer?.cancel()
+    this.#sendTimer?.cancel()
+    this.#sendTimer = null
     for (const provider of this.#providers) this.#close(provider)
     this.#providers = []
-    this.#dirty.clear()
+    this.#dirtySets.clear()
   }
 
   /**
    * Returns null if the section can't be opened. This is logged and counted, and other sections are not affected.
-   * @param reported problems of the previous attempt, which are not logged again.
+   * @param earlierFailures problems of the previous attempt, which are not logged again.
    */
-  #open(config: DiscoveryConfig, text: string, set: string, reported: readonly DiscoveryTrouble[]): Provider | null {
+  #open(
+    config: DiscoveryConfig,
+    key: string,
+    set: string,
+    earlierFailures: readonly DiscoveryTrouble[],
+  ): Provider | null {
     try {
       const { clock } = this.#ports
       const troubles: Provider['troubles'] = new Map()
-      const trouble = (about: string, reason: string | null): void => {
-        if (reason === null) troubles.delete(about)
-        else if (troubles.has(about) || troubles.size < troublesMax)
-          troubles.set(about, { reason, sinceMs: troubles.get(about)?.sinceMs ?? clock.nowMs() })
+      const trouble = (part: string, reason: string | null): void => {
+        if (reason === null) troubles.delete(part)
+        else if (troubles.has(part) || troubles.size < troublesMax)
+          troubles.set(part, { reason, sinceMs: troubles.get(part)?.sinceMs ?? clock.nowMs() })
       }
       const mechanism = openMechanism(config, set, { ...this.#ports, trouble })
       return {
         config,
-        text,
+        key,
         mechanism,
         firstSet: set,
         groups: new Map(),
@@ -218,19 +248,19 @@ export class DiscoveryManager {
         inherited: null,
         inheritanceTimer: null,
         sets: new Set(),
-        number: this.#numbers++,
+        number: this.#nextProviderNumber++,
         troubles,
       }
     } catch (thrown) {
       const reason = messageOf(thrown)
-      const known = reported.find((one) => one.set === set && one.reason === reason)
-      this.#unopened.push({
+      const earlier = earlierFailures.find((failure) => failure.set === set && failure.reason === reason)
+      this.#openFailures.push({
         set,
-        mechanism: mechanismOf(config),
+        mechanism: mechanismName(config),
         reason,
-        sinceMs: known?.sinceMs ?? this.#ports.clock.nowMs(),
+        sinceMs: earlier?.sinceMs ?? this.#ports.clock.nowMs(),
       })
-      if (known === undefined)
+      if (earlier === undefined)
         this.#ports.log.error({ err: reason, type: config.kind, config: set }, 'Cannot create service discovery')
       return null
     }
@@ -240,10 +270,11 @@ export class DiscoveryManager {
   #close(provider: Provider): void {
     provider.mechanism.stop()
     provider.inheritanceTimer?.cancel()
-    const kind = mechanismOf(provider.config)
-    const hasSame = (other: Provider): boolean =>
-      other.firstSet === provider.firstSet && mechanismOf(other.config) === kind
-    if (this.#providers.some((other) => other !== provider && hasSame(other))) return
+
+    const kind = mechanismName(provider.config)
+    const hasSameLabels = (other: Provider): boolean =>
+      other.firstSet === provider.firstSet && mechanismName(other.config) === kind
+    if (this.#providers.some((other) => other !== provider && hasSameLabels(other))) return
     this.#ports.metrics.refreshFailures.remove(kind, provider.firstSet)
     this.#ports.metrics.refreshDuration.remove(kind, provider.firstSet)
   }
@@ -252,7 +283,7 @@ export class DiscoveryManager {
     provider.inherited = from.inherited ?? [...from.groups.values()]
     provider.inheritanceTimer = this.#ports.clock.after(this.#updateIntervalMs, () => {
       provider.inherited = null
-      this.#changed(provider)
+      this.#markChanged(provider)
     })
   }
 
@@ -262,52 +293,56 @@ export class DiscoveryManager {
     provider.inheritanceTimer?.cancel()
     provider.inherited = null
     provider.hasResult = true
+
     for (const group of groups) {
       const source = `${provider.config.kind}/${provider.number}/${group.source}`
-      const known = provider.groups.get(group.source)
+      const oldGroup = provider.groups.get(group.source)
       if (group.targets.length === 0) provider.groups.delete(group.source)
-      else if (known === undefined || !sameGroup(known, group)) provider.groups.set(group.source, { ...group, source })
+      else if (oldGroup === undefined || !sameGroup(oldGroup, group))
+        provider.groups.set(group.source, { ...group, source })
     }
-    this.#changed(provider)
+    this.#markChanged(provider)
   }
 
-  #changed(provider: Provider): void {
-    for (const set of provider.sets) this.#dirty.add(set)
-    if (!this.#applying) this.#schedule()
+  #markChanged(provider: Provider): void {
+    for (const set of provider.sets) this.#dirtySets.add(set)
+    if (!this.#isApplying) this.#schedule()
   }
 
   /** Sends the first update after a quiet time soon, and further ones at increasing intervals. */
   #schedule(): void {
     const { clock, metrics } = this.#ports
-    if (this.#timer !== null) {
+    if (this.#sendTimer !== null) {
       metrics.updatesDelayed.labels(this.#name).inc()
       return
     }
-    const quietMs = clock.monotonicMs() - this.#lastSent
+
+    const quietMs = clock.monotonicMs() - this.#lastSentMs
     if (quietMs > this.#updateIntervalMs) this.#waitMs = firstWaitMs
-    const wait = Math.max(0, this.#waitMs - quietMs)
-    if (wait > 0) metrics.updatesDelayed.labels(this.#name).inc()
-    this.#timer = clock.after(wait, () => {
+    const delayMs = Math.max(0, this.#waitMs - quietMs)
+    if (delayMs > 0) metrics.updatesDelayed.labels(this.#name).inc()
+    this.#sendTimer = clock.after(delayMs, () => {
       this.#waitMs = Math.min(this.#updateIntervalMs, this.#waitMs * waitGrowth)
       this.#send()
     })
   }
 
   #send(): void {
-    this.#timer?.cancel()
-    this.#timer = null
-    if (this.#dirty.size === 0) return
+    this.#sendTimer?.cancel()
+    this.#sendTimer = null
+    if (this.#dirtySets.size === 0) return
     const { metrics, clock } = this.#ports
-    this.#lastSent = clock.monotonicMs()
-    const dirty = new Map<string, Provider[]>(Array.from(this.#dirty, (set) => [set, []]))
-    for (const provider of this.#providers) for (const set of provider.sets) dirty.get(set)?.push(provider)
-    this.#dirty.clear()
+    this.#lastSentMs = clock.monotonicMs()
+
+    const providersBySet = new Map<string, Provider[]>(Array.from(this.#dirtySets, (set) => [set, []]))
+    for (const provider of this.#providers) for (const set of provider.sets) providersBySet.get(set)?.push(provider)
+    this.#dirtySets.clear()
     metrics.updates.labels(this.#name).inc()
-    for (const [set, providers] of dirty) {
+
+    for (const [set, providers] of providersBySet) {
       const groups = providers.flatMap((provider) => provider.inherited ?? [...provider.groups.values()])
-      metrics.discoveredTargets
-        .labels(this.#name, set)
-        .set(groups.reduce((targets, group) => targets + group.targets.length, 0))
+      const targetCount = groups.reduce((sum, group) => sum + group.targets.length, 0)
+      metrics.discoveredTargets.labels(this.#name, set).set(targetCount)
       metrics.lastUpdate.labels(this.#name, set).set(clock.nowMs() / 1000)
       this.#onGroups(set, groups)
     }
@@ -315,15 +350,16 @@ export class DiscoveryManager {
 }
 
 /**
- * A key for grouping: equal sections have equal texts, whatever the order of their keys. Unequal ones may too, for
- * example if only a secret differs, so `sameValue` must decide.
+ * Equal sections have equal keys, whatever the order of their fields. Unequal ones may too, for example if only a
+ * secret differs, so `sameValue` must decide.
  */
-function textOf(value: unknown): string {
-  return typeof value === 'object' && value !== null ? Object.values(value).map(textOf).sort().join() : String(value)
+function groupingKey(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value)
+  return Object.values(value).map(groupingKey).sort().join()
 }
 
 /** The mechanism's name in metrics: `aws_sd_configs` stands for several mechanisms. */
-function mechanismOf(config: DiscoveryConfig): string {
+function mechanismName(config: DiscoveryConfig): string {
   return config.kind === 'aws' ? config.role.kind : config.kind
 }
 

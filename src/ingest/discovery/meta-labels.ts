@@ -1,4 +1,4 @@
-// Helpers for labels that all mechanisms share.
+// Builds the labels of discovered targets: `__address__`, and the `__meta_…` labels that relabelling can use.
 import { labelsFrom, mergeLabels, type Labels } from '../../core/model/labels.ts'
 
 /** Replaces characters that a label's name can't contain by `_`. Source: prometheus util/strutil.SanitizeLabelName. */
@@ -22,21 +22,20 @@ export function targetLabels(prefix: string, address: string, ...metas: readonly
 }
 
 /** Suffixes of label names from keys that users chose: `label_` and `a.b` become `label_a_b`. */
-export function keyed(start: string, values: Readonly<Record<string, string | null>> | null | undefined): Meta {
-  return Object.fromEntries(Object.entries(values ?? {}).map(([key, value]) => [start + sanitized(key), value]))
+export function prefixKeys(prefix: string, values: Readonly<Record<string, string | null>> | null | undefined): Meta {
+  return Object.fromEntries(Object.entries(values ?? {}).map(([key, value]) => [prefix + sanitized(key), value]))
 }
 
 /**
  * Joins items as `,a,b,`: with a separator on both sides, a regular expression finds each item in any position. Returns
  * '' for no items.
  */
-export function listed(items: readonly string[] | null | undefined, separator = ','): string {
-  return items === null || items === undefined || items.length === 0
-    ? ''
-    : separator + items.join(separator) + separator
+export function delimitedList(items: readonly string[] | null | undefined, separator = ','): string {
+  if (items === null || items === undefined || items.length === 0) return ''
+  return separator + items.join(separator) + separator
 }
 
 /** Merges label sets. If several contain the same name, the last one applies. */
-export function merged(...sets: readonly Labels[]): Labels {
+export function mergeLabelSets(...sets: readonly Labels[]): Labels {
   return sets.reduce(mergeLabels, [])
 }

@@ -5,6 +5,9 @@ import { addTo } from '../../core/base/multi-map.ts'
 
 export type DiscoveryMetrics = ReturnType<typeof discoveryMetrics>
 
+const quantiles = [0.5, 0.9, 0.99]
+const refreshBucketsSeconds = [0.01, 0.1, 1, 10]
+
 /**
  * Modification times of files. Several sections may read the same file, whose time is exported until the last of them
  * stops.
@@ -13,19 +16,25 @@ class FileTimes {
   readonly #gauge: Numbers
   /** For each path, the sections that read it. A section is represented by any object of its own. */
   readonly #owners = new Map<string, Set<object>>()
+
   constructor(gauge: Numbers) {
     this.#gauge = gauge
   }
+
   set(owner: object, path: string, seconds: number): void {
     this.#gauge.labels(path).set(seconds)
     addTo(this.#owners, path, owner)
   }
+
   remove(owner: object, path: string): void {
     const owners = this.#owners.get(path)
-    if (owners?.delete(owner) !== true || owners.size > 0) return
+    if (owners === undefined) return
+    owners.delete(owner)
+    if (owners.size > 0) return
     this.#owners.delete(path)
     this.#gauge.remove(path)
   }
+
   removeAll(owner: object): void {
     for (const path of this.#owners.keys()) this.remove(owner, path)
   }
@@ -35,7 +44,7 @@ export function discoveryMetrics(registry: MetricsRegistry) {
   const consulDuration = registry.summary(
     'prometheus_sd_consul_rpc_duration_seconds',
     'The duration of a Consul RPC call in seconds.',
-    [0.5, 0.9, 0.99],
+    quantiles,
     ['endpoint', 'call'],
   )
   // Calling `labels` creates the series, so that they are exported before their first use.
@@ -78,13 +87,13 @@ export function discoveryMetrics(registry: MetricsRegistry) {
     refreshDuration: registry.summary(
       'prometheus_sd_refresh_duration_seconds',
       'The duration of a refresh in seconds for the given SD mechanism.',
-      [0.5, 0.9, 0.99],
+      quantiles,
       ['mechanism', 'config'],
     ),
     refreshDurationHistogram: registry.histogram(
       'prometheus_sd_refresh_duration_histogram_seconds',
       'The duration of a refresh for the given SD mechanism.',
-      [0.01, 0.1, 1, 10],
+      refreshBucketsSeconds,
       ['mechanism'],
     ),
     fileReadErrors: registry.counter('prometheus_sd_file_read_errors_total', 'The number of File-SD read errors.'),
@@ -102,7 +111,7 @@ export function discoveryMetrics(registry: MetricsRegistry) {
     fileScanDuration: registry.summary(
       'prometheus_sd_file_scan_duration_seconds',
       'The duration of the File-SD scan in seconds.',
-      [0.5, 0.9, 0.99],
+      quantiles,
     ),
     httpFailures: registry.counter(
       'prometheus_sd_http_failures_total',
@@ -147,7 +156,7 @@ export function discoveryMetrics(registry: MetricsRegistry) {
     kumaDuration: registry.summary(
       'prometheus_sd_kuma_fetch_duration_seconds',
       'The duration of a Kuma MADS fetch call.',
-      [0.5, 0.9, 0.99],
+      quantiles,
     ),
     dnsLookupFailures: registry.counter(
       'prometheus_sd_dns_lookup_failures_total',

@@ -9,13 +9,16 @@ import type { DiscoverySection, OptionsOf } from './section.ts'
 
 type Table = typeof table
 /** The options of one section, with the kind of its mechanism. */
-export type DiscoveryConfig = { [N in keyof Table]: OptionsOf<Table[N]> }[keyof Table]
+export type DiscoveryConfig = { [Name in keyof Table]: OptionsOf<Table[Name]> }[keyof Table]
 export type DiscoveryKind = DiscoveryConfig['kind']
 
 type Entry = DiscoverySection<DiscoveryKind, object> &
   Readonly<{
-    /** @param set the scrape job or alertmanager entry that contains the section. */
-    open: (options: never, set: string, ports: DiscoveryPorts) => Mechanism
+    /**
+     * Each mechanism has its own type of options, which `never` admits here.
+     * @param configName the scrape job or alertmanager entry that contains the section.
+     */
+    open: (options: never, configName: string, ports: DiscoveryPorts) => Mechanism
   }>
 
 /** Sorted by key, the order in which sections are printed. */
@@ -31,9 +34,9 @@ export const discoveryFields: Readonly<Record<`${string}_configs`, Field<readonl
 
 /** Returns the options of all discovery sections in a value that was parsed with `discoveryFields`. */
 export function toDiscovery(value: object): readonly DiscoveryConfig[] {
-  const written = value as Readonly<Record<string, readonly object[]>>
+  const listsByKey = value as Readonly<Record<string, readonly object[]>>
   return Object.freeze(
-    discoverySections.flatMap(({ key, toOptions }) => toOptions(written[key]!) as readonly DiscoveryConfig[]),
+    discoverySections.flatMap(({ key, toOptions }) => toOptions(listsByKey[key]!) as readonly DiscoveryConfig[]),
   )
 }
 
@@ -41,8 +44,9 @@ export function toDiscovery(value: object): readonly DiscoveryConfig[] {
  * Creates a mechanism that is ready to start. Throws CONFIG_INVALID if its settings can't work, for example because of
  * an invalid key.
  */
-export function openMechanism(config: DiscoveryConfig, set: string, ports: DiscoveryPorts): Mechanism {
+export function openMechanism(config: DiscoveryConfig, configName: string, ports: DiscoveryPorts): Mechanism {
   // connections are counted with the same names as in Prometheus
-  const name = config.kind === 'http' || config.kind === 'puppetdb' ? 'http' : `${config.kind}_sd`
-  return byKind.get(config.kind)!.open(config as never, set, { ...ports, http: namedHttp(ports.http, name) })
+  const clientName = config.kind === 'http' || config.kind === 'puppetdb' ? 'http' : `${config.kind}_sd`
+  const definition = byKind.get(config.kind)!
+  return definition.open(config as never, configName, { ...ports, http: namedHttp(ports.http, clientName) })
 }

@@ -6,34 +6,41 @@ import type { HttpClient } from '../../core/ports/http.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
 import { refreshing } from './refresh.ts'
 
-type Polled = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClientOptions }>
+type PollingOptions = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClientOptions }>
 
 /**
- * A mechanism whose targets are one group, which `find` returns. If `find` throws, the last targets are kept.
- * @param find also gets `logins`, a second client for login requests. That client uses the proxy of the section, or
- * else the proxy that the environment names.
- * @param config the name of the scrape job or alertmanager entry, for metrics and logs.
+ * A mechanism whose targets are one group, which `findTargets` returns. If that throws, the last targets are kept.
+ * @param configName the name of the scrape job or alertmanager entry, for metrics and logs.
+ * @param findTargets also gets `loginApi`, a second client for login requests. That client uses the proxy of the
+ * section, or else the proxy that the environment names.
  */
 export function pollingApi(
-  options: Polled,
-  config: string,
+  options: PollingOptions,
+  configName: string,
   ports: DiscoveryPorts,
-  find: (api: Api, logins: () => Api) => Promise<readonly Labels[]>,
+  findTargets: (api: Api, loginApi: () => Api) => Promise<readonly Labels[]>,
 ): Mechanism {
   const { kind, refreshIntervalMs: intervalMs } = options
   const client = ports.http.client(options.http)
   let loginClient: HttpClient | null = null
-  const logins = (): HttpClient => (loginClient ??= ports.http.client(orEnvironmentProxy(options.http)))
+
   const refresh = async (signal: AbortSignal) => {
-    const by = (through: HttpClient): Api => new Api(through, ports.clock, intervalMs, ports.userAgent, signal)
-    const targets = await find(by(client), () => by(logins()))
+    const timeoutMs = intervalMs
+    const createApi = (httpClient: HttpClient): Api =>
+      new Api(httpClient, ports.clock, timeoutMs, ports.userAgent, signal)
+    const loginApi = (): Api => {
+      loginClient ??= ports.http.client(orEnvironmentProxy(options.http))
+      return createApi(loginClient)
+    }
+    const targets = await findTargets(createApi(client), loginApi)
     return [{ source: kind, targets, labels: [] }]
   }
-  const inner = refreshing({ name: kind, config, intervalMs, refresh }, ports)
+
+  const poller = refreshing({ name: kind, config: configName, intervalMs, refresh }, ports)
   return {
-    start: (emit) => inner.start(emit),
+    start: (emit) => poller.start(emit),
     stop: () => {
-      inner.stop()
+      poller.stop()
       void client.close()
       void loginClient?.close()
     },

@@ -18,7 +18,7 @@ export function refreshing(
   }>,
   ports: DiscoveryPorts,
 ): Mechanism {
-  const stopped = new AbortController()
+  const stopController = new AbortController()
   let timer: Timer | null = null
   const { clock, log, metrics, trouble } = ports
   const { name, config, intervalMs } = options
@@ -28,31 +28,33 @@ export function refreshing(
       metrics.refreshFailures.labels(name, config)
       metrics.refreshDuration.labels(name, config)
       metrics.refreshDurationHistogram.labels(name)
-      const round = async (): Promise<void> => {
-        const started = clock.monotonicMs()
-        let found: readonly TargetGroup[] | null = null
+
+      const runRefresh = async (): Promise<void> => {
+        const startedMs = clock.monotonicMs()
+        let groups: readonly TargetGroup[] | null = null
         let failure: string | null = null
         try {
-          found = await options.refresh(stopped.signal)
+          groups = await options.refresh(stopController.signal)
         } catch (thrown) {
           failure = messageOf(thrown)
         }
-        if (stopped.signal.aborted) return // its metrics have been removed
-        const tookMs = clock.monotonicMs() - started
-        metrics.refreshDuration.labels(name, config).observe(tookMs / 1000)
-        metrics.refreshDurationHistogram.labels(name).observe(tookMs / 1000)
-        timer = clock.after(Math.max(0, intervalMs - tookMs), () => void round())
+        if (stopController.signal.aborted) return // its metrics have been removed
+
+        const durationMs = clock.monotonicMs() - startedMs
+        metrics.refreshDuration.labels(name, config).observe(durationMs / 1000)
+        metrics.refreshDurationHistogram.labels(name).observe(durationMs / 1000)
+        timer = clock.after(Math.max(0, intervalMs - durationMs), () => void runRefresh())
         // Shows the failure on the status pages, or clears it if it is null.
         trouble(wholeSection, failure)
         if (failure !== null) {
           metrics.refreshFailures.labels(name, config).inc()
           log.error({ discovery: name, config, err: failure }, 'Unable to refresh target groups')
-        } else if (found !== null) emit(found)
+        } else if (groups !== null) emit(groups)
       }
-      void round()
+      void runRefresh()
     },
     stop() {
-      stopped.abort()
+      stopController.abort()
       timer?.cancel()
     },
   }

@@ -35,13 +35,14 @@ export type DiscoverySection<K extends string, O extends object> = Readonly<{
 }>
 export type OptionsOf<S> = S extends DiscoverySection<infer K, infer O> ? Readonly<{ kind: K } & O> : never
 
-type About<F extends Fields> = Readonly<{
+type SectionDefinition<F extends Fields> = Readonly<{
   /** The name of the section's Go type in Prometheus, for error messages. Default: `<kind>.SDConfig`. */
   goType?: string
   /** The type in messages about unknown keys. Default: `plain` of the same package. */
   plainType?: string
   /** The server holds each request until something changes, so `refresh_interval` may be 0. */
   usesLongPolling?: true
+  /** In the order in which Prometheus prints them. So `httpClientFields()` is in the middle of some sections. */
   fields: F
   /** Reports the problems of a parsed section. It may return a changed value, which is used instead. */
   check: (value: FieldsValue<F>, report: Report) => FieldsValue<F> | void
@@ -50,44 +51,47 @@ type About<F extends Fields> = Readonly<{
 /** The section `<kind>_sd_configs`, a list of maps. */
 export function discoverySection<K extends string, F extends Fields, O extends object>(
   kind: K,
-  about: About<F> & Readonly<{ options: (value: FieldsValue<F>) => O }>,
+  definition: SectionDefinition<F> & Readonly<{ options: (value: FieldsValue<F>) => O }>,
 ): DiscoverySection<K, O> {
   const key = `${kind}_sd_configs`
-  const goType = about.goType ?? `${kind}.SDConfig`
-  const schema = struct(about.plainType ?? `${goType.split('.')[0]}.plain`, about.fields, { check: about.check })
+  const goType = definition.goType ?? `${kind}.SDConfig`
+  const [goPackage] = goType.split('.')
+  const schema = struct(definition.plainType ?? `${goPackage}.plain`, definition.fields, { check: definition.check })
+
   // An interval of 0 would poll without pause, so it stands for the default.
-  const withInterval = (value: object): object =>
-    'refresh_interval' in value && value.refresh_interval === 0 && about.usesLongPolling !== true
-      ? { ...value, refresh_interval: about.fields['refresh_interval']?.initial() }
-      : value
+  const withDefaultInterval = (value: object): object => {
+    const hasZeroInterval = 'refresh_interval' in value && value.refresh_interval === 0
+    if (!hasZeroInterval || definition.usesLongPolling === true) return value
+    return { ...value, refresh_interval: definition.fields['refresh_interval']?.initial() }
+  }
+
   return {
     kind,
     key,
     list: list(schema, `[]*${goType}`, `empty or null section in ${key}`),
     toOptions: (values) =>
-      values.map((value) => Object.freeze({ kind, ...about.options(withInterval(value) as FieldsValue<F>) })),
+      values.map((value) =>
+        Object.freeze({ kind, ...definition.options(withDefaultInterval(value) as FieldsValue<F>) }),
+      ),
   }
 }
 
-/** Adds the HTTP client's keys between other keys, because Prometheus prints them in the middle of some sections. */
-export function withHttp<A extends Fields, B extends Fields>(
-  before: A,
-  after: B,
-): A & ReturnType<typeof httpClientFields> & B {
-  return { ...before, ...httpClientFields(), ...after }
-}
-
-export { checkHttpClient, plainOptions }
+export { checkHttpClient, httpClientFields, plainOptions }
 
 /** A section with the HTTP client's keys, which are checked after the others. */
 export function httpSection<K extends string, F extends Fields & ReturnType<typeof httpClientFields>>(
   kind: K,
-  { check = () => {}, ...about }: Omit<About<F>, 'check'> & Partial<Pick<About<F>, 'check'>>,
+  {
+    check = () => {},
+    ...definition
+  }: Omit<SectionDefinition<F>, 'check'> & Partial<Pick<SectionDefinition<F>, 'check'>>,
 ) {
   return discoverySection(kind, {
-    ...about,
-    check: (value, report) =>
-      checkHttpClient((check(value, report) ?? value) as FieldsValue<F> & HttpClientValue, report),
+    ...definition,
+    check(value, report) {
+      const checkedValue = check(value, report) ?? value
+      return checkHttpClient(checkedValue as FieldsValue<F> & HttpClientValue, report)
+    },
     options: (value: FieldsValue<F>) => optionsWithHttp(value as FieldsValue<F> & HttpClientValue),
   })
 }
@@ -101,8 +105,8 @@ export function optionsWithHttp<V extends HttpClientValue>(
   return { ...plainOptions(value), http: toHttpClientOptions(value) }
 }
 
-/** `filters: [{name, values}]` */
-export function nameValues(typeName: string) {
+/** The schema of an item of `filters: [{name, values}]`. `typeName` is its Go type, for error messages. */
+export function filterSchema(typeName: string) {
   return struct(typeName, { name: alwaysPrinted(text()), values: alwaysPrinted(list(text())) })
 }
 

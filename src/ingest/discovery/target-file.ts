@@ -16,54 +16,57 @@ import type { YamlNode } from '../../core/yaml/tree.ts'
 type Plain = string | number | boolean | null | readonly Plain[] | ReadonlyMap<string, Plain>
 
 /**
- * @throws PromhiveError DISCOVERY that names the invalid group and the problem. `source(i)` is the source of group i.
+ * @param source returns the name that identifies the group with this index.
+ * @throws PromhiveError DISCOVERY that names the invalid group and the problem.
  */
 export function parseTargetGroups(
   bytes: Uint8Array,
   format: 'json' | 'yaml',
   source: (index: number) => string,
 ): TargetGroup[] {
-  if (bytes.length > limits.configBytesMax) throw bad(`${bytes.length} bytes, limit ${limits.configBytesMax}`)
+  if (bytes.length > limits.configBytesMax) throw invalidGroups(`${bytes.length} bytes, limit ${limits.configBytesMax}`)
   let value: Plain
   try {
     value = format === 'json' ? fromJson(parseJsonText(decodeJsonText(bytes))) : fromYaml(decodeText(bytes))
   } catch (thrown) {
-    throw bad(messageOf(thrown).split('\n')[0]!)
+    const [firstLine] = messageOf(thrown).split('\n')
+    throw invalidGroups(firstLine!)
   }
   if (value === null) return []
-  if (!isList(value)) throw bad('expected a list of target groups')
+  if (!isList(value)) throw invalidGroups('expected a list of target groups')
   return value.map((group, i) => parseGroup(group, i, source(i), format))
 }
 
 function parseGroup(group: Plain, index: number, source: string, format: 'json' | 'yaml'): TargetGroup {
-  if (group === null) throw bad(`nil target group item found (index ${index})`)
-  if (!(group instanceof Map)) throw bad(`group ${index}: expected a map with targets and labels`)
+  if (group === null) throw invalidGroups(`nil target group item found (index ${index})`)
+  if (!(group instanceof Map)) throw invalidGroups(`group ${index}: expected a map with targets and labels`)
+
   let targets: Plain = null
   let labels: Plain = null
-  for (const [written, value] of group as ReadonlyMap<string, Plain>) {
-    const key = format === 'json' ? written.toLowerCase() : written // Go's JSON decoder ignores the case
+  for (const [writtenKey, value] of group as ReadonlyMap<string, Plain>) {
+    const key = format === 'json' ? writtenKey.toLowerCase() : writtenKey // Go's JSON decoder ignores the case
     if (key === 'targets') targets = value
     else if (key === 'labels') labels = value
-    else throw bad(`group ${index}: unknown field ${JSON.stringify(written)}`)
+    else throw invalidGroups(`group ${index}: unknown field ${JSON.stringify(writtenKey)}`)
   }
-  if (targets !== null && !isList(targets)) throw bad(`group ${index}: targets is not a list`)
-  if (labels !== null && !(labels instanceof Map)) throw bad(`group ${index}: labels is not a map`)
-  return {
-    source,
-    targets: (targets ?? []).map((target, t) =>
-      labelsFrom([['__address__', textOf(target, () => `group ${index}: target ${t}`)]]),
-    ),
-    labels: labelsFrom(
-      Array.from((labels ?? new Map()) as ReadonlyMap<string, Plain>, ([name, value]): [string, string] => {
-        if (!isUtf8Name(name)) throw bad(`group ${index}: ${JSON.stringify(name)} is not a valid label name`)
-        return [name, textOf(value, () => `group ${index}: label ${name}`)]
-      }),
-    ),
+  if (targets !== null && !isList(targets)) throw invalidGroups(`group ${index}: targets is not a list`)
+  if (labels !== null && !(labels instanceof Map)) throw invalidGroups(`group ${index}: labels is not a map`)
+
+  const targetLabels = (targets ?? []).map((target, targetIndex) => {
+    const address = requireText(target, () => `group ${index}: target ${targetIndex}`)
+    return labelsFrom([['__address__', address]])
+  })
+  const labelPairs: [string, string][] = []
+  for (const [name, value] of (labels ?? []) as Iterable<[string, Plain]>) {
+    if (!isUtf8Name(name)) throw invalidGroups(`group ${index}: ${JSON.stringify(name)} is not a valid label name`)
+    labelPairs.push([name, requireText(value, () => `group ${index}: label ${name}`)])
   }
+  return { source, targets: targetLabels, labels: labelsFrom(labelPairs) }
 }
 
-function textOf(value: Plain, what: () => string): string {
-  if (value !== null && typeof value !== 'string') throw bad(`${what()} is not a string`)
+/** Null counts as ''. `describe` names the value, and is called only for an error. */
+function requireText(value: Plain, describe: () => string): string {
+  if (value !== null && typeof value !== 'string') throw invalidGroups(`${describe()} is not a string`)
   return value ?? ''
 }
 
@@ -74,28 +77,31 @@ function isList(value: Plain): value is readonly Plain[] {
 function fromJson(value: unknown): Plain {
   if (Array.isArray(value)) return value.map(fromJson)
   if (typeof value === 'object' && value !== null)
-    return new Map(Object.entries(value).map(([key, inner]) => [key, fromJson(inner)]))
+    return new Map(Object.entries(value).map(([key, child]) => [key, fromJson(child)]))
   return value as string | number | boolean | null
 }
 
 function fromYaml(text: string): Plain {
-  const { root, problems, place } = parseYaml(text, '')
-  if (problems[0] !== undefined) throw new Error(`line ${problems[0].line}: ${problems[0].message}`)
+  const noFileName = ''
+  const { root, problems, place } = parseYaml(text, noFileName)
+  const [problem] = problems
+  if (problem !== undefined) throw new Error(`line ${problem.line}: ${problem.message}`)
+
   const fromNode = (node: YamlNode): Plain => {
     if (isNull(node)) return null
     if (node.kind === 'scalar') return node.text
     if (node.kind === 'list') return node.items.map(fromNode)
-    const out = new Map<string, Plain>()
+    const entries = new Map<string, Plain>()
     for (const { key, value } of node.pairs) {
-      if (out.has(key.text))
+      if (entries.has(key.text))
         throw new Error(`line ${place(key.at).line}: key ${JSON.stringify(key.text)} already set in map`)
-      out.set(key.text, fromNode(value))
+      entries.set(key.text, fromNode(value))
     }
-    return out
+    return entries
   }
   return fromNode(root)
 }
 
-function bad(why: string): PromhiveError {
-  return new PromhiveError('DISCOVERY', `cannot read target groups: ${why}`)
+function invalidGroups(reason: string): PromhiveError {
+  return new PromhiveError('DISCOVERY', `cannot read target groups: ${reason}`)
 }

@@ -64,6 +64,6 @@ it('reads zstd frames with a checksum and without a size, between skippable fram
     params: { [constants.ZSTD_c_checksumFlag]: 1, [constants.ZSTD_c_contentSizeFlag]: 0 },
   })
   const skippable = Buffer.from('532a4d1802000000abcd', 'hex')
-  const body = await decompressZstd(Buffer.concat([skippable, frame, frame, skippable]), 100, { over: null })
+  const body = await decompressZstd(Buffer.concat([skippable, frame, frame, skippable]), 100, { error: null })
   expect(Buffer.from(body).toString()).toBe('a 1\na 1\n')
 })

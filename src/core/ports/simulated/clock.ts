@@ -19,7 +19,8 @@ export interface SimulatedClock extends Clock {
   readonly pending: number
 }
 
-type Waiting = { dueMs: number; order: number; task: () => void }
+/** `order` numbers the timers in the order of their creation. */
+type PendingTimer = { firesAtMs: number; order: number; task: () => void }
 
 /**
  * @param startMs initial time of the wall clock, in milliseconds since the epoch.
@@ -28,81 +29,88 @@ type Waiting = { dueMs: number; order: number; task: () => void }
  */
 export function simulatedClock(startMs = 0, settle: () => Promise<void> = twoTurns): SimulatedClock {
   let elapsedMs = 0
-  let wallMs = startMs
-  let orders = 0
+  let wallOffsetMs = startMs
+  let nextOrder = 0
   // A binary heap, because simulations have thousands of timers
-  const heap: Waiting[] = []
+  const heap: PendingTimer[] = []
   // The timers that have neither run nor been cancelled. A cancelled one stays in the heap, and is skipped when due
-  const live = new Set<Waiting>()
+  const activeTimers = new Set<PendingTimer>()
 
-  const before = (a: Waiting, b: Waiting): boolean => a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order)
-  const push = (item: Waiting): void => {
-    let at = heap.push(item) - 1
-    while (at > 0) {
-      const up = (at - 1) >> 1
-      if (!before(item, heap[up]!)) break
-      heap[at] = heap[up]!
-      at = up
+  const isEarlier = (a: PendingTimer, b: PendingTimer): boolean =>
+    a.firesAtMs < b.firesAtMs || (a.firesAtMs === b.firesAtMs && a.order < b.order)
+  const push = (timer: PendingTimer): void => {
+    let index = heap.push(timer) - 1
+    while (index > 0) {
+      const parent = (index - 1) >> 1
+      if (!isEarlier(timer, heap[parent]!)) break
+      heap[index] = heap[parent]!
+      index = parent
     }
-    heap[at] = item
+    heap[index] = timer
   }
-  const pop = (): void => {
-    const item = heap.pop()!
+
+  const removeFirst = (): void => {
+    const timer = heap.pop()!
     if (heap.length === 0) return
-    let at = 0
+    let index = 0
     for (;;) {
-      let child = 2 * at + 1
+      let child = 2 * index + 1
       if (child >= heap.length) break
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++
-      if (!before(heap[child]!, item)) break
-      heap[at] = heap[child]!
-      at = child
+      if (child + 1 < heap.length && isEarlier(heap[child + 1]!, heap[child]!)) child++
+      if (!isEarlier(heap[child]!, timer)) break
+      heap[index] = heap[child]!
+      index = child
     }
-    heap[at] = item
+    heap[index] = timer
   }
+
   /** Removes the next timer that is due by `untilMs` from the heap, and sets the clock to its time. */
-  const next = (untilMs: number): Waiting | undefined => {
-    while (heap.length > 0 && heap[0]!.dueMs <= untilMs) {
+  const takeNextTimer = (untilMs: number): PendingTimer | undefined => {
+    while (heap.length > 0 && heap[0]!.firesAtMs <= untilMs) {
       const first = heap[0]!
-      pop()
-      if (!live.delete(first)) continue
-      elapsedMs = Math.max(elapsedMs, first.dueMs)
+      removeFirst()
+      const wasActive = activeTimers.delete(first)
+      if (!wasActive) continue
+      elapsedMs = Math.max(elapsedMs, first.firesAtMs)
       return first
     }
     return undefined
   }
+
   const after = (delayMs: number, task: () => void): Timer => {
-    const item = { dueMs: elapsedMs + (delayMs > 0 ? delayMs : 0), order: orders++, task }
-    push(item)
-    live.add(item)
-    return { cancel: () => void live.delete(item) }
+    const timer = { firesAtMs: elapsedMs + (delayMs > 0 ? delayMs : 0), order: nextOrder++, task }
+    push(timer)
+    activeTimers.add(timer)
+    return { cancel: () => void activeTimers.delete(timer) }
   }
 
   return {
-    nowMs: () => Math.floor(wallMs + elapsedMs),
+    nowMs: () => Math.floor(wallOffsetMs + elapsedMs),
     monotonicMs: () => elapsedMs,
     after,
     sleep: (delayMs) => new Promise((resolve) => void after(delayMs, resolve)),
     async advance(ms) {
       const untilMs = elapsedMs + ms
       await settle()
-      for (let due = next(untilMs); due !== undefined; due = next(untilMs)) {
-        due.task()
+      for (let timer = takeNextTimer(untilMs); timer !== undefined; timer = takeNextTimer(untilMs)) {
+        timer.task()
         await settle()
       }
       elapsedMs = untilMs
     },
     async step() {
       await settle()
-      const due = next(Infinity)
-      due?.task()
+      const timer = takeNextTimer(Infinity)
+      timer?.task()
       await settle()
-      return due !== undefined
+      return timer !== undefined
     },
-    jumpWall: (byMs) => void (wallMs += byMs),
+    jumpWall(byMs) {
+      wallOffsetMs += byMs
+    },
     settle,
     get pending() {
-      return live.size
+      return activeTimers.size
     },
   }
 }
@@ -121,6 +129,10 @@ async function twoTurns(): Promise<void> {
  * simulation can be interrupted, and other work in its process continues.
  */
 export function promisesOnly(): () => Promise<void> {
-  let settled = 0
-  return () => (++settled % 4096 === 0 ? nextTurn() : afterPromises())
+  const callsPerTurn = 4096
+  let calls = 0
+  return () => {
+    calls++
+    return calls % callsPerTurn === 0 ? nextTurn() : afterPromises()
+  }
 }

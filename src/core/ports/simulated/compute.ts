@@ -12,30 +12,31 @@ export interface SimulatedCompute extends Compute {
  * @param cross copies messages. `quickCopy` costs a fifth of a structured clone, but does not detect the use of a
  * transferred buffer.
  */
-export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): SimulatedCompute {
+export function simulatedCompute(cores = 2, copyMessage: CopyMessage = structuredCopy): SimulatedCompute {
   /** For each running worker, the function that ends it. */
   const running = new Map<number, (why: string) => void>()
-  let ids = 0
+  let lastId = 0
   return {
     cores,
     cpuMs: () => 0,
     async start(entry, setup, onExit) {
-      const id = ++ids
-      // The caller's port, the worker's port, and the function that disconnects them
-      const [here, there, cut] = pair(cross)
-      const exit = (why: string): void => {
-        if (!running.delete(id)) return
-        cut()
-        onExit(why)
+      const id = ++lastId
+      const { callerPort, workerPort, disconnect } = connectedPorts(copyMessage)
+      const exit = (reason: string): void => {
+        const wasRunning = running.delete(id)
+        if (!wasRunning) return
+        disconnect()
+        onExit(reason)
       }
       running.set(id, exit)
       await Promise.resolve()
+
       // As in a thread, an exception in a handler ends the worker
-      const guarded: WorkerPort = {
-        send: there.send,
-        take: there.take,
+      const guardedPort: WorkerPort = {
+        send: workerPort.send,
+        take: workerPort.take,
         onMessage: (handler) =>
-          there.onMessage((message) => {
+          workerPort.onMessage((message) => {
             try {
               handler(message)
             } catch (thrown) {
@@ -44,25 +45,25 @@ export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): Simu
           }),
       }
       try {
-        await (entry.inline(guarded, structuredClone(setup)) as unknown)
+        await (entry.inline(guardedPort, structuredClone(setup)) as unknown)
       } catch (thrown) {
         exit(messageOf(thrown))
         throw new PromhiveError('INTERNAL', `cannot start worker ${id}: ${messageOf(thrown)}`, { worker: id }, thrown)
       }
-      return { id, ...here, end: async () => exit('ended') }
+      return { id, ...callerPort, end: async () => exit('ended') }
     },
-    kill: (id, why) => running.get(id)?.(why),
+    kill: (id, reason) => running.get(id)?.(reason),
   }
 }
 
 /** Copies a message as if it passed to another thread. */
-type Cross = (message: unknown, transfer: readonly unknown[]) => unknown
+type CopyMessage = (message: unknown, transfer: readonly unknown[]) => unknown
 
-const structuredCopy: Cross = (message, transfer) =>
+const structuredCopy: CopyMessage = (message, transfer) =>
   structuredClone(message, { transfer: [...(transfer as ArrayBuffer[])] })
 
 /** Copies everything that messages consist of: plain objects, lists, maps, sets, typed arrays and buffers. */
-export const quickCopy: Cross = (message, transfer) => {
+export const quickCopy: CopyMessage = (message, transfer) => {
   const copy = (value: unknown): unknown => {
     if (typeof value !== 'object' || value === null) {
       if (typeof value === 'function') throw new Error('a function cannot be sent to a worker')
@@ -78,45 +79,47 @@ export const quickCopy: Cross = (message, transfer) => {
     if (value instanceof Map) return new Map(Array.from(value, ([key, inner]) => [copy(key), copy(inner)]))
     if (value instanceof Set) return new Set(Array.from(value, copy))
     if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value)
-    const out: Record<string, unknown> = {}
-    for (const key in value) out[key] = copy((value as Record<string, unknown>)[key])
-    return out
+    const result: Record<string, unknown> = {}
+    for (const key in value) result[key] = copy((value as Record<string, unknown>)[key])
+    return result
   }
   return copy(message)
 }
 
-/** Two connected ports, and a function that disconnects them. */
-function pair(cross: Cross): [WorkerPort, WorkerPort, () => void] {
-  let open = true
-  const side = (): { port: (other: Inbox) => WorkerPort; inbox: Inbox } => {
-    const inbox: Inbox = { waiting: [], handler: null }
-    return {
-      inbox,
-      port: (other) => ({
-        send(message, transfer) {
-          const crossed = cross(message, transfer ?? [])
-          queueMicrotask(() => open && arrive(other, crossed))
-        },
-        onMessage(handler) {
-          inbox.handler = handler
-          queueMicrotask(() => open && arriveAll(inbox))
-        },
-        take: () => inbox.waiting.shift(),
-      }),
-    }
-  }
-  const a = side()
-  const b = side()
-  return [a.port(b.inbox), b.port(a.inbox), () => void (open = false)]
-}
-
 type Inbox = { waiting: unknown[]; handler: ((message: unknown) => void) | null }
+type ConnectedPorts = Readonly<{ callerPort: WorkerPort; workerPort: WorkerPort; disconnect: () => void }>
 
-function arrive(inbox: Inbox, message: unknown): void {
-  inbox.waiting.push(message)
-  arriveAll(inbox)
+function connectedPorts(copyMessage: CopyMessage): ConnectedPorts {
+  let isConnected = true
+  const createPort = (inbox: Inbox, peerInbox: Inbox): WorkerPort => ({
+    send(message, transfer) {
+      const copy = copyMessage(message, transfer ?? [])
+      queueMicrotask(() => {
+        if (!isConnected) return
+        peerInbox.waiting.push(copy)
+        deliverWaiting(peerInbox)
+      })
+    },
+    onMessage(handler) {
+      inbox.handler = handler
+      queueMicrotask(() => {
+        if (isConnected) deliverWaiting(inbox)
+      })
+    },
+    take: () => inbox.waiting.shift(),
+  })
+
+  const callerInbox: Inbox = { waiting: [], handler: null }
+  const workerInbox: Inbox = { waiting: [], handler: null }
+  return {
+    callerPort: createPort(callerInbox, workerInbox),
+    workerPort: createPort(workerInbox, callerInbox),
+    disconnect() {
+      isConnected = false
+    },
+  }
 }
 
-function arriveAll(inbox: Inbox): void {
+function deliverWaiting(inbox: Inbox): void {
   while (inbox.handler !== null && inbox.waiting.length > 0) inbox.handler(inbox.waiting.shift())
 }

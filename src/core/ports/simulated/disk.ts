@@ -18,10 +18,10 @@ export interface SimulatedDisk extends Disk {
   /** Number of operations so far that change data or make it durable. */
   readonly operations: number
   /**
-   * Stops the machine before operation number `at` takes effect (or in the middle of a write).
+   * Stops the machine before the operation with this number takes effect (or in the middle of a write).
    * From then on, everything throws until `crash`.
    */
-  stopAt(at: number): void
+  stopAt(operation: number): void
   /** Loses data that was not durable, drawn from the seed, and restarts. Open files and locks are gone. */
   crash(): void
   /** Sets the free space. Writes and new files beyond it fail with STORAGE_FULL. */
@@ -39,7 +39,15 @@ export interface SimulatedDisk extends Disk {
 }
 
 export type DiskOperation =
-  'create' | 'write' | 'truncate' | 'sync' | 'make directory' | 'rename' | 'link' | 'remove' | 'sync directory'
+  | 'create'
+  | 'write'
+  | 'truncate'
+  | 'sync'
+  | 'make directory'
+  | 'rename'
+  | 'link'
+  | 'remove'
+  | 'sync directory'
 
 /** The verb for `failing`, by operation. */
 const verbs = {
@@ -55,6 +63,7 @@ const verbs = {
 } as const satisfies Record<DiskOperation, 'write' | 'create' | 'sync'>
 
 const sectorBytes = 512
+const capacityBytes = 2 ** 40
 
 type Inode = {
   /** The number of names that the file has. Default: 1. */
@@ -64,15 +73,15 @@ type Inode = {
   size: number
   /**
    * The durable content. Never changed, because copies of the disk share it. After a sync it is a view of `content`
-   * until `detachSafe`, so that a log is not copied for each append.
+   * until `detachDurable`, so that a log is not copied for each append.
    */
-  safe: Uint8Array<ArrayBuffer>
+  durable: Uint8Array<ArrayBuffer>
   modifiedMs: number
 }
 type Directory = {
   names: Map<string, Inode | Directory>
   /** The entries that are durable. */
-  safeNames: Map<string, Inode | Directory>
+  durableNames: Map<string, Inode | Directory>
   isDirectory: true
 }
 
@@ -84,27 +93,32 @@ export function simulatedDisk(rng: Rng, nowMs: () => number = () => 0): Simulate
  * A change of names that is carried out completely or not at all. A rename changes two names. An undefined `entry`
  * removes its name.
  */
-type NameStep = { directory: Directory; name: string; entry: Inode | Directory | undefined }[]
+type NameChange = { directory: Directory; name: string; entry: Inode | Directory | undefined }[]
 
 /** Makes a change of names durable. */
-function applySafely(step: NameStep): void {
-  for (const { directory, name, entry } of step) {
-    if (entry === undefined) directory.safeNames.delete(name)
-    else directory.safeNames.set(name, entry)
+function makeDurable(change: NameChange): void {
+  for (const { directory, name, entry } of change) {
+    if (entry === undefined) directory.durableNames.delete(name)
+    else directory.durableNames.set(name, entry)
   }
 }
 
-/** To be called before the content of a file is changed from `position` on. */
-function detachSafe(file: Inode, position: number): void {
-  if (position < file.safe.length && file.safe.buffer === file.content.buffer) file.safe = file.safe.slice()
+/** Gives `durable` memory of its own if a change of the content from `position` on would also change `durable`. */
+function detachDurable(file: Inode, position: number): void {
+  const sharesMemory = file.durable.buffer === file.content.buffer
+  if (sharesMemory && position < file.durable.length) file.durable = file.durable.slice()
 }
 
 function isDirectory(entry: Inode | Directory | undefined): entry is Directory {
   return entry !== undefined && 'isDirectory' in entry
 }
 
+function splitPath(path: string): string[] {
+  return path.split('/').filter((part) => part !== '' && part !== '.')
+}
+
 function newDirectory(): Directory {
-  return { names: new Map(), safeNames: new Map(), isDirectory: true }
+  return { names: new Map(), durableNames: new Map(), isDirectory: true }
 }
 
 class MemoryDisk implements SimulatedDisk {
@@ -116,34 +130,37 @@ class MemoryDisk implements SimulatedDisk {
   #root = newDirectory()
   readonly #locks = new Set<string>()
   /** Changes of names that are not durable yet, in order. */
-  #unsafe: NameStep[] = []
-  #stopAt = Infinity
-  #stopped = false
+  #unsyncedChanges: NameChange[] = []
+  #stopAtOperation = Infinity
+  #isStopped = false
   /** The number of crashes so far. Open files and locks from before a crash are invalid. */
   #epoch = 0
-  #freeBytes = 2 ** 40
+  #freeBytes = capacityBytes
 
   constructor(rng: Rng, nowMs: () => number) {
     this.#rng = rng
     this.#nowMs = nowMs
   }
 
-  stopAt(at: number): void {
-    this.#stopAt = at
+  stopAt(operation: number): void {
+    this.#stopAtOperation = operation
   }
+
   setFree(bytes: number): void {
     this.#freeBytes = bytes
   }
 
   crash(): void {
     // Like a journaling file system, keeps the first changes and loses the later ones
-    const kept = this.#rng.below(this.#unsafe.length + 1)
-    for (const step of this.#unsafe.splice(0).slice(0, kept)) applySafely(step)
+    const survivingCount = this.#rng.below(this.#unsyncedChanges.length + 1)
+    for (const change of this.#unsyncedChanges.slice(0, survivingCount)) makeDurable(change)
+    this.#unsyncedChanges = []
+
     this.#crashFiles(this.#root, new Set())
     this.#locks.clear()
     this.#epoch++
-    this.#stopped = false
-    this.#stopAt = Infinity
+    this.#isStopped = false
+    this.#stopAtOperation = Infinity
   }
 
   heldBytes(): number {
@@ -151,48 +168,51 @@ class MemoryDisk implements SimulatedDisk {
     const bytesOf = (entry: Inode | Directory | undefined): number => {
       if (entry === undefined || seen.has(entry)) return 0
       seen.add(entry)
-      if (!isDirectory(entry)) return entry.content.length + entry.safe.length
+      if (!isDirectory(entry)) return entry.content.length + entry.durable.length
       let sum = 0
-      for (const inner of [...entry.names.values(), ...entry.safeNames.values()]) sum += bytesOf(inner)
+      for (const child of [...entry.names.values(), ...entry.durableNames.values()]) sum += bytesOf(child)
       return sum
     }
-    const waiting = this.#unsafe.flatMap((step) => step.flatMap(({ directory, entry }) => [directory, entry]))
-    return [this.#root, ...waiting].reduce((sum, entry) => sum + bytesOf(entry), 0)
+    const unsyncedEntries = this.#unsyncedChanges.flatMap((change) =>
+      change.flatMap(({ directory, entry }) => [directory, entry]),
+    )
+    return [this.#root, ...unsyncedEntries].reduce((sum, entry) => sum + bytesOf(entry), 0)
   }
 
   copy(rng: Rng): SimulatedDisk {
-    const out = new MemoryDisk(rng, this.#nowMs)
+    const disk = new MemoryDisk(rng, this.#nowMs)
     const copies = new Map<Inode | Directory, Inode | Directory>()
     const copyOf = <T extends Inode | Directory>(entry: T): T => {
-      const known = copies.get(entry)
-      if (known !== undefined) return known as T
-      const from: Inode | Directory = entry
-      if (!isDirectory(from)) {
-        detachSafe(from, 0)
-        const made: Inode = { ...from, content: from.content.slice(0, from.size) }
-        copies.set(entry, made)
-        return made as T
+      const existingCopy = copies.get(entry)
+      if (existingCopy !== undefined) return existingCopy as T
+      const original: Inode | Directory = entry
+      if (!isDirectory(original)) {
+        detachDurable(original, 0)
+        const entryCopy: Inode = { ...original, content: original.content.slice(0, original.size) }
+        copies.set(entry, entryCopy)
+        return entryCopy as T
       }
-      const made = newDirectory()
-      copies.set(entry, made)
-      for (const [name, inner] of from.names) made.names.set(name, copyOf(inner))
-      for (const [name, inner] of from.safeNames) made.safeNames.set(name, copyOf(inner))
-      return made as Inode | Directory as T
+      const entryCopy = newDirectory()
+      copies.set(entry, entryCopy)
+      for (const [name, child] of original.names) entryCopy.names.set(name, copyOf(child))
+      for (const [name, child] of original.durableNames) entryCopy.durableNames.set(name, copyOf(child))
+      return entryCopy as Inode | Directory as T
     }
-    out.#root = copyOf(this.#root)
-    out.#unsafe = this.#unsafe.map((step) =>
-      step.map(({ directory, name, entry }) => ({
+    disk.#root = copyOf(this.#root)
+    disk.#unsyncedChanges = this.#unsyncedChanges.map((change) =>
+      change.map(({ directory, name, entry }) => ({
         directory: copyOf(directory),
         name,
         entry: entry === undefined ? undefined : copyOf(entry),
       })),
     )
-    out.#freeBytes = this.#freeBytes
-    return out
+    disk.#freeBytes = this.#freeBytes
+    return disk
   }
 
+  /** Sets a directory's names back to the durable ones, and decides the content of all files below it. */
   #crashFiles(directory: Directory, seen: Set<Inode>): void {
-    directory.names = new Map(directory.safeNames)
+    directory.names = new Map(directory.durableNames)
     for (const entry of directory.names.values()) {
       if (isDirectory(entry)) this.#crashFiles(entry, seen)
       else if (!seen.has(entry)) {
@@ -203,72 +223,84 @@ class MemoryDisk implements SimulatedDisk {
   }
 
   #crashFile(file: Inode): void {
-    const { safe } = file
+    const { durable } = file
     // The size of a file may be the new one, the durable one, or one in between
-    const sizes = [file.size, safe.length, safe.length + this.#rng.below(Math.max(1, file.size - safe.length + 1))]
-    const size = sizes[this.#rng.below(3)]!
+    const sizeInBetween = durable.length + this.#rng.below(Math.max(1, file.size - durable.length + 1))
+    const sizes = [file.size, durable.length, sizeInBetween]
+    const size = sizes[this.#rng.below(sizes.length)]!
+
     const content = new Uint8Array(size)
-    const seen = file.content.subarray(0, file.size)
-    for (let at = 0; at < size; at += sectorBytes) {
-      const end = Math.min(at + sectorBytes, size)
-      const from = this.#rng.chance(0.5) ? seen : safe
-      if (at < from.length) content.set(from.subarray(at, Math.min(end, from.length)), at)
+    const visible = file.content.subarray(0, file.size)
+    for (let offset = 0; offset < size; offset += sectorBytes) {
+      const end = Math.min(offset + sectorBytes, size)
+      const source = this.#rng.chance(0.5) ? visible : durable
+      if (offset < source.length) content.set(source.subarray(offset, Math.min(end, source.length)), offset)
     }
     file.content = content
     file.size = size
-    file.safe = content.slice()
+    file.durable = content.slice()
   }
 
   /** Counts an operation. Throws if the machine has stopped. Returns true if it stops at this operation. */
-  #operation(operation: DiskOperation, path: string): boolean {
-    if (this.#stopped) throw stopped()
+  #countOperation(operation: DiskOperation, path: string): boolean {
+    this.#checkAlive()
     this.onOperation?.(operation, path)
-    if (++this.operations < this.#stopAt) return false
-    this.#stopped = true
+    this.operations++
+    if (this.operations < this.#stopAtOperation) return false
+    this.#isStopped = true
     return true
   }
+
   /** Counts an operation before it takes effect. Throws if the machine stops, or if an error is injected. */
-  #change(operation: DiskOperation, path: string): void {
-    if (this.#operation(operation, path)) throw stopped()
-    const why = this.failing?.(verbs[operation], path) ?? null
-    if (why !== null) throw new PromhiveError('INTERNAL', `cannot ${operation} ${path}: ${why}`, { path })
+  #beginChange(operation: DiskOperation, path: string): void {
+    const stopsNow = this.#countOperation(operation, path)
+    if (stopsNow) throw stoppedError()
+    const injectedError = this.failing?.(verbs[operation], path) ?? null
+    if (injectedError !== null)
+      throw new PromhiveError('INTERNAL', `cannot ${operation} ${path}: ${injectedError}`, { path })
   }
+
   /** Adds, replaces or removes names. The change is visible at once, but not yet durable. */
-  #changeNames(step: NameStep): void {
-    for (const { directory, name, entry } of step) {
+  #changeNames(change: NameChange): void {
+    for (const { directory, name, entry } of change) {
       if (entry === undefined) directory.names.delete(name)
       else directory.names.set(name, entry)
     }
-    this.#unsafe.push(step)
-  }
-  /** Throws if the machine has stopped. */
-  #checkAlive(): void {
-    if (this.#stopped) throw stopped()
+    this.#unsyncedChanges.push(change)
   }
 
-  #split(path: string): { parent: Directory | null; name: string } {
-    const parts = path.split('/').filter((part) => part !== '' && part !== '.')
-    const name = parts.pop() ?? ''
-    let at: Directory = this.#root
-    for (const part of parts) {
-      const next = at.names.get(part)
-      if (!isDirectory(next)) return { parent: null, name }
-      at = next
-    }
-    return { parent: at, name }
+  /** Throws if the machine has stopped. */
+  #checkAlive(): void {
+    if (this.#isStopped) throw stoppedError()
   }
+
+  /** `parent` is null if that directory does not exist. `name` is '' for the root, whose parent is the root itself. */
+  #split(path: string): { parent: Directory | null; name: string } {
+    const parts = splitPath(path)
+    const name = parts.pop() ?? ''
+    let directory: Directory = this.#root
+    for (const part of parts) {
+      const next = directory.names.get(part)
+      if (!isDirectory(next)) return { parent: null, name }
+      directory = next
+    }
+    return { parent: directory, name }
+  }
+
   #find(path: string): Inode | Directory | undefined {
     const { parent, name } = this.#split(path)
     return name === '' ? (parent ?? undefined) : parent?.names.get(name)
   }
-  #file(verb: string, path: string): Inode {
+
+  #requireFile(verb: string, path: string): Inode {
     const entry = this.#find(path)
     if (entry === undefined)
       throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
     if (isDirectory(entry)) throw new PromhiveError('INTERNAL', `cannot ${verb} ${path}: is a directory`, { path })
     return entry
   }
-  #parent(verb: string, path: string): { parent: Directory; name: string } {
+
+  #requireParent(verb: string, path: string): { parent: Directory; name: string } {
     const { parent, name } = this.#split(path)
     if (parent === null)
       throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
@@ -278,101 +310,115 @@ class MemoryDisk implements SimulatedDisk {
   open(path: string, mode: 'read' | 'create' | 'append'): DiskFile {
     this.#checkAlive()
     let file: Inode
-    if (mode === 'read') file = this.#file('open', path)
+    if (mode === 'read') file = this.#requireFile('open', path)
     else {
-      const { parent, name } = this.#parent('open', path)
+      const { parent, name } = this.#requireParent('open', path)
       const entry = parent.names.get(name)
-      if (entry === undefined || mode === 'create') this.#change('create', path)
+      if (entry === undefined || mode === 'create') this.#beginChange('create', path)
       if (entry === undefined) {
-        file = { content: new Uint8Array(0), size: 0, safe: new Uint8Array(0), modifiedMs: this.#nowMs() }
+        file = { content: new Uint8Array(0), size: 0, durable: new Uint8Array(0), modifiedMs: this.#nowMs() }
         this.#changeNames([{ directory: parent, name, entry: file }])
-      } else file = this.#file('open', path)
+      } else file = this.#requireFile('open', path)
       if (mode === 'create') this.#resize(file, 0)
     }
-    return this.#handle(path, file)
+    return this.#createHandle(path, file)
   }
 
-  #handle(path: string, file: Inode): DiskFile {
+  #createHandle(path: string, file: Inode): DiskFile {
     const epoch = this.#epoch
-    let open = true
-    const check = (): void => {
+    let isOpen = true
+    const checkOpen = (): void => {
       this.#checkAlive()
-      if (!open || epoch !== this.#epoch)
+      if (!isOpen || epoch !== this.#epoch)
         throw new PromhiveError('INTERNAL', `cannot use ${path}: file is closed`, { path })
     }
+    const makeContentDurable = (): void => {
+      this.#beginChange('sync', path)
+      file.durable = file.content.subarray(0, file.size)
+    }
+
     return {
       path,
-      size: () => (check(), file.size),
+      size: () => {
+        checkOpen()
+        return file.size
+      },
       read: (into, position) => {
-        check()
-        const why = this.failing?.('read', path) ?? null
-        if (why !== null) throw new PromhiveError('INTERNAL', `cannot read ${path}: ${why}`, { path })
+        checkOpen()
+        const injectedError = this.failing?.('read', path) ?? null
+        if (injectedError !== null)
+          throw new PromhiveError('INTERNAL', `cannot read ${path}: ${injectedError}`, { path })
         const part = file.content.subarray(Math.min(position, file.size), Math.min(position + into.length, file.size))
         into.set(part)
         return part.length
       },
-      write: (bytes, position) => (check(), this.#write(path, file, [bytes], position)),
+      write: (bytes, position) => {
+        checkOpen()
+        this.#write(path, file, [bytes], position)
+      },
       // Write and sync are two operations, so that a crash may happen in between
       writeSynced: async (parts, position) => {
-        check()
+        checkOpen()
         await Promise.resolve()
-        check()
+        checkOpen()
         this.#write(path, file, parts, position)
         await Promise.resolve()
-        check()
-        this.#change('sync', path)
-        file.safe = file.content.subarray(0, file.size)
+        checkOpen()
+        makeContentDurable()
       },
       sync: async () => {
-        check()
-        await aWhile()
-        check()
-        this.#change('sync', path)
-        file.safe = file.content.subarray(0, file.size)
+        checkOpen()
+        await manyMicrotasks()
+        checkOpen()
+        makeContentDurable()
       },
       syncNow: () => {
-        check()
-        this.#change('sync', path)
-        file.safe = file.content.subarray(0, file.size)
+        checkOpen()
+        makeContentDurable()
       },
       truncate: (size) => {
-        check()
-        this.#change('truncate', path)
+        checkOpen()
+        this.#beginChange('truncate', path)
         this.#resize(file, size)
       },
-      close: () => void (open = false),
+      close: () => {
+        isOpen = false
+      },
     }
   }
 
   #write(path: string, file: Inode, parts: readonly Uint8Array[], position: number): void {
-    const stop = this.#operation('write', path)
-    const why = stop ? null : (this.failing?.('write', path) ?? null)
-    if (why !== null) throw new PromhiveError('INTERNAL', `cannot write ${path}: ${why}`, { path })
-    const total = parts.reduce((sum, part) => sum + part.length, 0)
-    const growth = Math.max(0, position + total - file.size)
+    const stopsNow = this.#countOperation('write', path)
+    const injectedError = stopsNow ? null : (this.failing?.('write', path) ?? null)
+    if (injectedError !== null) throw new PromhiveError('INTERNAL', `cannot write ${path}: ${injectedError}`, { path })
+
+    const totalBytes = parts.reduce((sum, part) => sum + part.length, 0)
+    const growth = Math.max(0, position + totalBytes - file.size)
     // If the disk is full, or the machine stops during the write, only some of the bytes are written
-    let room = growth > this.#freeBytes ? Math.max(0, file.size + this.#freeBytes - position) : total
-    const full = room < total
-    if (stop) room = this.#rng.below(total + 1)
-    const before = file.size
-    if (position + room > file.size) this.#resize(file, position + room)
-    detachSafe(file, position)
-    let at = position
+    let writtenBytes = growth > this.#freeBytes ? Math.max(0, file.size + this.#freeBytes - position) : totalBytes
+    const isFull = writtenBytes < totalBytes
+    if (stopsNow) writtenBytes = this.#rng.below(totalBytes + 1)
+
+    const sizeBefore = file.size
+    if (position + writtenBytes > file.size) this.#resize(file, position + writtenBytes)
+    detachDurable(file, position)
+    let offset = position
     for (const part of parts) {
-      const take = Math.max(0, Math.min(part.length, position + room - at))
-      file.content.set(part.subarray(0, take), at)
-      at += take
+      const partBytes = Math.max(0, Math.min(part.length, position + writtenBytes - offset))
+      file.content.set(part.subarray(0, partBytes), offset)
+      offset += partBytes
     }
-    this.#freeBytes -= file.size - before
+    this.#freeBytes -= file.size - sizeBefore
     file.modifiedMs = this.#nowMs()
-    if (stop) throw stopped()
-    if (full) throw new PromhiveError('STORAGE_FULL', `cannot write ${path}: no space left on device`, { path })
+
+    if (stopsNow) throw stoppedError()
+    if (isFull) throw new PromhiveError('STORAGE_FULL', `cannot write ${path}: no space left on device`, { path })
   }
 
   #resize(file: Inode, size: number): void {
     if (size < file.size) {
       this.#freeBytes += file.size - size
-      detachSafe(file, size)
+      detachDurable(file, size)
       file.content.fill(0, size, file.size)
     }
     if (size > file.content.length) {
@@ -386,27 +432,31 @@ class MemoryDisk implements SimulatedDisk {
 
   read(path: string): Uint8Array {
     this.#checkAlive()
-    const file = this.#file('read', path)
-    const why = this.failing?.('read', path) ?? null
-    if (why !== null) throw new PromhiveError('INTERNAL', `cannot read ${path}: ${why}`, { path })
+    const file = this.#requireFile('read', path)
+    const injectedError = this.failing?.('read', path) ?? null
+    if (injectedError !== null) throw new PromhiveError('INTERNAL', `cannot read ${path}: ${injectedError}`, { path })
     return file.content.slice(0, file.size)
   }
+
   write(path: string, bytes: Uint8Array): void {
     const file = this.open(path, 'create')
     file.write(bytes, 0)
     file.close()
   }
+
   exists(path: string): boolean {
     this.#checkAlive()
     return this.#find(path) !== undefined
   }
+
   stat(path: string): FileStat {
     this.#checkAlive()
     const entry = this.#find(path)
     if (isDirectory(entry)) return { sizeBytes: 0, modifiedMs: 0, isDirectory: true }
-    const file = this.#file('stat', path)
+    const file = this.#requireFile('stat', path)
     return { sizeBytes: file.size, modifiedMs: file.modifiedMs, isDirectory: false, links: file.links ?? 1 }
   }
+
   list(path: string): string[] {
     this.#checkAlive()
     const entry = this.#find(path)
@@ -414,28 +464,31 @@ class MemoryDisk implements SimulatedDisk {
       throw new PromhiveError('INTERNAL', `cannot list ${path}: not a directory`, { path })
     return entry === undefined ? [] : [...entry.names.keys()].filter((name) => !isForeignFile(name)).sort()
   }
+
   makeDirectory(path: string): void {
     this.#checkAlive()
-    let at = this.#root
-    for (const part of path.split('/').filter((p) => p !== '' && p !== '.')) {
-      let next = at.names.get(part)
+    let directory = this.#root
+    for (const part of splitPath(path)) {
+      let next = directory.names.get(part)
       if (next === undefined) {
-        this.#change('make directory', path)
+        this.#beginChange('make directory', path)
         next = newDirectory()
-        this.#changeNames([{ directory: at, name: part, entry: next }])
+        this.#changeNames([{ directory, name: part, entry: next }])
       }
       if (!isDirectory(next))
         throw new PromhiveError('INTERNAL', `cannot create directory ${path}: file exists`, { path })
-      at = next
+      directory = next
     }
   }
+
   rename(from: string, to: string): void {
-    this.#change('rename', from)
-    const source = this.#parent('rename', from)
+    this.#beginChange('rename', from)
+    const source = this.#requireParent('rename', from)
     const entry = source.parent.names.get(source.name)
     if (entry === undefined)
       throw new PromhiveError('NOT_FOUND', `cannot rename ${from}: no such file or directory`, { path: from })
-    const target = this.#parent('rename', to)
+
+    const target = this.#requireParent('rename', to)
     const existing = target.parent.names.get(target.name)
     if (isDirectory(existing) && existing.names.size > 0)
       throw new PromhiveError('INTERNAL', `cannot rename ${from}: directory not empty`, { path: from })
@@ -446,61 +499,72 @@ class MemoryDisk implements SimulatedDisk {
       { directory: target.parent, name: target.name, entry },
     ])
   }
+
   link(from: string, to: string): void {
-    this.#change('link', to)
-    const file = this.#file('link', from)
-    const target = this.#parent('link', to)
+    this.#beginChange('link', to)
+    const file = this.#requireFile('link', from)
+    const target = this.#requireParent('link', to)
     if (target.parent.names.has(target.name))
       throw new PromhiveError('INTERNAL', `cannot link ${from}: file already exists`, { path: from })
     this.#changeNames([{ directory: target.parent, name: target.name, entry: file }])
     file.links = (file.links ?? 1) + 1
   }
+
   #unlink(file: Inode): void {
     file.links = (file.links ?? 1) - 1
     if (file.links <= 0) this.#freeBytes += file.size
   }
+
   remove(path: string): void {
     this.#checkAlive()
     const { parent, name } = this.#split(path)
     const entry = parent?.names.get(name)
     if (parent === null || entry === undefined) return
-    if (isDirectory(entry)) for (const inner of entry.names.keys()) this.remove(`${path}/${inner}`)
-    this.#change('remove', path)
+    if (isDirectory(entry)) for (const child of entry.names.keys()) this.remove(`${path}/${child}`)
+    this.#beginChange('remove', path)
     if (!isDirectory(entry)) this.#unlink(entry)
     this.#changeNames([{ directory: parent, name, entry: undefined }])
   }
+
   syncDirectory(path: string): void {
-    this.#change('sync directory', path)
+    this.#beginChange('sync directory', path)
     const entry = this.#find(path)
     if (!isDirectory(entry))
       throw new PromhiveError('NOT_FOUND', `cannot sync directory ${path}: no such file or directory`, { path })
-    const waiting: NameStep[] = []
-    for (const step of this.#unsafe) {
-      if (step.some(({ directory }) => directory === entry)) applySafely(step)
-      else waiting.push(step)
+    const stillUnsynced: NameChange[] = []
+    for (const change of this.#unsyncedChanges) {
+      if (change.some(({ directory }) => directory === entry)) makeDurable(change)
+      else stillUnsynced.push(change)
     }
-    this.#unsafe = waiting
+    this.#unsyncedChanges = stillUnsynced
   }
+
   async syncNames(path: string): Promise<void> {
     await Promise.resolve()
     this.syncDirectory(path)
   }
+
   lock(path: string): DiskLock {
     this.#checkAlive()
     if (this.#locks.has(path))
       throw new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by another process`, { path })
     this.#locks.add(path)
     const epoch = this.#epoch
-    return { settled: Promise.resolve(), release: () => void (epoch === this.#epoch && this.#locks.delete(path)) }
+    const release = (): void => {
+      if (epoch === this.#epoch) this.#locks.delete(path)
+    }
+    return { settled: Promise.resolve(), release }
   }
+
   space(): { freeBytes: number; totalBytes: number } {
-    return { freeBytes: this.#freeBytes, totalBytes: 2 ** 40 }
+    return { freeBytes: this.#freeBytes, totalBytes: capacityBytes }
   }
+
   damage(path: string, position: number, bytes: Uint8Array): void {
-    const file = this.#file('damage', path)
+    const file = this.#requireFile('damage', path)
     file.content.set(bytes, position)
-    file.safe = file.safe.slice()
-    if (position < file.safe.length) file.safe.set(bytes.subarray(0, file.safe.length - position), position)
+    file.durable = file.durable.slice()
+    if (position < file.durable.length) file.durable.set(bytes.subarray(0, file.durable.length - position), position)
   }
 }
 
@@ -508,11 +572,11 @@ class MemoryDisk implements SimulatedDisk {
  * Delays the end of a sync by many microtasks, so that other ready work runs first. That exposes code which acts as if
  * the sync were already done.
  */
-async function aWhile(): Promise<void> {
+async function manyMicrotasks(): Promise<void> {
   for (let i = 0; i < syncMicrotasks; i++) await Promise.resolve()
 }
 const syncMicrotasks = 200
 
-function stopped(): PromhiveError {
+function stoppedError(): PromhiveError {
   return new PromhiveError('INTERNAL', 'simulated: the machine has stopped')
 }

@@ -48,10 +48,10 @@ export interface SimulatedNetwork {
   /** An HTTP client port for a machine in this network. */
   http(from: string): Http
   /** Cuts or restores the direction from `from` to `to`. The other direction is separate. */
-  setPartitioned(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, isCut: boolean): void
 }
 
-/** @param over rejects when the caller gives up. */
+/** @param aborted rejects when the request times out or is cancelled. */
 type Deliver = (
   served: ServedRequest,
   over: Promise<never>,
@@ -60,42 +60,49 @@ type Deliver = (
 
 /** Time after which TCP sends lost data again. */
 const resendMs = 250
+const userAgent = 'simulated'
 
 export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   const hosts = new Map<string, HostHandler>()
   /** The directions that are cut, as `from to`, each with the callbacks of the requests that wait for it. */
-  const cuts = new Map<string, (() => void)[]>()
+  const partitions = new Map<string, (() => void)[]>()
   const faults: NetworkFaults = { refused: 0, resetBeforeHandler: 0, lostAnswer: 0, latencyMs: [0, 0] }
-  const latencyMs = (): number => faults.latencyMs[0] + rng.next() * (faults.latencyMs[1] - faults.latencyMs[0])
+  const latencyMs = (): number => {
+    const [minMs, maxMs] = faults.latencyMs
+    return minMs + rng.next() * (maxMs - minMs)
+  }
 
   /**
-   * Waits while the direction `way` is partitioned, and for TCP's retransmission after it is restored. Rejects if the
-   * caller gives up.
+   * Waits while the direction is partitioned, and for TCP's retransmission after it is restored. Rejects if the caller
+   * gives up.
    */
-  const passes = async (way: string, over: Promise<never>): Promise<void> => {
-    for (let waiting = cuts.get(way); waiting !== undefined; waiting = cuts.get(way)) {
-      const mended = new Promise<void>((resolve) => waiting!.push(resolve))
-      await Promise.race([mended, over])
+  const waitUntilConnected = async (direction: string, aborted: Promise<never>): Promise<void> => {
+    for (let waiting = partitions.get(direction); waiting !== undefined; waiting = partitions.get(direction)) {
+      const restored = new Promise<void>((resolve) => waiting!.push(resolve))
+      await Promise.race([restored, aborted])
       await clock.sleep(resendMs)
     }
   }
-  const deliver: Deliver = async (served, over, beforeSend) => {
+
+  const deliver: Deliver = async (served, aborted, beforeSend) => {
     const to = served.url.host
     // `beforeSend` runs once a connection is established, which needs both directions
     if (beforeSend !== undefined && hosts.has(to)) {
-      await passes(`${served.from} ${to}`, over)
-      await passes(`${to} ${served.from}`, over)
-      await Promise.race([beforeSend(), over])
+      await waitUntilConnected(`${served.from} ${to}`, aborted)
+      await waitUntilConnected(`${to} ${served.from}`, aborted)
+      await Promise.race([beforeSend(), aborted])
     }
+
     await clock.sleep(latencyMs())
-    await passes(`${served.from} ${to}`, over)
+    await waitUntilConnected(`${served.from} ${to}`, aborted)
     const handler = hosts.get(to)
     if (handler === undefined || rng.chance(faults.refused))
       throw asUnsent(new PromhiveError('UNAVAILABLE', `dial tcp ${to}: connect: connection refused`))
     if (rng.chance(faults.resetBeforeHandler)) throw new Error('read: connection reset by peer')
     const response = await handler(served)
+
     await clock.sleep(latencyMs())
-    await passes(`${to} ${served.from}`, over)
+    await waitUntilConnected(`${to} ${served.from}`, aborted)
     if (rng.chance(faults.lostAnswer)) throw new Error('EOF')
     return response
   }
@@ -104,15 +111,20 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
     faults,
     serve(host, handler) {
       hosts.set(host, handler)
-      return () => void (hosts.get(host) === handler && hosts.delete(host))
+      return () => {
+        if (hosts.get(host) === handler) hosts.delete(host)
+      }
     },
     http: (from) => ({ client: (options) => simulatedClient(options, clock, from, deliver) }),
-    setPartitioned(from, to, cut) {
-      const way = `${from} ${to}`
-      const waiting = cuts.get(way)
-      if (cut) cuts.set(way, waiting ?? [])
-      else cuts.delete(way)
-      if (!cut) for (const go of waiting ?? []) go()
+    setPartitioned(from, to, isCut) {
+      const direction = `${from} ${to}`
+      const waiting = partitions.get(direction) ?? []
+      if (isCut) {
+        partitions.set(direction, waiting)
+        return
+      }
+      partitions.delete(direction)
+      for (const resume of waiting) resume()
     },
   }
 }
@@ -130,67 +142,79 @@ const noFiles: Secrets = {
 }
 
 function simulatedClient(options: HttpClientOptions, clock: Clock, from: string, deliver: Deliver): HttpClient {
-  let closed = false
-  const hop = async (
-    request: HttpRequest,
-    { method, url, body, foreign }: Hop,
-    over: Promise<never>,
-  ): Promise<Plain> => {
+  let isClosed = false
+  const sendHop = async (request: HttpRequest, hop: Hop, aborted: Promise<never>): Promise<RawResponse> => {
+    const { method, url, body } = hop
     try {
-      if (closed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
+      if (isClosed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
       options.checkUrl?.(url)
-      const { list } = requestHeaders(request, { method, url, body, foreign }, options, 'simulated', noFiles)
-      const headers: Record<string, string> = {}
-      for (let i = 0; i < list.length; i += 2) {
-        const name = list[i]!.toLowerCase()
-        headers[name] = headers[name] === undefined ? list[i + 1]! : `${headers[name]}, ${list[i + 1]}`
+      const headers = joinHeaders(requestHeaders(request, hop, options, userAgent, noFiles).list)
+      const delivery = deliver({ method, url, headers, body, from }, aborted, request.beforeSend)
+      const response = await Promise.race([delivery, aborted])
+
+      const responseHeaders: Record<string, string> = {}
+      for (const name in response.headers) {
+        const [firstValue] = [response.headers[name]!].flat()
+        responseHeaders[name.toLowerCase()] = firstValue!
       }
-      const response = await Promise.race([
-        deliver({ method, url, headers, body, from }, over, request.beforeSend),
-        over,
-      ])
-      const plain: Record<string, string> = {}
-      for (const name in response.headers) plain[name.toLowerCase()] = [response.headers[name]!].flat()[0]!
       const received =
         response.stream === undefined
           ? response.body
-          : await Promise.race([flow(response, request.into ?? new BodyBuffer()), over])
-      return { status: response.status, headers: plain, body: received ?? new Uint8Array(0) }
+          : await Promise.race([receiveStream(response, request.into ?? new BodyBuffer()), aborted])
+      return { status: response.status, headers: responseHeaders, body: received ?? new Uint8Array(0) }
     } catch (thrown) {
       throw requestError(method, url.href, thrown instanceof Error ? thrown.message : String(thrown), thrown)
     }
   }
+
   return {
     async request(request) {
-      let fail: (why: PromhiveError) => void = () => {}
-      const over = new Promise<never>((_, reject) => (fail = reject))
-      over.catch(() => {}) // prevents an unhandled rejection
+      const { promise: aborted, reject: abortWith } = Promise.withResolvers<never>()
+      aborted.catch(() => {}) // prevents an unhandled rejection
       const timer = clock.after(request.timeoutMs, () =>
-        fail(new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')),
+        abortWith(new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')),
       )
-      const abort = (): void => fail(new PromhiveError('QUERY_CANCELED', 'context canceled'))
-      if (request.signal?.aborted === true) abort()
-      request.signal?.addEventListener('abort', abort)
+      const onCancel = (): void => abortWith(new PromhiveError('QUERY_CANCELED', 'context canceled'))
+      if (request.signal?.aborted === true) onCancel()
+      request.signal?.addEventListener('abort', onCancel)
+
       try {
-        return await finish(request, await follow(request, options.followRedirects, (step) => hop(request, step, over)))
+        const response = await follow(request, options.followRedirects, (hop) => sendHop(request, hop, aborted))
+        return await decodeResponse(request, response)
       } finally {
         timer.cancel()
-        request.signal?.removeEventListener('abort', abort)
+        request.signal?.removeEventListener('abort', onCancel)
       }
     },
-    close: async () => void (closed = true),
+    async close() {
+      isClosed = true
+    },
   }
 }
 
-type Plain = { status: number; headers: Record<string, string>; body: Uint8Array }
+/** @param namesAndValues alternately. The values of a repeated header are joined. */
+function joinHeaders(namesAndValues: readonly string[]): Record<string, string> {
+  const headers: Record<string, string> = {}
+  for (let i = 0; i < namesAndValues.length; i += 2) {
+    const name = namesAndValues[i]!.toLowerCase()
+    const value = namesAndValues[i + 1]!
+    headers[name] = headers[name] === undefined ? value : `${headers[name]}, ${value}`
+  }
+  return headers
+}
 
-async function finish(request: HttpRequest, response: Plain): Promise<HttpResponse> {
+/** A response whose body may still be compressed. */
+type RawResponse = { status: number; headers: Record<string, string>; body: Uint8Array }
+
+/** Decompresses the body, checks its size, and copies it into the request's buffer if there is one. */
+async function decodeResponse(request: HttpRequest, response: RawResponse): Promise<HttpResponse> {
   const bytesMax = request.bodyBytesMax > 0 ? request.bodyBytesMax : limits.scrapeBodyBytesMax
   const wireBytes = response.body.length
-  const body =
-    response.headers['content-encoding']?.toLowerCase() === 'gzip' ? await gunzip(response.body) : response.body
+  const isGzip = response.headers['content-encoding']?.toLowerCase() === 'gzip'
+  const body = isGzip ? await gunzip(response.body) : response.body
   if (body.length > bytesMax)
     throw new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax, status: response.status })
+
   const { into } = request
   if (into === undefined) return { status: response.status, headers: response.headers, body, wireBytes }
   into.clear()
@@ -199,7 +223,7 @@ async function finish(request: HttpRequest, response: Plain): Promise<HttpRespon
 }
 
 /** Passes a body on as it arrives, and returns what the buffer has stored. */
-async function flow({ body, stream }: ServedResponse, into: BodyBuffer): Promise<Uint8Array> {
+async function receiveStream({ body, stream }: ServedResponse, into: BodyBuffer): Promise<Uint8Array> {
   into.clear()
   if (body !== undefined) into.append(body, 0, body.length)
   for await (const piece of stream!) into.append(piece, 0, piece.length)

@@ -2,8 +2,8 @@
 // Delays, losses, broken connections and one-way partitions are drawn from a seed.
 // Time comes from the injected clock. With a simulated clock, the test has to advance it.
 //
-//   datagram ─▶ lost, cut, or delivered after a delay of its own: packets may overtake each other, and some arrive twice
-//   stream   ─▶ bytes in order; a cut holds them back until it is restored, when TCP sends them again, or until one side gives up
+//   datagram ─▶ lost, or delivered after a delay of its own: packets may overtake each other, and some arrive twice
+//   stream   ─▶ bytes in order; a partition holds them back until it ends, or until the writer gives up
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Rng } from '../../base/rng.ts'
@@ -26,6 +26,7 @@ export type WireFaults = {
   twice: number
   /** Share of writes to a stream that break the connection. */
   reset: number
+  /** The shortest and the longest delay. */
   delayMs: readonly [number, number]
 }
 
@@ -37,12 +38,12 @@ export interface SimulatedWire {
   /** A Sockets port for the machine with this address. */
   sockets(host: string): Sockets
   /** Cuts or restores the direction from `from` to `to`. The other direction is separate. */
-  setPartitioned(from: string, to: string, cut: boolean): void
+  setPartitioned(from: string, to: string, isCut: boolean): void
   /** Closes everything that the machine had open, without telling the others. */
   crash(host: string): void
 }
 
-type Accept = { accept: (stream: Stream) => void; secure: boolean }
+type Acceptor = { accept: (stream: Stream) => void; secure: boolean }
 type Receive = (packet: Uint8Array, from: Address) => void
 
 /** Time after which TCP sends lost data again. */
@@ -57,68 +58,88 @@ class Wire implements SimulatedWire {
   readonly names = new Map<string, readonly string[]>()
   readonly clock: Clock
   readonly rng: Rng
-  readonly #cuts = new Set<string>()
-  readonly #listeners = new Map<string, Accept>()
+  /** As `from to`. */
+  readonly #cutDirections = new Set<string>()
+  /** Listeners of streams and receivers of datagrams are keyed by `machine port`, whatever host they were bound to. */
+  readonly #listeners = new Map<string, Acceptor>()
   readonly #receivers = new Map<string, Receive>()
-  readonly streams = new Set<End>()
+  readonly streams = new Set<StreamEnd>()
   /** The last port that was chosen automatically. */
-  #ports = 40_000
+  #lastPort = 40_000
 
   constructor(clock: Clock, rng: Rng) {
     this.clock = clock
     this.rng = rng
   }
+
   delayMs(): number {
-    const [from, to] = this.faults.delayMs
-    return from + this.rng.next() * (to - from)
+    const [minMs, maxMs] = this.faults.delayMs
+    return minMs + this.rng.next() * (maxMs - minMs)
   }
+
   isCut(from: string, to: string): boolean {
-    return this.#cuts.has(`${from} ${to}`)
+    return this.#cutDirections.has(`${from} ${to}`)
   }
-  setPartitioned(from: string, to: string, cut: boolean): void {
-    if (cut) this.#cuts.add(`${from} ${to}`)
-    else this.#cuts.delete(`${from} ${to}`)
+
+  setPartitioned(from: string, to: string, isCut: boolean): void {
+    if (isCut) this.#cutDirections.add(`${from} ${to}`)
+    else this.#cutDirections.delete(`${from} ${to}`)
   }
+
   crash(host: string): void {
     for (const table of [this.#listeners, this.#receivers])
       for (const key of table.keys()) if (key.startsWith(`${host} `)) table.delete(key)
     for (const end of this.streams) if (end.host === host) end.vanish()
   }
 
-  /** Finds the socket at an address. Sockets are keyed by their machine and port, whatever host they were bound to. */
-  #at<T>(table: ReadonlyMap<string, T>, to: Address): T | undefined {
+  #socketAt<T>(table: ReadonlyMap<string, T>, to: Address): T | undefined {
     return table.get(`${to.host} ${to.port}`)
   }
+
   #bind<T>(
     table: Map<string, T>,
     host: string,
-    at: Address,
+    requested: Address,
     value: T,
-    kind: string,
+    protocol: string,
   ): { address: Address; release: () => void } {
-    const port = at.port === 0 ? ++this.#ports : at.port
+    const port = requested.port === 0 ? this.#nextPort() : requested.port
     const key = `${host} ${port}`
     if (table.has(key))
-      throw new PromhiveError('UNAVAILABLE', `listen ${kind} ${printAddress(at)}: bind: address already in use`)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `listen ${protocol} ${printAddress(requested)}: bind: address already in use`,
+      )
     table.set(key, value)
-    return { address: { host, port }, release: () => void (table.get(key) === value && table.delete(key)) }
+    const release = (): void => {
+      if (table.get(key) === value) table.delete(key)
+    }
+    return { address: { host, port }, release }
+  }
+
+  #nextPort(): number {
+    this.#lastPort++
+    return this.#lastPort
   }
 
   sockets(host: string): Sockets {
     return {
       connect: (options) => this.#connect(host, options),
-      listen: async (at, accept, tls): Promise<Listener> => {
-        const { address, release } = this.#bind(this.#listeners, host, at, { accept, secure: tls !== undefined }, 'tcp')
+      listen: async (requested, accept, tls): Promise<Listener> => {
+        const acceptor = { accept, secure: tls !== undefined }
+        const { address, release } = this.#bind(this.#listeners, host, requested, acceptor, 'tcp')
         return { address, close: async () => release() }
       },
-      datagrams: async (at, receive) => {
-        const { address, release } = this.#bind(this.#receivers, host, at, receive, 'udp')
-        let open = true
+      datagrams: async (requested, receive) => {
+        const { address, release } = this.#bind(this.#receivers, host, requested, receive, 'udp')
+        let isOpen = true
         return {
           address,
-          send: (packet, to) => void (open && this.#send(packet.slice(), address, to)),
+          send: (packet, to) => {
+            if (isOpen) this.#sendDatagram(packet.slice(), address, to)
+          },
           close: async () => {
-            open = false
+            isOpen = false
             release()
           },
         }
@@ -129,14 +150,16 @@ class Wire implements SimulatedWire {
   }
 
   #lookUp(name: string): readonly string[] {
-    return this.names.get(name) ?? (/^[\d.]+$|:/.test(name) ? [name] : [])
+    const isIpAddress = /^[\d.]+$|:/.test(name)
+    return this.names.get(name) ?? (isIpAddress ? [name] : [])
   }
 
-  #send(packet: Uint8Array, from: Address, to: Address): void {
-    const copies = this.rng.chance(this.faults.lost) ? 0 : this.rng.chance(this.faults.twice) ? 2 : 1
+  #sendDatagram(packet: Uint8Array, from: Address, to: Address): void {
+    if (this.rng.chance(this.faults.lost)) return
+    const copies = this.rng.chance(this.faults.twice) ? 2 : 1
     for (let i = 0; i < copies; i++) {
       this.clock.after(this.delayMs(), () => {
-        if (!this.isCut(from.host, to.host)) this.#at(this.#receivers, to)?.(packet, from)
+        if (!this.isCut(from.host, to.host)) this.#socketAt(this.#receivers, to)?.(packet, from)
       })
     }
   }
@@ -145,19 +168,23 @@ class Wire implements SimulatedWire {
     const [address] = this.#lookUp(options.host)
     if (address === undefined) throw new PromhiveError('UNAVAILABLE', `dial tcp: lookup ${options.host}: no such host`)
     const to = { host: address, port: options.port }
-    const deadline = this.clock.monotonicMs() + options.timeoutMs
-    for (const [from, into] of [
-      [host, address],
-      [address, host],
-    ] as const) {
+    const deadlineMs = this.clock.monotonicMs() + options.timeoutMs
+
+    // The handshake of TCP has to pass in both directions
+    const directions = [
+      { sender: host, receiver: address },
+      { sender: address, receiver: host },
+    ]
+    for (const { sender, receiver } of directions) {
       await this.clock.sleep(this.delayMs())
-      while (this.isCut(from, into)) {
-        const left = deadline - this.clock.monotonicMs()
-        if (left <= 0) throw dialTimeout(to, options.timeoutMs)
-        await this.clock.sleep(Math.min(left, resendMs))
+      while (this.isCut(sender, receiver)) {
+        const remainingMs = deadlineMs - this.clock.monotonicMs()
+        if (remainingMs <= 0) throw dialTimeout(to, options.timeoutMs)
+        await this.clock.sleep(Math.min(remainingMs, resendMs))
       }
     }
-    const listener = this.#at(this.#listeners, to)
+
+    const listener = this.#socketAt(this.#listeners, to)
     if (listener === undefined)
       throw new PromhiveError('UNAVAILABLE', `dial tcp ${printAddress(to)}: connect: connection refused`)
     if (listener.secure !== (options.tls !== undefined))
@@ -165,30 +192,35 @@ class Wire implements SimulatedWire {
         'UNAVAILABLE',
         listener.secure ? 'EOF' : 'tls: first record does not look like a TLS handshake',
       )
-    const here = new End(this, host, to, listener.secure)
-    const there = new End(this, address, { host, port: ++this.#ports }, listener.secure)
-    here.peer = there
-    there.peer = here
-    listener.accept(there)
-    return here
+
+    const clientEnd = new StreamEnd(this, host, to, listener.secure)
+    const serverEnd = new StreamEnd(this, address, { host, port: this.#nextPort() }, listener.secure)
+    clientEnd.peer = serverEnd
+    serverEnd.peer = clientEnd
+    listener.accept(serverEnd)
+    return clientEnd
   }
 }
 
+/** Follows the last data of a stream. */
+const endOfStream = null
+type Piece = Uint8Array | typeof endOfStream
+
 /** One end of a stream. */
-class End implements Stream {
+class StreamEnd implements Stream {
   readonly host: string
   readonly remote: Address
   secure: boolean
-  peer!: End
+  peer!: StreamEnd
   readonly #wire: Wire
-  /** Data that has arrived and was not read yet. Null is the end of the stream, and stays in the list. */
-  readonly #arrived: (Uint8Array | null)[] = []
-  /** Data that was written and has not arrived, in order. Null is the end of the stream. */
-  readonly #onWay: (Uint8Array | null)[] = []
+  /** Data that has arrived and was not read yet. `endOfStream` stays in the list, for every later read. */
+  readonly #arrived: Piece[] = []
+  /** Data that was written and has not arrived, in order. */
+  readonly #inTransit: Piece[] = []
   #failure: PromhiveError | null = null
+  /** Resumes the `read` that waits for data. */
   #wake: (() => void) | null = null
-  /** Whether a delivery of `#onWay` is scheduled. */
-  #moving = false
+  #isDeliveryScheduled = false
 
   constructor(wire: Wire, host: string, remote: Address, secure: boolean) {
     this.#wire = wire
@@ -202,13 +234,14 @@ class End implements Stream {
     for (;;) {
       const next = this.#arrived[0]
       if (next !== undefined) {
-        if (next !== null) this.#arrived.shift()
+        if (next !== endOfStream) this.#arrived.shift()
         return next
       }
       if (this.#failure !== null) throw this.#failure
       await new Promise<void>((resolve) => (this.#wake = resolve))
     }
   }
+
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#failure !== null) throw this.#failure
     if (bytes.length === 0) return
@@ -217,14 +250,16 @@ class End implements Stream {
       this.fail('write: connection reset by peer')
       throw this.#failure!
     }
-    this.#onWay.push(bytes.slice())
-    this.#move()
+    this.#inTransit.push(bytes.slice())
+    this.#scheduleDelivery()
   }
+
   end(): void {
     if (this.#failure !== null) return
-    this.#onWay.push(null)
-    this.#move()
+    this.#inTransit.push(endOfStream)
+    this.#scheduleDelivery()
   }
+
   async startTls(): Promise<Stream> {
     await this.#wire.clock.sleep(this.#wire.delayMs() + this.#wire.delayMs())
     if (this.#failure !== null) throw this.#failure
@@ -232,55 +267,57 @@ class End implements Stream {
     this.peer.secure = true
     return this
   }
+
   close(): void {
     if (this.#failure !== null) return
     this.fail('use of closed network connection')
     // Earlier data still arrives before the end
-    this.#onWay.push(null)
-    this.#move()
+    this.#inTransit.push(endOfStream)
+    this.#scheduleDelivery()
   }
+
   /** Called if the machine has crashed: nothing more is sent, and the other side notices this when it writes. */
   vanish(): void {
-    this.#onWay.length = 0
+    this.#inTransit.length = 0
     this.fail('use of closed network connection')
   }
-  fail(why: string): void {
-    this.#failure ??= new PromhiveError('UNAVAILABLE', why)
+
+  fail(reason: string): void {
+    this.#failure ??= new PromhiveError('UNAVAILABLE', reason)
     this.#wire.streams.delete(this)
     this.#wakeUp()
   }
+
   #wakeUp(): void {
     const wake = this.#wake
     this.#wake = null
     wake?.()
   }
 
-  /** Delivers written data to the other end, piece by piece. */
-  #move(): void {
-    if (this.#moving) return
-    this.#moving = true
-    const step = (): void => {
+  /** Delivers the written data to the other end after a delay, and after any partition has ended. */
+  #scheduleDelivery(): void {
+    if (this.#isDeliveryScheduled) return
+    this.#isDeliveryScheduled = true
+    const deliver = (): void => {
       if (this.#wire.isCut(this.host, this.peer.host)) {
-        // If the writer has given up, the rest is not delivered
-        if (this.#failure !== null) this.#onWay.length = 0
-        else return void this.#wire.clock.after(resendMs, step)
+        if (this.#failure === null) return void this.#wire.clock.after(resendMs, deliver)
+        // The writer has given up, so the rest is not delivered
+        this.#inTransit.length = 0
       }
-      const all = this.#onWay.splice(0)
-      this.#moving = false
-      if (all.length > 0) this.peer.#take(all)
+      const pieces = this.#inTransit.splice(0)
+      this.#isDeliveryScheduled = false
+      if (pieces.length > 0) this.peer.#receive(pieces)
     }
-    this.#wire.clock.after(this.#wire.delayMs(), step)
+    this.#wire.clock.after(this.#wire.delayMs(), deliver)
   }
-  #take(all: readonly (Uint8Array | null)[]): void {
+
+  #receive(pieces: readonly Piece[]): void {
     if (this.#failure !== null) {
-      // The other end is gone, so its machine answers with a reset
-      if (!this.peer.#isDone()) this.peer.fail('write: connection reset by peer')
+      // This end is closed, so its machine answers the writer with a reset
+      if (this.peer.#failure === null) this.peer.fail('write: connection reset by peer')
       return
     }
-    if (this.#arrived.at(-1) !== null) appendAll(this.#arrived, all)
+    if (this.#arrived.at(-1) !== endOfStream) appendAll(this.#arrived, pieces)
     this.#wakeUp()
-  }
-  #isDone(): boolean {
-    return this.#failure !== null
   }
 }

@@ -1,5 +1,5 @@
 // The two kinds of requests to AWS' services: forms with XML responses, and JSON.
-import { keyed, type Meta } from '../meta-labels.ts'
+import { prefixKeys, type Meta } from '../meta-labels.ts'
 import { parseJson, type Api } from '../../../core/cloud/api.ts'
 import { readXml, type Xml } from '../../../core/cloud/xml.ts'
 import { formHeaders, type AwsAccount } from '../../../core/cloud/aws.ts'
@@ -18,8 +18,8 @@ export async function requestXml(
   action: string,
   parameters: Readonly<Record<string, string>>,
 ): Promise<Xml> {
-  const given = Object.entries(parameters).filter(([, value]) => value !== '')
-  const body = new URLSearchParams([['Action', action], ['Version', version], ...given]).toString()
+  const nonEmpty = Object.entries(parameters).filter(([, value]) => value !== '')
+  const body = new URLSearchParams([['Action', action], ['Version', version], ...nonEmpty]).toString()
   const root = readXml(await account.call(api, { ...service, headers: formHeaders, body }), `${action}Response`)
   const result = root.get(`${action}Result`)
   return result.exists ? result : root
@@ -31,10 +31,11 @@ export async function requestJson<T>(
   account: AwsAccount,
   service: Service,
   target: string,
-  question: object,
+  parameters: object,
 ): Promise<T> {
   const headers = { 'Content-Type': 'application/x-amz-json-1.1', 'X-Amz-Target': target }
-  return parseJson<T>(await account.call(api, { ...service, headers, body: JSON.stringify(question) }), service.service)
+  const response = await account.call(api, { ...service, headers, body: JSON.stringify(parameters) })
+  return parseJson<T>(response, service.service)
 }
 
 /**
@@ -45,30 +46,38 @@ export function filterParameters(
   filters: readonly Readonly<{ name: string; values: readonly string[] }>[],
   form: 'flat' | 'nested' = 'flat',
 ): Record<string, string> {
-  const [all, each] = form === 'flat' ? ['', ''] : ['Filters.', 'Values.']
+  const filtersPrefix = form === 'nested' ? 'Filters.' : ''
+  const valuesPrefix = form === 'nested' ? 'Values.' : ''
   const parameters: Record<string, string> = {}
-  filters.forEach(({ name, values }, i) => {
-    parameters[`${all}Filter.${i + 1}.Name`] = name
-    values.forEach((value, j) => (parameters[`${all}Filter.${i + 1}.${each}Value.${j + 1}`] = value))
-  })
+  for (const [i, { name, values }] of filters.entries()) {
+    const filterKey = `${filtersPrefix}Filter.${i + 1}`
+    parameters[`${filterKey}.Name`] = name
+    Object.assign(parameters, numberedParameters(`${filterKey}.${valuesPrefix}Value`, values))
+  }
   return parameters
 }
 
 /** Parameters `Id.1`, `Id.2`, … */
-export function numbered(name: string, values: readonly string[]): Record<string, string> {
+export function numberedParameters(name: string, values: readonly string[]): Record<string, string> {
   return Object.fromEntries(values.map((value, i) => [`${name}.${i + 1}`, value]))
 }
 
 type Tag = Readonly<{ key?: string; value?: string }>
-/** Labels for tags. Tags without a value are omitted. Each label's name is `start` followed by the tag's key. */
-export function tagged(start: string, tags: readonly Tag[] | null | undefined): Meta {
-  const whole = (tags ?? []).flatMap(({ key, value }) =>
+/** Labels for tags. Tags without a value are omitted. Each label's name is `prefix` followed by the tag's key. */
+export function tagMeta(prefix: string, tags: readonly Tag[] | null | undefined): Meta {
+  const entries = (tags ?? []).flatMap(({ key, value }) =>
     key === undefined || value === undefined ? [] : [[key, value]],
   )
-  return keyed(start, Object.fromEntries(whole))
+  return prefixKeys(prefix, Object.fromEntries(entries))
 }
 
-/** Reads tags from their elements. `key` and `value` are the names of the two children of each. */
-export function xmlTags(list: readonly Xml[], key = 'Key', value = 'Value'): Tag[] {
-  return list.map((tag) => ({ key: tag.get(key).text, value: tag.get(value).text }))
+/** Reads tags from elements that have the children `Key` and `Value`. */
+export function xmlTags(elements: readonly Xml[]): Tag[] {
+  return elements.map((tag) => ({ key: tag.get('Key').text, value: tag.get('Value').text }))
+}
+
+/** Reads the tags of an instance of EC2, whose API has its own names for the elements. */
+export function ec2Tags(instance: Xml): Tag[] {
+  const elements = instance.get('tagSet').all('item')
+  return elements.map((tag) => ({ key: tag.get('key').text, value: tag.get('value').text }))
 }

@@ -6,7 +6,7 @@ import type { Xml } from '../../../core/cloud/xml.ts'
 export type Elements = Readonly<Record<string, string | readonly string[]>>
 
 /** The values of these children of `parent`. The name of each label begins with `prefix`. */
-export function metaOf(parent: Xml, elements: Elements, prefix = ''): Meta {
+export function xmlMeta(parent: Xml, elements: Elements, prefix = ''): Meta {
   return Object.fromEntries(
     Object.entries(elements).map(([label, path]) => {
       const element = typeof path === 'string' ? parent.get(path) : parent.get(...path)
@@ -15,7 +15,10 @@ export function metaOf(parent: Xml, elements: Elements, prefix = ''): Meta {
   )
 }
 
+/** A time such as `2024-01-02T03:04:05.678Z` up to its zone. The group has the part before the fraction. */
+const timeWithFraction = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.\d+(?=Z|[+-]\d\d:\d\d$)/
+
 /** Formats times like Go, without fractions of a second. Other text is unchanged. */
 export function withoutFraction(text: string): string {
-  return text.replace(/^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)\.\d+(?=Z|[+-]\d\d:\d\d$)/, '$1')
+  return text.replace(timeWithFraction, '$1')
 }

@@ -13,7 +13,7 @@ import {
   text,
   type Report,
 } from '../../../core/schema/schema.ts'
-import { nameValues } from '../section.ts'
+import { filterSchema } from '../section.ts'
 
 export const credentials = {
   access_key: field(text()),
@@ -22,7 +22,7 @@ export const credentials = {
   role_arn: field(text()),
   external_id: field(text()),
 }
-export const filter = nameValues('aws.Filter')
+export const filter = filterSchema('aws.Filter')
 export const filters = alwaysPrinted(list(filter, '[]*aws.Filter', 'empty or null section in filters'))
 /** The keys of the mechanisms that find single machines: EC2 and Lightsail. */
 export const machineFields = {
@@ -42,10 +42,11 @@ export const clusterFields = {
   refresh_interval: field(duration(), 60_000),
 }
 
-/** The key `request_concurrency`, with `requests` as its default. */
-export const concurrency = (requests: number) => ({ request_concurrency: field(int(), requests) })
+export const concurrencyField = ({ defaultRequests }: Readonly<{ defaultRequests: number }>) => ({
+  request_concurrency: field(int(), defaultRequests),
+})
 
-/** The check of sections that have `concurrency`. */
+/** The check of sections that have `concurrencyField`. */
 export const checkConcurrency =
   (kind: string) =>
   ({ request_concurrency: requests }: Readonly<{ request_concurrency: number }>, report: Report): void => {

@@ -25,23 +25,23 @@ export type Access = Readonly<{
 }>
 
 /** The directory in which Kubernetes mounts a pod's service account. */
-const account = '/var/run/secrets/kubernetes.io/serviceaccount'
+const serviceAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 /** The files and variables that contain a service account or name a kubeconfig. */
 type Surroundings = Readonly<{ disk: Disk; environment: Readonly<Record<string, string | undefined>> }>
 
+type AccessOptions = Pick<KubernetesDiscovery, 'apiServer' | 'kubeconfigFile' | 'http' | 'namespaces'>
+
 /** Throws CONFIG_INVALID if no API server or credentials are found. */
-export function kubernetesAccess(
-  options: Pick<KubernetesDiscovery, 'apiServer' | 'kubeconfigFile' | 'http' | 'namespaces'>,
-  ports: Surroundings,
-): Access {
-  const found =
-    options.apiServer !== ''
-      ? { server: options.apiServer, http: options.http, login: null, ownNamespace: '' }
-      : options.kubeconfigFile !== ''
-        ? fromKubeconfig(options.kubeconfigFile, ports.disk)
-        : fromPod(options.namespaces.ownNamespace, ports)
-  return { ...found, server: found.server.replace(/\/+$/, '') }
+export function kubernetesAccess(options: AccessOptions, ports: Surroundings): Access {
+  const access = findAccess(options, ports)
+  return { ...access, server: access.server.replace(/\/+$/, '') }
+}
+
+function findAccess({ apiServer, kubeconfigFile, http, namespaces }: AccessOptions, ports: Surroundings): Access {
+  if (apiServer !== '') return { server: apiServer, http, login: null, ownNamespace: '' }
+  if (kubeconfigFile !== '') return fromKubeconfig(kubeconfigFile, ports.disk)
+  return fromPod(namespaces.ownNamespace, ports)
 }
 
 function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): Access {
@@ -53,15 +53,15 @@ function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): 
       'unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined: outside a cluster name an API server or a kubeconfig file',
     )
   }
-  const ownNamespace = wantsNamespace ? decodeText(disk.read(`${account}/namespace`)).trim() : ''
+  const ownNamespace = wantsNamespace ? decodeText(disk.read(`${serviceAccountDirectory}/namespace`)).trim() : ''
   if (wantsNamespace && ownNamespace === '')
     throw new PromhiveError('CONFIG_INVALID', 'could not read own namespace name (empty file)')
   return {
     server: `https://${printAddress({ host, port })}`,
     http: {
       ...defaultHttpClientOptions,
-      authorization: { type: 'Bearer', credentials: '', credentialsFile: `${account}/token` },
-      tls: { ...defaultTlsOptions, caFile: `${account}/ca.crt` },
+      authorization: { type: 'Bearer', credentials: '', credentialsFile: `${serviceAccountDirectory}/token` },
+      tls: { ...defaultTlsOptions, caFile: `${serviceAccountDirectory}/ca.crt` },
     },
     login: null,
     ownNamespace,
@@ -73,39 +73,41 @@ type Plain = string | null | readonly Plain[] | { readonly [key: string]: Plain 
 
 /** Reads the cluster and user of the current context. */
 function fromKubeconfig(path: string, disk: Disk): Access {
-  const wrong = (why: string): PromhiveError =>
-    new PromhiveError('CONFIG_INVALID', `cannot use kubeconfig ${path}: ${why}`, { path })
+  const invalid = (reason: string): PromhiveError =>
+    new PromhiveError('CONFIG_INVALID', `cannot use kubeconfig ${path}: ${reason}`, { path })
   const { root, problems } = parseYaml(decodeText(disk.read(path)), path)
-  if (problems[0] !== undefined) throw wrong(`line ${problems[0].line}: ${problems[0].message}`)
-  const config = new Fields(plain(root))
-  /** Finds the entry called `name` in a top-level list, such as `clusters`, and returns its map `field`. */
-  const named = (list: string, field: string, name: string): Fields => {
-    const found = config.list(list).find((one) => one.text('name') === name)
-    if (found === undefined) throw wrong(`${field} "${name}" does not exist`)
-    return found.map(field)
-  }
-  const current = config.text('current-context')
-  if (current === '') throw wrong('it has no current-context')
-  const context = named('contexts', 'context', current)
-  const cluster = named('clusters', 'cluster', context.text('cluster'))
-  const user = context.text('user') === '' ? new Fields(null) : named('users', 'user', context.text('user'))
-  const server = cluster.text('server')
-  if (server === '') throw wrong(`cluster "${context.text('cluster')}" has no server`)
+  const [problem] = problems
+  if (problem !== undefined) throw invalid(`line ${problem.line}: ${problem.message}`)
 
-  const file = (fields: Fields, key: string): string => {
+  const config = new Fields(toPlain(root))
+  /** For the kind `cluster`, finds the entry with this name in the list `clusters`, and returns its map `cluster`. */
+  const findEntry = (kind: 'context' | 'cluster' | 'user', name: string): Fields => {
+    const entry = config.list(`${kind}s`).find((item) => item.text('name') === name)
+    if (entry === undefined) throw invalid(`${kind} "${name}" does not exist`)
+    return entry.map(kind)
+  }
+  const contextName = config.text('current-context')
+  if (contextName === '') throw invalid('it has no current-context')
+  const context = findEntry('context', contextName)
+  const cluster = findEntry('cluster', context.text('cluster'))
+  const user = context.text('user') === '' ? new Fields({}) : findEntry('user', context.text('user'))
+  const server = cluster.text('server')
+  if (server === '') throw invalid(`cluster "${context.text('cluster')}" has no server`)
+
+  const filePath = (fields: Fields, key: string): string => {
     const name = fields.text(key)
-    return name === '' ? '' : beside(path, name)
+    return name === '' ? '' : resolvePath(path, name)
   }
   /** The key with the suffix `-data` contains the file's content and takes precedence over the path. */
-  const either = (fields: Fields, key: string): [text: string, path: string] => {
+  const contentOrFile = (fields: Fields, key: string): Readonly<{ content: string; file: string }> => {
     const data = fields.text(`${key}-data`)
-    return data === '' ? ['', file(fields, key)] : [Buffer.from(data, 'base64').toString(), '']
+    if (data === '') return { content: '', file: filePath(fields, key) }
+    return { content: Buffer.from(data, 'base64').toString(), file: '' }
   }
-  const [ca, caFile] = either(cluster, 'certificate-authority')
-  const [cert, certFile] = either(user, 'client-certificate')
-  const [key, keyFile] = either(user, 'client-key')
-  const tokenFile = file(user, 'tokenFile')
-  const token = tokenFile === '' ? user.text('token') : ''
+  const { content: ca, file: caFile } = contentOrFile(cluster, 'certificate-authority')
+  const { content: cert, file: certFile } = contentOrFile(user, 'client-certificate')
+  const { content: key, file: keyFile } = contentOrFile(user, 'client-key')
+
   const proxyUrl = cluster.text('proxy-url')
   const http: HttpClientOptions = {
     ...defaultHttpClientOptions,
@@ -120,42 +122,49 @@ function fromKubeconfig(path: string, disk: Disk): Access {
       serverName: cluster.text('tls-server-name'),
       insecureSkipVerify: cluster.text('insecure-skip-tls-verify') === 'true',
     },
-    ...(token + tokenFile !== ''
-      ? { authorization: { type: 'Bearer', credentials: token, credentialsFile: tokenFile } }
-      : user.text('username') !== '' && {
-          basicAuth: {
-            username: user.text('username'),
-            usernameFile: '',
-            password: user.text('password'),
-            passwordFile: '',
-          },
-        }),
-    // like kubectl
+    ...userCredentials(user, filePath(user, 'tokenFile')),
+    // Like kubectl, falls back to the proxy that the environment names
     ...(proxyUrl !== '' ? { proxyUrl } : { proxyFromEnvironment: true }),
   }
-  // a token or a certificate in the kubeconfig takes precedence, as in client-go
-  const isLoggedIn = http.authorization !== undefined || http.basicAuth !== undefined || cert + certFile !== ''
-  return { server, http, login: isLoggedIn ? null : loginOf(user, cluster, path, disk, wrong), ownNamespace: '' }
+
+  // A token, a password or a certificate in the kubeconfig takes precedence over a login, as in client-go
+  const hasCertificate = cert !== '' || certFile !== ''
+  const hasStaticCredentials = http.authorization !== undefined || http.basicAuth !== undefined || hasCertificate
+  const login = hasStaticCredentials ? null : readLogin(user, cluster, path, disk, invalid)
+  return { server, http, login, ownNamespace: '' }
+}
+
+/** The user's token file, or else the token, or else name and password. */
+function userCredentials(user: Fields, tokenFile: string): Pick<HttpClientOptions, 'authorization' | 'basicAuth'> {
+  const token = tokenFile === '' ? user.text('token') : ''
+  if (token !== '' || tokenFile !== '')
+    return { authorization: { type: 'Bearer', credentials: token, credentialsFile: tokenFile } }
+
+  const username = user.text('username')
+  if (username === '') return {}
+  return { basicAuth: { username, usernameFile: '', password: user.text('password'), passwordFile: '' } }
 }
 
 /** How the user gets expiring credentials, from `exec` or `auth-provider`; null if the user has neither. */
-function loginOf(
+function readLogin(
   user: Fields,
   cluster: Fields,
   path: string,
   disk: Disk,
-  wrong: (why: string) => PromhiveError,
+  invalid: (why: string) => PromhiveError,
 ): Login | null {
-  if (user.has('exec')) return execLogin(user.map('exec'), cluster, path, disk, wrong)
+  if (user.has('exec')) return readExecLogin(user.map('exec'), cluster, path, disk, invalid)
   if (!user.has('auth-provider')) return null
+
   const provider = user.map('auth-provider')
   const name = provider.text('name')
   const plugin = { gcp: 'gke-gcloud-auth-plugin', azure: 'kubelogin' }[name]
   if (plugin !== undefined)
-    throw wrong(`auth-provider ${name} was removed from Kubernetes' clients: use ${plugin} by exec`)
-  if (name !== 'oidc') throw wrong(`no auth-provider is called "${name}"`)
+    throw invalid(`auth-provider ${name} was removed from Kubernetes' clients: use ${plugin} by exec`)
+  if (name !== 'oidc') throw invalid(`no auth-provider is called "${name}"`)
+
   const config = provider.map('config')
-  const data = config.text('idp-certificate-authority-data')
+  const caData = config.text('idp-certificate-authority-data')
   return {
     kind: 'oidc',
     issuer: config.text('idp-issuer-url'),
@@ -165,56 +174,60 @@ function loginOf(
     refreshToken: config.text('refresh-token'),
     tls: {
       ...defaultTlsOptions,
-      ca: Buffer.from(data, 'base64').toString(),
-      caFile: data === '' ? config.text('idp-certificate-authority') : '',
+      ca: Buffer.from(caData, 'base64').toString(),
+      caFile: caData === '' ? config.text('idp-certificate-authority') : '',
     },
   }
 }
 
-function execLogin(
+function readExecLogin(
   exec: Fields,
   cluster: Fields,
   path: string,
   disk: Disk,
-  wrong: (why: string) => PromhiveError,
+  invalid: (why: string) => PromhiveError,
 ): Login {
   const apiVersion = exec.text('apiVersion')
   if (!/^client\.authentication\.k8s\.io\/v1(beta1)?$/.test(apiVersion)) {
-    throw wrong(`exec.apiVersion is "${apiVersion}", not client.authentication.k8s.io/v1 or v1beta1`)
+    throw invalid(`exec.apiVersion is "${apiVersion}", not client.authentication.k8s.io/v1 or v1beta1`)
   }
   if (exec.text('interactiveMode') === 'Always')
-    throw wrong('exec.interactiveMode is Always, and nobody is here to answer')
+    throw invalid('exec.interactiveMode is Always, and nobody is here to answer')
   const command = exec.text('command')
-  if (command === '') throw wrong('exec has no command')
-  const authority = cluster.text('certificate-authority')
-  const extension = cluster.list('extensions').find((one) => one.text('name') === 'client.authentication.k8s.io/exec')
+  if (command === '') throw invalid('exec has no command')
+
   return {
     kind: 'exec',
-    // a name without a slash is searched in PATH, a relative path starts from the kubeconfig's directory
-    command: !command.includes('/') || command.startsWith('/') ? command : beside(path, command),
+    // A name without a slash is searched in PATH
+    command: command.includes('/') ? resolvePath(path, command) : command,
     args: exec.texts('args'),
-    environment: Object.fromEntries(exec.list('env').map((one) => [one.text('name'), one.text('value')])),
+    environment: Object.fromEntries(exec.list('env').map((item) => [item.text('name'), item.text('value')])),
     apiVersion,
     installHint: exec.text('installHint'),
-    cluster:
-      exec.text('provideClusterInfo') !== 'true'
-        ? null
-        : {
-            server: cluster.text('server'),
-            ...(cluster.has('tls-server-name') && { 'tls-server-name': cluster.text('tls-server-name') }),
-            ...(cluster.text('insecure-skip-tls-verify') === 'true' && { 'insecure-skip-tls-verify': true }),
-            'certificate-authority-data':
-              authority === ''
-                ? cluster.text('certificate-authority-data')
-                : Buffer.from(disk.read(beside(path, authority))).toString('base64'),
-            ...(cluster.has('proxy-url') && { 'proxy-url': cluster.text('proxy-url') }),
-            ...(extension !== undefined && { config: extension.value('extension') }),
-          },
+    cluster: exec.text('provideClusterInfo') === 'true' ? describeCluster(cluster, path, disk) : null,
+  }
+}
+
+/** What the program of an `exec` section is told about the cluster. */
+function describeCluster(cluster: Fields, kubeconfigPath: string, disk: Disk): Record<string, unknown> {
+  const caFile = cluster.text('certificate-authority')
+  const caData =
+    caFile === ''
+      ? cluster.text('certificate-authority-data')
+      : Buffer.from(disk.read(resolvePath(kubeconfigPath, caFile))).toString('base64')
+  const extension = cluster.list('extensions').find((item) => item.text('name') === 'client.authentication.k8s.io/exec')
+  return {
+    server: cluster.text('server'),
+    ...(cluster.has('tls-server-name') && { 'tls-server-name': cluster.text('tls-server-name') }),
+    ...(cluster.text('insecure-skip-tls-verify') === 'true' && { 'insecure-skip-tls-verify': true }),
+    'certificate-authority-data': caData,
+    ...(cluster.has('proxy-url') && { 'proxy-url': cluster.text('proxy-url') }),
+    ...(extension !== undefined && { config: extension.value('extension') }),
   }
 }
 
 /** Resolves paths in a kubeconfig, which are relative to its directory. */
-function beside(kubeconfig: string, path: string): string {
+function resolvePath(kubeconfig: string, path: string): string {
   return path.startsWith('/') ? path : `${kubeconfig.slice(0, kubeconfig.lastIndexOf('/') + 1)}${path}`
 }
 
@@ -222,10 +235,8 @@ function beside(kubeconfig: string, path: string): string {
 class Fields {
   readonly #fields: { readonly [key: string]: Plain }
   constructor(value: Plain | undefined) {
-    this.#fields =
-      typeof value === 'object' && value !== null && !Array.isArray(value)
-        ? (value as { readonly [key: string]: Plain })
-        : {}
+    const isMap = typeof value === 'object' && value !== null && !Array.isArray(value)
+    this.#fields = isMap ? (value as { readonly [key: string]: Plain }) : {}
   }
   has(key: string): boolean {
     return (this.#fields[key] ?? null) !== null
@@ -239,20 +250,20 @@ class Fields {
   }
   texts(key: string): string[] {
     const value = this.#fields[key]
-    return Array.isArray(value) ? value.filter((one: Plain) => typeof one === 'string') : []
+    return Array.isArray(value) ? value.filter((item: Plain) => typeof item === 'string') : []
   }
   map(key: string): Fields {
     return new Fields(this.#fields[key])
   }
   list(key: string): Fields[] {
     const value = this.#fields[key]
-    return Array.isArray(value) ? value.map((one: Plain) => new Fields(one)) : []
+    return Array.isArray(value) ? value.map((item: Plain) => new Fields(item)) : []
   }
 }
 
-function plain(node: YamlNode): Plain {
+function toPlain(node: YamlNode): Plain {
   if (isNull(node)) return null
   if (node.kind === 'scalar') return node.text
-  if (node.kind === 'list') return node.items.map(plain)
-  return Object.fromEntries(node.pairs.map(({ key, value }) => [key.text, plain(value)]))
+  if (node.kind === 'list') return node.items.map(toPlain)
+  return Object.fromEntries(node.pairs.map(({ key, value }) => [key.text, toPlain(value)]))
 }

@@ -54,7 +54,7 @@ export type CollectionOptions<T> = Readonly<{
   /** Converts an object of the API to the value that is kept. */
   read: (raw: RawObject) => T
   /**
-   * Called for every object that was added, removed or changed. `before` is undefined for new objects, `now` for
+   * Called for every object that was added, removed or changed. `before` is undefined for new objects, and `now` for
    * removed ones.
    */
   changed: (change: Change, key: string, before: T | undefined, now: T | undefined) => void
@@ -78,7 +78,7 @@ const recoveryWatchSeconds = 10
 /**
  * Statuses of an overloaded or unavailable server. The version stays valid, and a new list would only add load.
  */
-const unavailable: ReadonlySet<unknown> = new Set([429, 502, 503])
+const unavailableStatuses: ReadonlySet<unknown> = new Set([429, 502, 503])
 /**
  * How often a page is requested again while the server is overloaded. Starting the list again would not help, because
  * it would reach the server's rate limit at the same page.
@@ -87,17 +87,29 @@ const pageRetriesMax = 10
 const retryMsMin = 800
 const retryMsMax = 30_000
 /** After a watch of at least this duration, the next one starts without a wait. */
-const steadyMs = 5_000
+const stableWatchMs = 5_000
+/** How much longer than `watchSeconds` the client waits for the end of a watch. */
+const watchMarginSeconds = 30
+/** With this as `bodyBytesMax`, only the HTTP client's own limit applies. */
+const noBodyLimit = 0
+/** A watch from this version starts at any version that the server has. */
+const anyVersion = '0'
+/** The `continue` token that requests the first page. The last page returns it too. */
+const noContinueToken = ''
+const quotedCharactersMax = 200
+
+/** Stands for the version of a collection that must be listed before it can be watched. */
+const needsList = ''
 
 export class Collection<T> {
   /** By `namespace/name`, or `name` for kinds without namespaces. */
   readonly #items = new Map<string, { version: string; value: T }>()
   readonly #options: CollectionOptions<T>
-  readonly #stopped = new AbortController()
-  /** The last known version of the collection; '' if a list is needed first. */
-  #version = ''
+  readonly #stopController = new AbortController()
+  /** The last known version of the collection. A watch continues from it. */
+  #version = needsList
   /** Whether a failure has been reported, and no request has succeeded since. */
-  #failing = false
+  #isFailing = false
 
   constructor(options: CollectionOptions<T>) {
     this.#options = options
@@ -125,39 +137,42 @@ export class Collection<T> {
   }
 
   stop(): void {
-    this.#stopped.abort()
+    this.#stopController.abort()
   }
 
   async #run(): Promise<void> {
     const { clock, log, url, synced, failed } = this.#options
-    const { signal } = this.#stopped
+    const { signal } = this.#stopController
     let retryMs = retryMsMin
-    let listed = false
+    let hasSynced = false
+    const reportFirstList = (): void => {
+      if (!hasSynced) synced()
+      hasSynced = true
+    }
+
     while (!signal.aborted) {
-      let started = clock.monotonicMs()
+      let startedMs = clock.monotonicMs()
       try {
-        if (this.#version === '') {
+        if (this.#version === needsList) {
           await this.#list()
           if (signal.aborted) return
-          if (!listed) synced()
-          listed = true
-          started = clock.monotonicMs()
+          reportFirstList()
+          startedMs = clock.monotonicMs()
         }
         await this.#watch()
       } catch (thrown) {
         if (signal.aborted) return
         if (isGone(thrown)) {
-          this.#version = ''
-          retryMs = retryMsMin // the server is available and needs a new list
+          this.#version = needsList
+          retryMs = retryMsMin // the server is available, so the new list need not wait long
         } else if (this.#options.maybeUnknown === true && statusOf(thrown) === 404) {
           this.#keepOnly(new Set())
-          this.#recover()
-          if (!listed) synced()
-          listed = true
-          this.#version = ''
+          this.#noteSuccess()
+          reportFirstList()
+          this.#version = needsList
           retryMs = retryMsMax
         } else {
-          this.#failing = true
+          this.#isFailing = true
           failed(messageOf(thrown))
           log.warn(
             { discovery: 'kubernetes', url: redactUrl(url), err: messageOf(thrown) },
@@ -165,7 +180,8 @@ export class Collection<T> {
           )
         }
       }
-      if (clock.monotonicMs() - started >= steadyMs) retryMs = retryMsMin
+
+      if (clock.monotonicMs() - startedMs >= stableWatchMs) retryMs = retryMsMin
       else {
         await pause(clock, retryMs, signal)
         retryMs = nextWaitMs(retryMs, retryMsMax)
@@ -174,70 +190,75 @@ export class Collection<T> {
   }
 
   async #list(): Promise<void> {
-    const seen = new Set<string>()
-    let next = ''
+    const listedKeys = new Set<string>()
+    let continueToken = noContinueToken
     let version = ''
     do {
-      const list = await this.#page(next)
-      for (const raw of list.items ?? []) seen.add(this.#put(raw))
-      next = list.metadata?.continue ?? ''
-      version = list.metadata?.resourceVersion ?? ''
-    } while (next !== '')
-    this.#keepOnly(seen)
-    // '' would cause another list. A watch from version '0' starts at any version that the server has.
-    this.#version = version === '' ? '0' : version
-    this.#recover()
+      const page = await this.#requestPage(continueToken)
+      for (const raw of page.items ?? []) {
+        const key = this.#put(raw)
+        listedKeys.add(key)
+      }
+      continueToken = page.metadata?.continue ?? noContinueToken
+      version = page.metadata?.resourceVersion ?? ''
+    } while (continueToken !== noContinueToken)
+
+    this.#keepOnly(listedKeys)
+    this.#version = version === '' ? anyVersion : version
+    this.#noteSuccess()
   }
 
-  /** Requests one page. `next` is the `continue` token of the page before, or '' for the first. */
-  async #page(next: string): Promise<RawList> {
+  async #requestPage(continueToken: string): Promise<RawList> {
     const { client, clock } = this.#options
-    const { signal } = this.#stopped
+    const { signal } = this.#stopController
     for (let retries = 0; ; retries++) {
-      // With a `bodyBytesMax` of 0, only the HTTP client's own limit applies.
       const { status, headers, body } = await client.request({
         method: 'GET',
-        url: this.#url({ limit: String(pageObjects), continue: next }),
+        url: this.#url({ limit: String(pageObjects), continue: continueToken }),
         headers: this.#headers('PartialObjectMetadataList'),
         timeoutMs: listTimeoutMs,
-        bodyBytesMax: 0,
+        bodyBytesMax: noBodyLimit,
         signal,
       })
       const text = new TextDecoder().decode(body)
       if (status === 200) return parseJsonText(text) as RawList
+
       // If the first page is refused, no progress is lost by failing at once
-      if (next === '' || !unavailable.has(status) || retries === pageRetriesMax) throw refusal(status, text)
+      const isFirstPage = continueToken === noContinueToken
+      const mayRetry = !isFirstPage && unavailableStatuses.has(status) && retries < pageRetriesMax
+      if (!mayRetry) throw statusError(status, text)
       const waitMs = retryAfterMs(headers['retry-after'] ?? '', clock.nowMs())
       await pause(clock, Math.min(retryMsMax, Math.max(retryMsMin, waitMs)), signal)
     }
   }
 
-  #recover(): void {
-    if (this.#failing) this.#options.recovered?.()
-    this.#failing = false
+  #noteSuccess(): void {
+    if (this.#isFailing) this.#options.recovered?.()
+    this.#isFailing = false
   }
 
   /** Returns when the server ends the stream. */
   async #watch(): Promise<void> {
     const { client } = this.#options
-    const ended = new AbortController()
-    const stop = (): void => ended.abort()
-    const { signal } = this.#stopped
+    const watchController = new AbortController()
+    const stop = (): void => watchController.abort()
+    const { signal } = this.#stopController
     // The first error in the stream or the response's status; null if there is none.
-    let wrong: unknown = null
+    let streamError: unknown = null
     const lines = new LineReader((line) => {
-      if (wrong === null && !signal.aborted) this.#event(parseJsonText(line) as RawEvent)
+      if (streamError === null && !signal.aborted) this.#applyEvent(parseJsonText(line) as RawEvent)
     })
     const into = new BodyStream((bytes) => {
-      if (wrong !== null) return
+      if (streamError !== null) return
       try {
         lines.feed(bytes)
       } catch (thrown) {
-        wrong = thrown
+        streamError = thrown
         // Deferred, because this callback runs inside the HTTP client's read
         queueMicrotask(stop)
       }
     })
+
     signal.addEventListener('abort', stop)
     try {
       const response = await client.request({
@@ -246,36 +267,38 @@ export class Collection<T> {
           watch: 'true',
           allowWatchBookmarks: 'true',
           resourceVersion: this.#version,
-          timeoutSeconds: String(this.#failing ? recoveryWatchSeconds : watchSeconds),
+          timeoutSeconds: String(this.#isFailing ? recoveryWatchSeconds : watchSeconds),
         }),
         headers: this.#headers('PartialObjectMetadata'),
-        timeoutMs: (watchSeconds + 30) * 1000,
-        bodyBytesMax: 0,
+        timeoutMs: (watchSeconds + watchMarginSeconds) * 1000,
+        bodyBytesMax: noBodyLimit,
         compression: false,
-        signal: ended.signal,
+        signal: watchController.signal,
         into,
       })
-      if (wrong === null && response.status !== 200) wrong = refusal(response.status, lines.rest())
+      if (streamError === null && response.status !== 200)
+        streamError = statusError(response.status, lines.takeIncompleteLine())
     } catch (thrown) {
-      if (wrong === null) throw thrown
+      if (streamError === null) throw thrown
     } finally {
       signal.removeEventListener('abort', stop)
     }
-    if (wrong === null) return this.#recover()
-    // a watch from the same version would fail in the same way
-    if (!unavailable.has(statusOf(wrong))) this.#version = ''
-    throw wrong
+
+    if (streamError === null) return this.#noteSuccess()
+    // Unless the server was only unavailable, a watch from the same version would fail in the same way
+    if (!unavailableStatuses.has(statusOf(streamError))) this.#version = needsList
+    throw streamError
   }
 
-  #event({ type, object, ...answer }: RawEvent): void {
-    // a rejected watch is answered like any rejected request
-    if (answer.kind === 'Status') throw refusal(answer.code ?? 0, JSON.stringify(answer))
+  #applyEvent({ type, object, ...status }: RawEvent): void {
+    // The server answers a rejected watch like any rejected request: with a Status object in place of an event
+    if (status.kind === 'Status') throw statusError(status.code ?? 0, JSON.stringify(status))
     if (object === undefined) throw new PromhiveError('DISCOVERY', 'the answer to a watch is not an event')
-    if (type === 'ERROR') throw refusal(object.code ?? 0, JSON.stringify(object))
+    if (type === 'ERROR') throw statusError(object.code ?? 0, JSON.stringify(object))
     if (type === 'DELETED') this.#remove(keyOf(object))
     else if (type === 'ADDED' || type === 'MODIFIED') this.#put(object)
     this.#version = object.metadata?.resourceVersion ?? this.#version
-    this.#recover()
+    this.#noteSuccess()
   }
 
   /** Stores an object, reports it if its value has changed, and returns its key. */
@@ -283,16 +306,18 @@ export class Collection<T> {
     const { read, changed } = this.#options
     const key = keyOf(raw)
     const version = raw.metadata?.resourceVersion ?? ''
-    const before = this.#items.get(key)
-    if (before !== undefined && before.version === version && version !== '') return key
+    const previous = this.#items.get(key)
+    const hasSameVersion = version !== '' && previous?.version === version
+    if (hasSameVersion) return key
+
     const value = read(raw)
-    if (before !== undefined && sameValue(before.value, value)) {
-      // Only fields that `read` drops have changed.
-      before.version = version // mostly the time of a heartbeat
+    if (previous !== undefined && sameValue(previous.value, value)) {
+      // Only fields that `read` drops have changed, mostly the time of a heartbeat
+      previous.version = version
       return key
     }
     this.#items.set(key, { version, value })
-    changed(before === undefined ? 'add' : 'update', key, before?.value, value)
+    changed(previous === undefined ? 'add' : 'update', key, previous?.value, value)
     return key
   }
 
@@ -301,22 +326,23 @@ export class Collection<T> {
   }
 
   #remove(key: string): void {
-    const before = this.#items.get(key)
-    if (before === undefined) return
+    const previous = this.#items.get(key)
+    if (previous === undefined) return
     this.#items.delete(key)
-    this.#options.changed('delete', key, before.value, undefined)
+    this.#options.changed('delete', key, previous.value, undefined)
   }
 
   #url(parameters: Readonly<Record<string, string>>): string {
     const { url, selector } = this.#options
-    const all = { ...parameters, labelSelector: selector.label, fieldSelector: selector.field }
-    return `${url}?${new URLSearchParams(Object.entries(all).filter(([, value]) => value !== '')).toString()}`
+    const allParameters = { ...parameters, labelSelector: selector.label, fieldSelector: selector.field }
+    const nonEmptyParameters = Object.entries(allParameters).filter(([, value]) => value !== '')
+    return `${url}?${new URLSearchParams(nonEmptyParameters).toString()}`
   }
 
   #headers(kind: string): Record<string, string> {
     const { metadataOnly, userAgent } = this.#options
-    const partial = metadataOnly ? `application/json;as=${kind};g=meta.k8s.io;v=v1,` : ''
-    return { accept: `${partial}application/json`, 'user-agent': userAgent }
+    const metadataType = metadataOnly ? `application/json;as=${kind};g=meta.k8s.io;v=v1,` : ''
+    return { accept: `${metadataType}application/json`, 'user-agent': userAgent }
   }
 }
 
@@ -325,16 +351,16 @@ function keyOf({ metadata = {} }: RawObject): string {
   return namespace === '' ? name : `${namespace}/${name}`
 }
 
-/** The server's message, such as `pods is forbidden: …`, or the beginning of another response. */
-function refusal(status: number, text: string): PromhiveError {
+/** An error with the server's message, such as `pods is forbidden: …`, or with the beginning of another response. */
+function statusError(status: number, text: string): PromhiveError {
   let parsed: RawStatus = {}
   try {
     parsed = JSON.parse(text) as RawStatus
   } catch {
     // the response may be HTML of a proxy
   }
-  const why = parsed.message ?? text.slice(0, 200).trim()
-  return new PromhiveError('DISCOVERY', `server answered ${status}${why === '' ? '' : `: ${why}`}`, { status })
+  const reason = parsed.message ?? text.slice(0, quotedCharactersMax).trim()
+  return new PromhiveError('DISCOVERY', `server answered ${status}${reason === '' ? '' : `: ${reason}`}`, { status })
 }
 
 /** Whether the server no longer has the requested version, or the requested position in the list. */

@@ -15,21 +15,21 @@ type RawEndpoints = RawObject &
       ports?: readonly Readonly<{ name?: string; port?: number; protocol?: string }>[]
     }>[]
   }>
+type RawSlicePort = Readonly<{ name?: string; port?: number; protocol?: string; appProtocol?: string }>
+type RawSliceEndpoint = Readonly<{
+  addresses?: readonly string[]
+  conditions?: Readonly<{ ready?: boolean; serving?: boolean; terminating?: boolean }>
+  hostname?: string
+  targetRef?: Reference
+  nodeName?: string
+  zone?: string
+  deprecatedTopology?: Readonly<Record<string, string>>
+}>
 type RawSlice = RawObject &
   Readonly<{
     addressType?: string
-    ports?: readonly Readonly<{ name?: string; port?: number; protocol?: string; appProtocol?: string }>[] | null
-    endpoints?:
-      | readonly Readonly<{
-          addresses?: readonly string[]
-          conditions?: Readonly<{ ready?: boolean; serving?: boolean; terminating?: boolean }>
-          hostname?: string
-          targetRef?: Reference
-          nodeName?: string
-          zone?: string
-          deprecatedTopology?: Readonly<Record<string, string>>
-        }>[]
-      | null
+    ports?: readonly RawSlicePort[] | null
+    endpoints?: readonly RawSliceEndpoint[] | null
   }>
 
 /**
@@ -51,7 +51,7 @@ export type Endpoints = Readonly<{
   labels: Labels
   /** The key of the service, '' for none. */
   service: string
-  /** IPv4, IPv6 or FQDN; '' for endpoints, which contain all types. */
+  /** IPv4, IPv6 or FQDN; '' for an Endpoints object, which contains all types. */
   addressType: string
   endpoints: readonly Endpoint[]
 }>
@@ -65,21 +65,25 @@ export function readEndpoints(raw: RawObject): Endpoints {
   const endpoints: Endpoint[] = []
   for (const { addresses = [], notReadyAddresses = [], ports = [] } of subsets) {
     for (const { name: portName, port = 0, protocol = '' } of ports) {
-      const add = (ready: boolean, { ip = '', hostname, nodeName, targetRef }: RawAddress): void => {
+      const addEndpoint = (
+        { ip = '', hostname, nodeName, targetRef }: RawAddress,
+        { isReady }: Readonly<{ isReady: boolean }>,
+      ): void => {
         const labels = targetLabels(hostPort(ip, port), {
           endpoint_port_name: portName,
           endpoint_port_protocol: protocol,
-          endpoint_ready: String(ready),
+          endpoint_ready: String(isReady),
           endpoint_address_target_kind: targetRef?.kind,
           endpoint_address_target_name: targetRef?.name,
           endpoint_node_name: nodeName,
           endpoint_hostname: hostname,
         })
-        const node = nodeName ?? (targetRef?.kind === 'Node' ? targetRef.name : '') ?? ''
+        const referencedNode = targetRef?.kind === 'Node' ? targetRef.name : undefined
+        const node = nodeName ?? referencedNode ?? ''
         endpoints.push({ labels, port, protocol, pod: podKey(targetRef), node })
       }
-      for (const address of addresses) add(true, address)
-      for (const address of notReadyAddresses) add(false, address)
+      for (const address of addresses) addEndpoint(address, { isReady: true })
+      for (const address of notReadyAddresses) addEndpoint(address, { isReady: false })
     }
   }
   const labels = objectLabels('endpoints', raw, [[`${prefix}namespace`, namespace]])
@@ -90,7 +94,6 @@ export function readEndpointSlice(raw: RawObject): Endpoints {
   const { metadata, addressType = '', ports, endpoints } = raw as RawSlice
   const namespace = metadata?.namespace ?? ''
   const service = metadata?.labels?.['kubernetes.io/service-name']
-  const text = (value: boolean | undefined): string | undefined => (value === undefined ? undefined : String(value))
   return {
     namespace,
     labels: objectLabels('endpointslice', raw, [
@@ -99,39 +102,45 @@ export function readEndpointSlice(raw: RawObject): Endpoints {
     ]),
     service: service === undefined ? '' : `${namespace}/${service}`,
     addressType,
-    endpoints: (endpoints ?? []).flatMap(
-      ({ addresses = [], conditions, hostname, targetRef, nodeName, zone, deprecatedTopology }) => {
-        const meta: Record<string, string | undefined> = {
-          endpointslice_endpoint_conditions_ready: text(conditions?.ready),
-          endpointslice_endpoint_conditions_serving: text(conditions?.serving),
-          endpointslice_endpoint_conditions_terminating: text(conditions?.terminating),
-          endpointslice_endpoint_hostname: hostname,
-          endpointslice_endpoint_node_name: nodeName,
-          endpointslice_endpoint_zone: zone,
-          endpointslice_address_target_kind: targetRef?.kind,
-          endpointslice_address_target_name: targetRef?.name,
-        }
-        for (const [key, value] of Object.entries(deprecatedTopology ?? {})) {
-          meta[`endpointslice_endpoint_topology_${sanitized(key)}`] = value
-          meta[`endpointslice_endpoint_topology_present_${sanitized(key)}`] = 'true'
-        }
-        const node = (targetRef?.kind === 'Node' ? targetRef.name : nodeName) ?? ''
-        return (ports ?? []).flatMap(({ name, port, protocol, appProtocol }) =>
-          addresses.map((address) => ({
-            labels: targetLabels(port === undefined ? address : hostPort(address, port), {
-              ...meta,
-              endpointslice_port_name: name,
-              endpointslice_port_protocol: protocol,
-              endpointslice_port: port === undefined ? undefined : String(port),
-              endpointslice_port_app_protocol: appProtocol,
-            }),
-            port,
-            protocol: null,
-            pod: podKey(targetRef),
-            node,
-          })),
-        )
-      },
-    ),
+    endpoints: (endpoints ?? []).flatMap((endpoint) => readSliceEndpoint(endpoint, ports ?? [])),
   }
 }
+
+/** Returns one endpoint for each combination of port and address. */
+function readSliceEndpoint(raw: RawSliceEndpoint, ports: readonly RawSlicePort[]): Endpoint[] {
+  const { addresses = [], conditions, hostname, targetRef, nodeName, zone, deprecatedTopology } = raw
+  const meta: Record<string, string | undefined> = {
+    endpointslice_endpoint_conditions_ready: optionalText(conditions?.ready),
+    endpointslice_endpoint_conditions_serving: optionalText(conditions?.serving),
+    endpointslice_endpoint_conditions_terminating: optionalText(conditions?.terminating),
+    endpointslice_endpoint_hostname: hostname,
+    endpointslice_endpoint_node_name: nodeName,
+    endpointslice_endpoint_zone: zone,
+    endpointslice_address_target_kind: targetRef?.kind,
+    endpointslice_address_target_name: targetRef?.name,
+  }
+  for (const [key, value] of Object.entries(deprecatedTopology ?? {})) {
+    meta[`endpointslice_endpoint_topology_${sanitized(key)}`] = value
+    meta[`endpointslice_endpoint_topology_present_${sanitized(key)}`] = 'true'
+  }
+
+  const node = (targetRef?.kind === 'Node' ? targetRef.name : nodeName) ?? ''
+  return ports.flatMap(({ name, port, protocol, appProtocol }) =>
+    addresses.map((address) => ({
+      labels: targetLabels(port === undefined ? address : hostPort(address, port), {
+        ...meta,
+        endpointslice_port_name: name,
+        endpointslice_port_protocol: protocol,
+        endpointslice_port: optionalText(port),
+        endpointslice_port_app_protocol: appProtocol,
+      }),
+      port,
+      protocol: null,
+      pod: podKey(targetRef),
+      node,
+    })),
+  )
+}
+
+const optionalText = (value: boolean | number | undefined): string | undefined =>
+  value === undefined ? undefined : String(value)

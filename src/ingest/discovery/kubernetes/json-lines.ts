@@ -13,7 +13,7 @@ export class LineReader {
   /** The start of a line whose end has not arrived yet. */
   #pieces: Uint8Array[] = []
   /** The total length of `#pieces`. */
-  #bytes = 0
+  #pieceBytes = 0
 
   constructor(onLine: (line: string) => void) {
     this.#onLine = onLine
@@ -21,35 +21,37 @@ export class LineReader {
 
   /** Copies the parts of `bytes` that are needed later. Throws TOO_LARGE if a line is too long. */
   feed(bytes: Uint8Array): void {
-    let from = 0
-    for (let lf = bytes.indexOf(LF); lf >= 0; lf = bytes.indexOf(LF, from)) {
-      const end = bytes.subarray(from, lf)
-      from = lf + 1
-      const line = this.#pieces.length === 0 ? this.#decoder.decode(end) : this.#join(end)
+    let lineStart = 0
+    for (let lineFeed = bytes.indexOf(LF); lineFeed >= 0; lineFeed = bytes.indexOf(LF, lineStart)) {
+      const lastPiece = bytes.subarray(lineStart, lineFeed)
+      lineStart = lineFeed + 1
+      const line = this.#pieces.length === 0 ? this.#decoder.decode(lastPiece) : this.#takeLine(lastPiece)
       if (line.trim() !== '') this.#onLine(line)
     }
-    if (from === bytes.length) return
-    this.#bytes += bytes.length - from
-    if (this.#bytes > lineBytesMax) throw new PromhiveError('TOO_LARGE', `an object of more than ${lineBytesMax} bytes`)
+
+    if (lineStart === bytes.length) return
+    this.#pieceBytes += bytes.length - lineStart
+    if (this.#pieceBytes > lineBytesMax)
+      throw new PromhiveError('TOO_LARGE', `an object of more than ${lineBytesMax} bytes`)
     // `slice` would not copy the bytes of a Buffer
-    this.#pieces.push(new Uint8Array(bytes.subarray(from)))
+    this.#pieces.push(new Uint8Array(bytes.subarray(lineStart)))
   }
 
-  /** The bytes after the last line feed, as text. */
-  rest(): string {
-    return this.#join(new Uint8Array(0))
+  /** Returns the bytes after the last line feed as text, and forgets them. */
+  takeIncompleteLine(): string {
+    return this.#takeLine(new Uint8Array(0))
   }
 
-  /** Decodes the waiting pieces followed by `end`, and forgets the pieces. */
-  #join(end: Uint8Array): string {
-    const whole = new Uint8Array(this.#bytes + end.length)
-    let at = 0
-    for (const piece of [...this.#pieces, end]) {
-      whole.set(piece, at)
-      at += piece.length
+  /** Decodes the waiting pieces followed by `lastPiece`, and forgets the pieces. */
+  #takeLine(lastPiece: Uint8Array): string {
+    const lineBytes = new Uint8Array(this.#pieceBytes + lastPiece.length)
+    let offset = 0
+    for (const piece of [...this.#pieces, lastPiece]) {
+      lineBytes.set(piece, offset)
+      offset += piece.length
     }
     this.#pieces = []
-    this.#bytes = 0
-    return this.#decoder.decode(whole)
+    this.#pieceBytes = 0
+    return this.#decoder.decode(lineBytes)
   }
 }

@@ -5,23 +5,26 @@ import type { RawObject } from './collection.ts'
 
 export const prefix = '__meta_kubernetes_'
 
-/**
- * Caches the meta label names `[…_label_app, …_labelpresent_app]` for each label or annotation name. Thousands of
- * objects have the same few names, which are then stored only once.
- */
-const names = new Map<string, readonly [value: string, present: string]>()
-const namesMax = 10_000
+/** The two meta labels for one label or annotation, such as `…_label_app` and `…_labelpresent_app`. */
+type MetaNames = Readonly<{ valueLabel: string; presenceLabel: string }>
 
-function namesOf(resource: string, kind: 'label' | 'annotation', key: string): readonly [string, string] {
-  const id = `${resource} ${kind} ${key}`
-  let found = names.get(id)
-  if (found === undefined) {
-    const end = sanitized(key)
-    found = [`${prefix}${resource}_${kind}_${end}`, `${prefix}${resource}_${kind}present_${end}`]
-    if (names.size >= namesMax) names.clear()
-    names.set(id, found)
+/** Thousands of objects have the same few labels and annotations. With this cache, their names are stored only once. */
+const nameCache = new Map<string, MetaNames>()
+const cachedNamesMax = 10_000
+
+function metaNames(resource: string, kind: 'label' | 'annotation', key: string): MetaNames {
+  const cacheKey = `${resource} ${kind} ${key}`
+  let names = nameCache.get(cacheKey)
+  if (names === undefined) {
+    const suffix = sanitized(key)
+    names = {
+      valueLabel: `${prefix}${resource}_${kind}_${suffix}`,
+      presenceLabel: `${prefix}${resource}_${kind}present_${suffix}`,
+    }
+    if (nameCache.size >= cachedNamesMax) nameCache.clear()
+    nameCache.set(cacheKey, names)
   }
-  return found
+  return names
 }
 
 export type Pair = readonly [name: string, value: string]
@@ -30,12 +33,12 @@ export type Pair = readonly [name: string, value: string]
  * The meta labels for an object's labels and annotations. `resource` is the object's kind in their names, such as
  * `pod`.
  */
-export function keyPairs(resource: string, { metadata }: RawObject): Pair[] {
+export function labelAndAnnotationPairs(resource: string, { metadata }: RawObject): Pair[] {
   const pairs: Pair[] = []
   const add = (kind: 'label' | 'annotation', values: Readonly<Record<string, string>> = {}): void => {
     for (const key in values) {
-      const [value, present] = namesOf(resource, kind, key)
-      pairs.push([value, values[key]!], [present, 'true'])
+      const { valueLabel, presenceLabel } = metaNames(resource, kind, key)
+      pairs.push([valueLabel, values[key]!], [presenceLabel, 'true'])
     }
   }
   add('label', metadata?.labels)
@@ -43,9 +46,10 @@ export function keyPairs(resource: string, { metadata }: RawObject): Pair[] {
   return pairs
 }
 
-/** The object's name, its labels and annotations, and `more`. */
-export function objectLabels(resource: string, raw: RawObject, more: readonly Pair[] = []): Labels {
-  return labelsFrom([...more, [`${prefix}${resource}_name`, raw.metadata?.name ?? ''], ...keyPairs(resource, raw)])
+/** The object's name, its labels and annotations, and `extraPairs`. */
+export function objectLabels(resource: string, raw: RawObject, extraPairs: readonly Pair[] = []): Labels {
+  const name: Pair = [`${prefix}${resource}_name`, raw.metadata?.name ?? '']
+  return labelsFrom([...extraPairs, name, ...labelAndAnnotationPairs(resource, raw)])
 }
 
 /** The labels of a target: the key `port_name` becomes `__meta_kubernetes_port_name`. */

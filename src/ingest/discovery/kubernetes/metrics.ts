@@ -7,57 +7,61 @@ import type { HttpClient } from '../../../core/ports/http.ts'
 export type KubernetesMetrics = ReturnType<typeof kubernetesMetrics>
 
 const roles = ['endpointslice', 'endpoints', 'node', 'pod', 'service', 'ingress'] as const
+/** A summary without quantiles has only a sum and a count. */
+const noQuantiles: readonly number[] = []
 
 export function kubernetesMetrics(registry: MetricsRegistry) {
-  const name = (rest: string): string => `prometheus_sd_kubernetes_${rest}`
-  const events = registry.counter(name('events_total'), 'The number of Kubernetes events handled.', ['role', 'event'])
+  const metricName = (suffix: string): string => `prometheus_sd_kubernetes_${suffix}`
+  const eventLabels = ['role', 'event']
+  const events = registry.counter(metricName('events_total'), 'The number of Kubernetes events handled.', eventLabels)
   // Calling `labels` creates a series, so that it is exported as 0 before its first use.
   for (const role of roles) for (const event of ['add', 'delete', 'update']) events.labels(role, event)
   const requests = registry.counter(
-    name('http_request_total'),
+    metricName('http_request_total'),
     'Total number of HTTP requests to the Kubernetes API by status code.',
     ['status_code'],
   )
-  // The summaries in this file have no quantiles (`[]`), only a sum and a count.
   const latencies = registry.summary(
-    name('http_request_duration_seconds'),
+    metricName('http_request_duration_seconds'),
     'Summary of latencies for HTTP requests to the Kubernetes API by endpoint.',
-    [],
+    noQuantiles,
     ['endpoint'],
   )
-  const ofQueue = ['queue_name']
-  const depth = registry.gauge(name('workqueue_depth'), 'Current depth of the work queue.', ofQueue)
+  const queueLabels = ['queue_name']
+  const depth = registry.gauge(metricName('workqueue_depth'), 'Current depth of the work queue.', queueLabels)
   const items = registry.counter(
-    name('workqueue_items_total'),
+    metricName('workqueue_items_total'),
     'Total number of items added to the work queue.',
-    ofQueue,
+    queueLabels,
   )
   const latency = registry.summary(
-    name('workqueue_latency_seconds'),
+    metricName('workqueue_latency_seconds'),
     'How long an item stays in the work queue.',
-    [],
-    ofQueue,
+    noQuantiles,
+    queueLabels,
   )
   const duration = registry.summary(
-    name('workqueue_work_duration_seconds'),
+    metricName('workqueue_work_duration_seconds'),
     'How long processing an item from the work queue takes.',
-    [],
-    ofQueue,
+    noQuantiles,
+    queueLabels,
   )
-  // items are handled synchronously, so these two metrics are always 0
+
+  // Items are handled synchronously, so these two metrics are always 0
   const unfinished = registry.gauge(
-    name('workqueue_unfinished_work_seconds'),
+    metricName('workqueue_unfinished_work_seconds'),
     'How long an item has remained unfinished in the work queue.',
-    ofQueue,
+    queueLabels,
   )
   const longest = registry.gauge(
-    name('workqueue_longest_running_processor_seconds'),
+    metricName('workqueue_longest_running_processor_seconds'),
     'Duration of the longest running processor in the work queue.',
-    ofQueue,
+    queueLabels,
   )
+
   return {
     events,
-    failures: registry.counter(name('failures_total'), 'The number of failed WATCH/LIST requests.'),
+    failures: registry.counter(metricName('failures_total'), 'The number of failed WATCH/LIST requests.'),
     requests,
     latencies,
     queue(role: string) {
@@ -91,14 +95,14 @@ export function countedClient(
         return response
       } catch (thrown) {
         // An error carries a status if the response had begun before the request failed.
-        const begun = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
-        if (typeof begun === 'number') status = String(begun)
+        const responseStatus = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
+        if (typeof responseStatus === 'number') status = String(responseStatus)
         throw thrown
       } finally {
         requests.labels(status).inc()
         // Only watches stream their body `into` a reader.
-        if (request.into === undefined)
-          latencies.labels(endpointOf(request.url)).observe((clock.monotonicMs() - startMs) / 1000)
+        const isWatch = request.into !== undefined
+        if (!isWatch) latencies.labels(endpointLabel(request.url)).observe((clock.monotonicMs() - startMs) / 1000)
       }
     },
     close: () => client.close(),
@@ -106,6 +110,6 @@ export function countedClient(
 }
 
 /** The path without the name of the namespace, so that all namespaces share a label. */
-function endpointOf(url: string): string {
+function endpointLabel(url: string): string {
   return (URL.parse(url)?.pathname ?? '').replace(/\/namespaces\/[^/]+\//, '/namespaces/%7Bnamespace%7D/')
 }

@@ -1,7 +1,7 @@
 // Nodes, as targets of the role node and as metadata of pods and endpoints. Source: prometheus
 // discovery/kubernetes/node.go.
 import { labelsFrom, type Labels } from '../../../core/model/labels.ts'
-import { hostPort, merged, sanitized } from '../meta-labels.ts'
+import { hostPort, mergeLabelSets, sanitized } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { objectLabels, prefix, type Pair } from './labels.ts'
 
@@ -15,39 +15,50 @@ type RawNode = RawObject &
     }>
   }>
 
-/**
- * `labels` are attached to targets on the node; `state` and `targets` are only for the role node. `state` has the
- * labels for the node's provider id and conditions. `targets` is the kubelet, or empty if the node has no address.
- */
-export type Node = Readonly<{ labels: Labels; state: Labels; targets: readonly Labels[] }>
+export type Node = Readonly<{
+  /** These are also attached to other targets on the node. */
+  labels: Labels
+  /** The node's provider id and conditions, only for the role node. */
+  statusLabels: Labels
+  /** For the role node: the kubelet, or nothing if the node has no address. */
+  targets: readonly Labels[]
+}>
 
 /** Types of a node's addresses, sorted by preference. */
 const addressTypes = ['InternalIP', 'InternalDNS', 'ExternalIP', 'ExternalDNS', 'LegacyHostIP', 'Hostname']
 
 export function readNode(raw: RawObject): Node {
-  const { metadata, spec, status } = raw as RawNode
-  const addresses = new Map<string, string>()
-  for (const { type = '', address = '' } of status?.addresses ?? [])
-    if (!addresses.has(type)) addresses.set(type, address)
-  const type = addressTypes.find((one) => addresses.has(one))
-  const target: Pair[] = [...addresses].map(([kind, address]) => [sanitized(`${prefix}node_address_${kind}`), address])
-  if (type !== undefined) {
-    const port = status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0
-    target.push(['__address__', hostPort(addresses.get(type)!, port)], ['instance', metadata?.name ?? ''])
-  }
+  const { spec, status } = raw as RawNode
+  const conditions = (status?.conditions ?? []).map(({ type = '', status: value = '' }): Pair => [
+    `${prefix}node_condition_${sanitized(type.toLowerCase())}`,
+    value.toLowerCase(),
+  ])
   return {
     labels: objectLabels('node', raw),
-    state: labelsFrom([
-      [`${prefix}node_provider_id`, spec?.providerID ?? ''],
-      ...(status?.conditions ?? []).map(({ type: condition = '', status: state = '' }): Pair => [
-        `${prefix}node_condition_${sanitized(condition.toLowerCase())}`,
-        state.toLowerCase(),
-      ]),
-    ]),
-    targets: type === undefined ? [] : [labelsFrom(target)],
+    statusLabels: labelsFrom([[`${prefix}node_provider_id`, spec?.providerID ?? ''], ...conditions]),
+    targets: kubeletTargets(raw as RawNode),
   }
 }
 
-export function nodeLabels({ labels, state }: Node): Labels {
-  return merged(state, labels)
+function kubeletTargets({ metadata, status }: RawNode): Labels[] {
+  const firstAddressByType = new Map<string, string>()
+  for (const { type = '', address = '' } of status?.addresses ?? [])
+    if (!firstAddressByType.has(type)) firstAddressByType.set(type, address)
+  const preferredType = addressTypes.find((type) => firstAddressByType.has(type))
+  if (preferredType === undefined) return []
+
+  const pairs = Array.from(firstAddressByType, ([type, address]): Pair => [
+    sanitized(`${prefix}node_address_${type}`),
+    address,
+  ])
+  const port = status?.daemonEndpoints?.kubeletEndpoint?.Port ?? 0
+  pairs.push(
+    ['__address__', hostPort(firstAddressByType.get(preferredType)!, port)],
+    ['instance', metadata?.name ?? ''],
+  )
+  return [labelsFrom(pairs)]
+}
+
+export function nodeLabels({ labels, statusLabels }: Node): Labels {
+  return mergeLabelSets(statusLabels, labels)
 }

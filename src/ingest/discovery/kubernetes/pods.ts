@@ -31,8 +31,7 @@ export type Container = Readonly<{
   name: string
   image: string
   id: string
-  /** Whether it is an init container. */
-  init: boolean
+  isInit: boolean
   ports: readonly Readonly<{ name: string; number: number; protocol: string }>[]
 }>
 export type Pod = Readonly<{
@@ -51,7 +50,7 @@ export function readPod(raw: RawObject): Pod {
   const namespace = metadata?.namespace ?? ''
   const controller = controllerOf(raw)
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status ?? 'Unknown'
-  const own: Record<string, string | undefined> = {
+  const podMeta: Record<string, string | undefined> = {
     pod_ip: status?.podIP,
     pod_ready: ready.toLowerCase(),
     pod_phase: status?.phase,
@@ -61,45 +60,47 @@ export function readPod(raw: RawObject): Pod {
     pod_controller_kind: controller?.kind,
     pod_controller_name: controller?.name,
   }
-  const container = (init: boolean, statuses: readonly RawContainerStatus[] = []) => {
-    return ({ name = '', image = '', ports = [] }: RawContainer): Container => ({
-      name,
-      image,
-      id: statuses.find((one) => one.name === name)?.containerID ?? '',
-      init,
-      ports: ports.map((port) => ({
-        name: port.name ?? '',
-        number: port.containerPort ?? 0,
-        protocol: port.protocol ?? '',
-      })),
-    })
-  }
+  const metaPairs = Object.entries(podMeta).map(([name, value]): Pair => [prefix + name, value ?? ''])
   return {
     namespace,
     ip: status?.podIP ?? '',
     node: spec?.nodeName ?? '',
     controller,
-    labels: objectLabels(
-      'pod',
-      raw,
-      Object.entries(own).map(([name, value]): Pair => [prefix + name, value ?? '']),
-    ),
+    labels: objectLabels('pod', raw, metaPairs),
     containers: [
-      ...(spec?.containers ?? []).map(container(false, status?.containerStatuses)),
-      ...(spec?.initContainers ?? []).map(container(true, status?.initContainerStatuses)),
+      ...readContainers(spec?.containers, status?.containerStatuses, { isInit: false }),
+      ...readContainers(spec?.initContainers, status?.initContainerStatuses, { isInit: true }),
     ],
   }
+}
+
+function readContainers(
+  containers: readonly RawContainer[] | undefined,
+  statuses: readonly RawContainerStatus[] = [],
+  { isInit }: Pick<Container, 'isInit'>,
+): Container[] {
+  return (containers ?? []).map(({ name = '', image = '', ports = [] }) => ({
+    name,
+    image,
+    id: statuses.find((status) => status.name === name)?.containerID ?? '',
+    isInit,
+    ports: ports.map((port) => ({
+      name: port.name ?? '',
+      number: port.containerPort ?? 0,
+      protocol: port.protocol ?? '',
+    })),
+  }))
 }
 
 /** One target for each port of each container; a container without ports has one target without a port. */
 export function podTargets({ ip, containers }: Pod): Labels[] {
   if (ip === '') return []
-  return containers.flatMap(({ name, image, id, init, ports }) => {
+  return containers.flatMap(({ name, image, id, isInit, ports }) => {
     const container = {
       pod_container_name: name,
       pod_container_id: id,
       pod_container_image: image,
-      pod_container_init: String(init),
+      pod_container_init: String(isInit),
     }
     if (ports.length === 0) return [targetLabels(ip, container)]
     return ports.map((port) =>
@@ -115,33 +116,33 @@ export function podTargets({ ip, containers }: Pod): Labels[] {
 
 /**
  * Labels of the container that serves an endpoint's port; of several containers, the last one. Empty if no container
- * has the port `number`. `protocol` is the endpoint's, or null to use that of the container's port.
+ * has the port. `protocol` is the endpoint's, or null to use that of the container's port.
  */
 export function containerLabels(
   { containers }: Pod,
-  number: number | undefined,
+  portNumber: number | undefined,
   protocol: string | null,
 ): Record<string, string> {
-  let found: Record<string, string> = {}
+  let labels: Record<string, string> = {}
   for (const container of containers) {
-    const port = container.ports.find((one) => one.number === number)
-    if (port !== undefined) found = portLabels(container, port, protocol ?? port.protocol)
+    const port = container.ports.find((candidate) => candidate.number === portNumber)
+    if (port !== undefined) labels = portLabels(container, port, protocol ?? port.protocol)
   }
-  return found
+  return labels
 }
 
-/** Targets for the ports of a pod that no endpoint contains. `named` has the port numbers that endpoints do contain. */
-export function otherPortTargets({ ip, containers }: Pod, named: ReadonlySet<number | undefined>): Labels[] {
+/** Targets for the ports of a pod that no endpoint contains. */
+export function otherPortTargets({ ip, containers }: Pod, endpointPorts: ReadonlySet<number | undefined>): Labels[] {
   if (ip === '') return []
   return containers.flatMap((container) =>
     container.ports
-      .filter(({ number }) => !named.has(number))
+      .filter(({ number }) => !endpointPorts.has(number))
       .map((port) => targetLabels(hostPort(ip, port.number), portLabels(container, port, port.protocol))),
   )
 }
 
 function portLabels(
-  { name, image, init }: Container,
+  { name, image, isInit }: Container,
   port: Container['ports'][number],
   protocol: string,
 ): Record<string, string> {
@@ -151,6 +152,6 @@ function portLabels(
     pod_container_port_name: port.name,
     pod_container_port_number: String(port.number),
     pod_container_port_protocol: protocol,
-    pod_container_init: String(init),
+    pod_container_init: String(isInit),
   }
 }

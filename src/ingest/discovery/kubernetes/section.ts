@@ -4,7 +4,7 @@
 import { isDefaultHttpClient } from '../../../core/schema/http-client.ts'
 import { alwaysPrinted, bool, field, filePath, list, oneOf, struct, text, url } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, httpClientFields } from '../section.ts'
 
 const kubernetesRoles = ['node', 'pod', 'service', 'endpoints', 'endpointslice', 'ingress'] as const
 export type KubernetesRole = (typeof kubernetesRoles)[number]
@@ -22,30 +22,32 @@ const allowedSelectors: Readonly<Record<KubernetesRole, readonly string[]>> = {
 }
 
 export const section = discoverySection('kubernetes', {
-  fields: withHttp(
-    { api_server: field(url()), role: alwaysPrinted(role), kubeconfig_file: alwaysPrinted(filePath()) },
-    {
-      namespaces: field(
-        struct('kubernetes.plain', { own_namespace: alwaysPrinted(bool()), names: alwaysPrinted(list(text())) }),
-      ),
-      selectors: field(
-        list(struct('kubernetes.SelectorConfig', { role: field(role), label: field(text()), field: field(text()) })),
-      ),
-      attach_metadata: field(
-        struct('kubernetes.AttachMetadataConfig', {
-          node: alwaysPrinted(bool()),
-          namespace: alwaysPrinted(bool()),
-          deployment: alwaysPrinted(bool()),
-          job: alwaysPrinted(bool()),
-          cronjob: alwaysPrinted(bool()),
-        }),
-      ),
-    },
-  ),
-  check: (written, report) => {
-    if (written.role === '')
+  fields: {
+    api_server: field(url()),
+    role: alwaysPrinted(role),
+    kubeconfig_file: alwaysPrinted(filePath()),
+    ...httpClientFields(),
+    namespaces: field(
+      struct('kubernetes.plain', { own_namespace: alwaysPrinted(bool()), names: alwaysPrinted(list(text())) }),
+    ),
+    selectors: field(
+      list(struct('kubernetes.SelectorConfig', { role: field(role), label: field(text()), field: field(text()) })),
+    ),
+    attach_metadata: field(
+      struct('kubernetes.AttachMetadataConfig', {
+        node: alwaysPrinted(bool()),
+        namespace: alwaysPrinted(bool()),
+        deployment: alwaysPrinted(bool()),
+        job: alwaysPrinted(bool()),
+        cronjob: alwaysPrinted(bool()),
+      }),
+    ),
+  },
+  check: (parsed, report) => {
+    if (parsed.role === '')
       report('role', 'role missing (one of: pod, service, endpoints, endpointslice, node, ingress)')
-    const value = checkHttpClient(written, report)
+    const value = checkHttpClient(parsed, report)
+
     const hasServer = value.api_server !== ''
     const hasKubeconfig = value.kubeconfig_file !== ''
     if (hasServer && hasKubeconfig)
@@ -64,68 +66,76 @@ export const section = discoverySection('kubernetes', {
           "cannot use 'kubeconfig_file' and 'namespaces.own_namespace' simultaneously",
         )
     }
-    const seen = new Set<string>()
+
+    const selectorRoles = new Set<string>()
     for (const [i, selector] of value.selectors.entries()) {
-      if (seen.has(selector.role)) report(['selectors', i, 'role'], `duplicated selector role: ${selector.role}`)
-      seen.add(selector.role)
+      if (selectorRoles.has(selector.role))
+        report(['selectors', i, 'role'], `duplicated selector role: ${selector.role}`)
+      selectorRoles.add(selector.role)
       if (value.role !== '' && !allowedSelectors[value.role].includes(selector.role)) {
         report(
           ['selectors', i, 'role'],
           `${value.role} role supports only ${allowedSelectors[value.role].join(', ')} selectors`,
         )
       }
-      const why = fieldSelectorProblem(selector.field) ?? labelSelectorProblem(selector.label)
-      if (why !== null) report(['selectors', i], why)
+      const problem = fieldSelectorProblem(selector.field) ?? labelSelectorProblem(selector.label)
+      if (problem !== null) report(['selectors', i], problem)
     }
     return value
   },
   options: (value) => {
-    const { kubeconfigFile, apiServer, role, http, ...rest } = optionsWithHttp(value)
+    const { kubeconfigFile, apiServer, role, http, ...options } = optionsWithHttp(value)
     return {
       apiServer,
       role: role as KubernetesRole,
       kubeconfigFile,
       http,
-      namespaces: { ownNamespace: rest.namespaces.own_namespace, names: rest.namespaces.names },
-      selectors: rest.selectors.map((selector) => ({ ...selector, role: selector.role as KubernetesRole })),
-      attachMetadata: rest.attachMetadata,
+      namespaces: { ownNamespace: options.namespaces.own_namespace, names: options.namespaces.names },
+      selectors: options.selectors.map((selector) => ({ ...selector, role: selector.role as KubernetesRole })),
+      attachMetadata: options.attachMetadata,
     }
   },
 })
 export type KubernetesDiscovery = OptionsOf<typeof section>
 
-/** `a=b,c!=d`; values may hold escaped signs. @see k8s.io/apimachinery fields.ParseSelector */
+/** `a=b,c!=d`; values may hold escaped characters. @see k8s.io/apimachinery fields.ParseSelector */
 function fieldSelectorProblem(selector: string): string | null {
-  for (const term of selector.match(/(?:\\.|[^,\\])+/gs) ?? []) {
-    const sign = /!=|==|=/.exec(term)
-    if (sign === null) return `invalid selector: '${selector}'; can't understand '${term}'`
-    const value = term.slice(sign.index + sign[0].length)
-    // After the valid escapes are removed, any `\`, `=` or `,` that remains is an error.
-    const bad = /\\(?![\\,=])|[=,]/.exec(value.replace(/\\[\\,=]/g, ''))
-    if (bad !== null)
-      return `invalid field selector: invalid ${bad[0] === '\\' ? 'escape sequence' : 'unescaped character'} in value: ${value}`
+  // Terms are separated by commas that no backslash escapes
+  const terms = selector.match(/(?:\\.|[^,\\])+/gs) ?? []
+  for (const term of terms) {
+    const operator = /!=|==|=/.exec(term)
+    if (operator === null) return `invalid selector: '${selector}'; can't understand '${term}'`
+
+    const value = term.slice(operator.index + operator[0].length)
+    const withoutValidEscapes = value.replace(/\\[\\,=]/g, '')
+    const [invalidCharacter] = /\\(?![\\,=])|[=,]/.exec(withoutValidEscapes) ?? []
+    if (invalidCharacter === undefined) continue
+    const mistake = invalidCharacter === '\\' ? 'escape sequence' : 'unescaped character'
+    return `invalid field selector: invalid ${mistake} in value: ${value}`
   }
   return null
 }
 
 /** A label's key: an optional DNS prefix with a slash, then up to 63 characters. */
-const name = String.raw`(?:[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?`
+const labelKey = String.raw`(?:[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?`
 /** A label's value, which may be empty. */
-const word = String.raw`([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?`
+const labelValue = String.raw`([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?`
+const equality = String.raw`(?:=|==|!=)\s*${labelValue}`
+const comparison = String.raw`[<>]\s*-?\d+`
+const membership = String.raw`\s(?:in|notin)\s*\(\s*${labelValue}\s*(?:,\s*${labelValue}\s*)*\)`
+const absence = String.raw`!\s*${labelKey}`
+const keyWithCondition = String.raw`${labelKey}\s*(?:${equality}|${comparison}|${membership})?`
 /** One term of a label selector and the comma after it. Sticky, so it matches only at `lastIndex`. */
-const requirement = new RegExp(
-  String.raw`\s*(?:!\s*${name}|${name}\s*(?:(?:=|==|!=)\s*${word}|[<>]\s*-?\d+|\s(?:in|notin)\s*\(\s*${word}\s*(?:,\s*${word}\s*)*\))?)\s*(?:,|$)`,
-  'y',
-)
+const requirement = new RegExp(String.raw`\s*(?:${absence}|${keyWithCondition})\s*(?:,|$)`, 'y')
 
 /** `a=b`, `a in (b,c)`, `!a`, `a>1`, joined by commas. @see k8s.io/apimachinery labels.Parse */
 function labelSelectorProblem(selector: string): string | null {
-  let at = 0
-  while (at < selector.length) {
-    requirement.lastIndex = at
+  let offset = 0
+  while (offset < selector.length) {
+    requirement.lastIndex = offset
     if (requirement.exec(selector) === null)
-      return `unable to parse requirement: found '${selector.slice(at)}', expected: a label selector such as a=b`
-    at = requirement.lastIndex
+      return `unable to parse requirement: found '${selector.slice(offset)}', expected: a label selector such as a=b`
+    offset = requirement.lastIndex
   }
   return selector.endsWith(',') ? `found '', expected: identifier after ','` : null
 }

@@ -1,7 +1,7 @@
 // Services and ingresses, which are mostly targets of probes. Source: prometheus discovery/kubernetes, service.go and
 // ingress.go.
 import type { Labels } from '../../../core/model/labels.ts'
-import { hostPort, listed } from '../meta-labels.ts'
+import { hostPort, delimitedList } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
 import { objectLabels, prefix, targetLabels, type Pair } from './labels.ts'
 
@@ -30,9 +30,8 @@ export function readService(raw: RawObject): Service {
   const { metadata, spec, status } = raw as RawService
   const { name = '', namespace = '' } = metadata ?? {}
   const type = spec?.type ?? ''
-  // The addresses that the load balancer has been assigned.
-  const given = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip = '' }) => (ip === '' ? [] : [ip]))
-  const dual = spec?.ipFamilyPolicy === 'PreferDualStack' || spec?.ipFamilyPolicy === 'RequireDualStack'
+  const loadBalancerIps = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip = '' }) => (ip === '' ? [] : [ip]))
+  const isDualStack = spec?.ipFamilyPolicy === 'PreferDualStack' || spec?.ipFamilyPolicy === 'RequireDualStack'
   return {
     labels: objectLabels('service', raw, [[`${prefix}namespace`, namespace]]),
     targets: (spec?.ports ?? []).map((port) =>
@@ -46,11 +45,11 @@ export function readService(raw: RawObject): Service {
           : { service_cluster_ip: spec?.clusterIP }),
         ...(type === 'LoadBalancer' && {
           service_loadbalancer_ip: spec?.loadBalancerIP,
-          service_loadbalancer_ips: listed(given),
+          service_loadbalancer_ips: delimitedList(loadBalancerIps),
         }),
       }),
     ),
-    primaryFamily: (dual && spec?.ipFamilies?.[0]) || '',
+    primaryFamily: isDualStack ? (spec?.ipFamilies?.[0] ?? '') : '',
   }
 }
 
@@ -70,20 +69,18 @@ export type Ingress = Readonly<{ labels: Labels; targets: readonly Labels[] }>
 
 export function readIngress(raw: RawObject): Ingress {
   const { metadata, spec } = raw as RawIngress
-  const secured = (spec?.tls ?? []).flatMap(({ hosts }) => hosts ?? [])
-  const own: Pair[] = [
+  const tlsHosts = (spec?.tls ?? []).flatMap(({ hosts }) => hosts ?? [])
+  const extraPairs: Pair[] = [
     [`${prefix}namespace`, metadata?.namespace ?? ''],
     [`${prefix}ingress_class_name`, spec?.ingressClassName ?? ''],
   ]
   return {
-    labels: objectLabels('ingress', raw, own),
+    labels: objectLabels('ingress', raw, extraPairs),
     targets: (spec?.rules ?? []).flatMap(({ host = '', http }) => {
-      const scheme = secured.some((pattern) => matchesHost(pattern, host)) ? 'https' : 'http'
+      const scheme = tlsHosts.some((pattern) => matchesHost(pattern, host)) ? 'https' : 'http'
       // A rule without `http` gives one target, for the path `/`.
-      const paths = http === undefined ? [''] : (http.paths ?? []).map(({ path }) => path ?? '')
-      return paths.map((path) =>
-        targetLabels(host, { ingress_scheme: scheme, ingress_host: host, ingress_path: path === '' ? '/' : path }),
-      )
+      const paths = http === undefined ? ['/'] : (http.paths ?? []).map(({ path }) => path || '/')
+      return paths.map((path) => targetLabels(host, { ingress_scheme: scheme, ingress_host: host, ingress_path: path }))
     }),
   }
 }

@@ -1,11 +1,12 @@
 // Watches that several jobs share: if two jobs need the same objects of one API server, these are listed, watched and
-// stored once.
+// stored once. A collection (collection.ts) is the watched copy of such objects.
 import type { Access } from './access.ts'
 import { Collection, type Change, type CollectionOptions } from './collection.ts'
 import { LoginClient, type LoginPorts } from './login.ts'
 import { countedClient, type KubernetesMetrics } from './metrics.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 
+/** The callbacks of one job, which are those of `CollectionOptions`. */
 type Listener<T> = Readonly<{
   changed: CollectionOptions<T>['changed']
   synced: () => void
@@ -13,8 +14,8 @@ type Listener<T> = Readonly<{
   recovered: () => void
 }>
 /** What a job wants to watch. `access` is the server and credentials, and `path` is for example `api/v1/pods`. */
-type Wanted<T> = Pick<CollectionOptions<T>, 'selector' | 'metadataOnly' | 'read' | 'clock' | 'log' | 'userAgent'> &
-  Readonly<{ access: Access; path: string }>
+type WatchRequest<T> = Readonly<{ access: Access; path: string }> &
+  Pick<CollectionOptions<T>, 'selector' | 'metadataOnly' | 'read' | 'clock' | 'log' | 'userAgent'>
 
 /** A job's access to a shared watch. */
 export interface Watch<T> {
@@ -25,13 +26,13 @@ export interface Watch<T> {
   stop(): void
 }
 
-type Shared = {
+type SharedWatch = {
   readonly collection: Collection<unknown>
   readonly listeners: Set<Listener<unknown>>
   /** Whether the collection has been started, which the first job to start does. */
-  started: boolean
+  isStarted: boolean
   /** Whether the first list of all objects is complete. */
-  synced: boolean
+  isSynced: boolean
   /** Description of the current problem; null if there is none. */
   failure: string | null
   /** The number of `watch` calls whose result has not been stopped. At 0, the collection stops. */
@@ -41,7 +42,7 @@ type Shared = {
 export class SharedWatches {
   readonly #ports: LoginPorts
   readonly #clients = new Map<string, { client: HttpClient; users: number }>()
-  readonly #watches = new Map<string, Shared>()
+  readonly #watches = new Map<string, SharedWatch>()
 
   readonly #metrics: KubernetesMetrics | null
 
@@ -51,11 +52,11 @@ export class SharedWatches {
     this.#metrics = metrics
   }
 
-  /** `wanted.read` must be the same function for the same path, because its results are shared. */
-  watch<T>(wanted: Wanted<T>, listener: Listener<T>): Watch<T> {
-    const { access, path, selector, metadataOnly } = wanted
+  /** `request.read` must be the same function for the same path, because its results are shared. */
+  watch<T>(request: WatchRequest<T>, listener: Listener<T>): Watch<T> {
+    const { access, path, selector, metadataOnly } = request
     const id = JSON.stringify([access, path, selector, metadataOnly])
-    const shared = this.#watches.get(id) ?? this.#open(id, wanted as Wanted<unknown>)
+    const shared = this.#watches.get(id) ?? this.#open(id, request as WatchRequest<unknown>)
     const { listeners } = shared
     const collection = shared.collection as Collection<T>
     shared.users++
@@ -64,15 +65,16 @@ export class SharedWatches {
       keysIn: (namespace) => collection.keysIn(namespace),
       start() {
         listeners.add(listener as Listener<unknown>)
-        if (!shared.started) collection.start()
-        shared.started = true
+        if (!shared.isStarted) collection.start()
+        shared.isStarted = true
         for (const [key, value] of collection.entries()) listener.changed('add', key, undefined, value)
-        if (shared.synced) listener.synced()
+        if (shared.isSynced) listener.synced()
         if (shared.failure !== null) listener.failed(shared.failure)
       },
       stop: () => {
         listeners.delete(listener as Listener<unknown>)
-        if (--shared.users > 0) return
+        shared.users--
+        if (shared.users > 0) return
         collection.stop()
         this.#watches.delete(id)
         this.release(access)
@@ -80,12 +82,12 @@ export class SharedWatches {
     }
   }
 
-  #open(id: string, { access, path, ...options }: Wanted<unknown>): Shared {
+  #open(id: string, { access, path, ...options }: WatchRequest<unknown>): SharedWatch {
     const listeners = new Set<Listener<unknown>>()
-    const shared: Shared = {
+    const shared: SharedWatch = {
       listeners,
-      started: false,
-      synced: false,
+      isStarted: false,
+      isSynced: false,
       failure: null,
       users: 0,
       collection: new Collection({
@@ -96,12 +98,12 @@ export class SharedWatches {
           for (const listener of listeners) listener.changed(change, key, before, now)
         },
         synced() {
-          shared.synced = true
+          shared.isSynced = true
           for (const listener of listeners) listener.synced()
         },
-        failed(why) {
-          shared.failure = why
-          for (const listener of listeners) listener.failed(why)
+        failed(reason) {
+          shared.failure = reason
+          for (const listener of listeners) listener.failed(reason)
         },
         recovered() {
           shared.failure = null
@@ -116,28 +118,29 @@ export class SharedWatches {
   /** The client that all requests with these credentials to this server share. The caller must release it. */
   client(access: Access): HttpClient {
     const id = JSON.stringify(access)
-    let found = this.#clients.get(id)
-    if (found === undefined) {
-      const client = clientOf(access, this.#ports)
-      found = {
+    let entry = this.#clients.get(id)
+    if (entry === undefined) {
+      const client = createClient(access, this.#ports)
+      entry = {
         client: this.#metrics === null ? client : countedClient(client, this.#ports.clock, this.#metrics),
         users: 0,
       }
-      this.#clients.set(id, found)
+      this.#clients.set(id, entry)
     }
-    found.users++
-    return found.client
+    entry.users++
+    return entry.client
   }
 
   release(access: Access): void {
     const id = JSON.stringify(access)
-    const found = this.#clients.get(id)!
-    if (--found.users > 0) return
+    const entry = this.#clients.get(id)!
+    entry.users--
+    if (entry.users > 0) return
     this.#clients.delete(id)
-    void found.client.close()
+    void entry.client.close()
   }
 }
 
-function clientOf({ http, login }: Access, ports: LoginPorts): HttpClient {
+function createClient({ http, login }: Access, ports: LoginPorts): HttpClient {
   return login === null ? ports.http.client(http) : new LoginClient(login, http, ports)
 }

@@ -23,13 +23,13 @@ export class WorkQueue {
   }
 
   /** Handles all keys that are ready. The others stay in the queue. */
-  work(isReady: (key: string) => boolean, each: (key: string) => void): void {
+  drain(isReady: (key: string) => boolean, handle: (key: string) => void): void {
     for (const [key, addedMs] of this.#addedMs) {
       if (!isReady(key)) continue
       const startMs = this.#clock.monotonicMs()
       this.#remove(key)
       this.#metrics.latency.observe((startMs - addedMs) / 1000)
-      each(key)
+      handle(key)
       this.#metrics.duration.observe((this.#clock.monotonicMs() - startMs) / 1000)
     }
   }

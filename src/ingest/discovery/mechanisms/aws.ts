@@ -3,7 +3,7 @@ import { toHttpClientOptions } from '../../../core/schema/http-client.ts'
 import { address, alwaysPrinted, duration, field, int, nullableList, oneOf, text } from '../../../core/schema/schema.ts'
 import { quote } from '../../../core/model/labels.ts'
 import { credentials, filter } from '../aws/section.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, plainOptions, withHttp } from '../section.ts'
+import { discoverySection, checkHttpClient, httpClientFields, type OptionsOf, plainOptions } from '../section.ts'
 import { type Ec2Discovery, ec2Discovery } from './ec2.ts'
 import { type EcsDiscovery, ecsDiscovery } from './ecs.ts'
 import { type ElasticacheDiscovery, elasticacheDiscovery } from './elasticache.ts'
@@ -23,9 +23,18 @@ const roles = {
   rds: rdsDiscovery,
 }
 type Role =
-  Ec2Discovery | EcsDiscovery | ElasticacheDiscovery | LightsailDiscovery | MqDiscovery | MskDiscovery | RdsDiscovery
+  | Ec2Discovery
+  | EcsDiscovery
+  | ElasticacheDiscovery
+  | LightsailDiscovery
+  | MqDiscovery
+  | MskDiscovery
+  | RdsDiscovery
 
 const role = oneOf(Object.keys(roles) as (keyof typeof roles)[], (name) => `unknown AWS SD role ${quote(name)}`)
+
+/** The defaults of the mechanisms. They are applied in `options`, because the keys of this section have none. */
+const defaults = { refreshIntervalMs: 60_000, port: 80, requestConcurrency: 10, ecsRequestConcurrency: 20 }
 
 /**
  * Prometheus checks neither the HTTP client nor the filters here,
@@ -39,7 +48,7 @@ const section = discoverySection('aws', {
     ...credentials,
     refresh_interval: field(duration()),
     port: field(int()),
-    ...httpDefaultsOff(),
+    ...httpClientFields({ followRedirects: false, enableHttp2: false }),
     filters: field(nullableList(filter, '[]*aws.Filter', 'empty or null section in filters')),
     clusters: field(nullableList(text(), '[]string')),
   },
@@ -48,51 +57,42 @@ const section = discoverySection('aws', {
     return checkHttpClient(value, report)
   },
   options: (value): Readonly<{ role: Role }> => {
-    // This section has no defaults of its own, so 0 means "not set". The numbers below are the mechanisms' defaults.
-    const { role: kind, refreshIntervalMs, port, filters, clusters, ...rest } = plainOptions(value)
-    const base = {
-      ...rest,
-      refreshIntervalMs: refreshIntervalMs === 0 ? 60_000 : refreshIntervalMs,
-      port: port === 0 ? 80 : port,
+    const { role: kind, refreshIntervalMs, port, ...written } = plainOptions(value)
+    const { filters: writtenFilters, clusters: writtenClusters, ...accountOptions } = written
+    const filters = writtenFilters ?? []
+    const clusters = writtenClusters ?? []
+    const { requestConcurrency } = defaults
+    // A key that is not set has the value 0
+    const common = {
+      ...accountOptions,
+      refreshIntervalMs: refreshIntervalMs === 0 ? defaults.refreshIntervalMs : refreshIntervalMs,
+      port: port === 0 ? defaults.port : port,
       http: toHttpClientOptions(value),
     }
-    const more = { clusters: clusters ?? [], filters: filters ?? [] }
+
     switch (kind) {
       case 'lightsail':
-        return { role: { kind, ...base } }
+        return { role: { kind, ...common } }
       case 'ecs':
-        return { role: { kind, ...base, clusters: more.clusters, requestConcurrency: 20 } }
+        return { role: { kind, ...common, clusters, requestConcurrency: defaults.ecsRequestConcurrency } }
       case 'mq': {
-        const { port: _, ...access } = base
-        return { role: { kind, ...access, requestConcurrency: 10 } }
+        const { port: _, ...withoutPort } = common
+        return { role: { kind, ...withoutPort, requestConcurrency } }
       }
       case 'msk':
       case 'elasticache':
-        return { role: { kind, ...base, clusters: more.clusters, requestConcurrency: 10 } }
+        return { role: { kind, ...common, clusters, requestConcurrency } }
       case 'rds':
-        return { role: { kind, ...base, ...more, requestConcurrency: 10 } }
+        return { role: { kind, ...common, clusters, filters, requestConcurrency } }
       default:
-        return { role: { kind: 'ec2', ...base, filters: more.filters } }
+        return { role: { kind: 'ec2', ...common, filters } }
     }
   },
 })
 
 export const awsDiscovery = { ...section, open }
 
-/** The HTTP client's keys, with false as the default of `follow_redirects` and `enable_http2`. */
-function httpDefaultsOff() {
-  const { follow_redirects, enable_http2, ...rest } = withHttp({}, {})
-  return {
-    ...rest,
-    follow_redirects: { ...follow_redirects, initial: () => false },
-    enable_http2: { ...enable_http2, initial: () => false },
-  }
-}
-
-function open({ role }: OptionsOf<typeof section>, config: string, ports: DiscoveryPorts): Mechanism {
-  return (roles[role.kind].open as (options: Role, config: string, ports: DiscoveryPorts) => Mechanism)(
-    role,
-    config,
-    ports,
-  )
+function open({ role }: OptionsOf<typeof section>, configName: string, ports: DiscoveryPorts): Mechanism {
+  const openRole = roles[role.kind].open as (options: Role, configName: string, ports: DiscoveryPorts) => Mechanism
+  return openRole(role, configName, ports)
 }

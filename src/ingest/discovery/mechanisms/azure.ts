@@ -4,40 +4,39 @@ import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import { alwaysPrinted, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { type AzureAccount, azureLogin } from '../../../core/cloud/azure.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, httpClientFields } from '../section.ts'
 import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
-const methods = ['OAuth', 'ManagedIdentity', 'SDK', 'WorkloadIdentity']
+const authenticationMethods = ['OAuth', 'ManagedIdentity', 'SDK', 'WorkloadIdentity']
 
+/** An entry of `azure_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('azure', {
-  fields: withHttp(
-    {
-      environment: field(text(), 'AzurePublicCloud'),
-      port: alwaysPrinted(int(), 80),
-      subscription_id: alwaysPrinted(text()),
-      tenant_id: field(text()),
-      client_id: field(text()),
-      client_secret: field(secret()),
-      refresh_interval: field(duration(), 300_000),
-      authentication_method: field(text(), 'OAuth'),
-      resource_group: field(text()),
-    },
-    {},
-  ),
+  fields: {
+    environment: field(text(), 'AzurePublicCloud'),
+    port: alwaysPrinted(int(), 80),
+    subscription_id: alwaysPrinted(text()),
+    tenant_id: field(text()),
+    client_id: field(text()),
+    client_secret: field(secret()),
+    refresh_interval: field(duration(), 300_000),
+    authentication_method: field(text(), 'OAuth'),
+    resource_group: field(text()),
+    ...httpClientFields(),
+  },
   check: (value, report) => {
-    const require = (key: 'subscription_id' | 'tenant_id' | 'client_id' | 'client_secret'): void => {
+    const requireKey = (key: 'subscription_id' | 'tenant_id' | 'client_id' | 'client_secret'): void => {
       if (String(value[key]) === '') report(key, `azure SD configuration requires a ${key}`)
     }
-    require('subscription_id')
+    requireKey('subscription_id')
     if (value.authentication_method === 'OAuth') {
-      require('tenant_id')
-      require('client_id')
-      require('client_secret')
+      requireKey('tenant_id')
+      requireKey('client_id')
+      requireKey('client_secret')
     }
-    if (!methods.includes(value.authentication_method)) {
+    if (!authenticationMethods.includes(value.authentication_method)) {
       report(
         'authentication_method',
         `unknown authentication_type ${quote(value.authentication_method)}. Supported types are "OAuth", "ManagedIdentity", "SDK" or "WorkloadIdentity"`,
@@ -67,6 +66,7 @@ type Machine = Readonly<{
   }>
   location?: string
 }>
+/** A network interface. */
 type Nic = Readonly<{
   properties?: Readonly<{
     primary?: boolean
@@ -95,90 +95,84 @@ const networkVersion = '2024-05-01'
 /** The older version of the API that has interfaces of machines in scale sets. */
 const scaleSetNetworkVersion = '2018-10-01'
 /** Interfaces rarely change, and each needs a request: they are requested again after this number of refreshes. */
-const nicRefreshes = 10
-const requestsAtOnce = 16
+const nicCacheRefreshes = 10
+const concurrentRequests = 16
 
-function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+type Headers = Readonly<Record<string, string>>
+/** `scaleSet` is the name of the machine's scale set; null if it is in none. */
+type ListedMachine = Readonly<{ vm: Machine; scaleSet: string | null }>
+
+function open(options: AzureDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { subscriptionId, resourceGroup, refreshIntervalMs } = options
-  // `manager` is the URL of Azure's Resource Manager API.
-  const { manager, authorize } = azureLogin(options, ports)
-  const base = `${manager}/subscriptions/${encodeURIComponent(subscriptionId)}`
-  const inGroup = resourceGroup === '' ? '' : `/resourceGroups/${encodeURIComponent(resourceGroup)}`
+  // The URL is that of Azure's Resource Manager API.
+  const { manager: managerUrl, authorize } = azureLogin(options, ports)
+  const subscriptionUrl = `${managerUrl}/subscriptions/${encodeURIComponent(subscriptionId)}`
+  const groupPath = resourceGroup === '' ? '' : `/resourceGroups/${encodeURIComponent(resourceGroup)}`
   /** The power state of each machine, by its id in lower case. */
-  let states: ReadonlyMap<string, string> = new Map()
-  /** Cached network interfaces by id, each with the time at which it expires. */
-  const nics = new Map<string, { nic: Nic | null; untilMs: number }>()
+  let powerStates: ReadonlyMap<string, string> = new Map()
+  /** Network interfaces by their ids. */
+  const nicCache = new Map<string, { nic: Nic; expiresAtMs: number }>()
 
-  return pollingApi(options, config, ports, async (api, logins) => {
-    // `logins()` is a separate HTTP client for login requests.
-    const headers = await authorize(logins())
-    const pages = async <T>(path: string, more = ''): Promise<T[]> => {
-      const found: T[] = []
-      for (let url = `${path}?api-version=${computeVersion}${more}`; url !== '';) {
-        const page = await api.json<Page<T>>(url, { headers })
-        appendAll(found, listIn<T>(page, 'value'))
-        url = page.nextLink ?? ''
-      }
-      return found
-    }
-    /**
-     * Reads which machines are running, from a list of all machines of the subscription. If the request fails, the last
-     * states are kept.
-     */
-    const newStates = async (): Promise<void> => {
-      try {
-        const all = await pages<Machine>(`${base}/providers/Microsoft.Compute/virtualMachines`, '&statusOnly=true')
-        states = new Map(all.map((vm) => [vm.id.toLowerCase(), stateOf(vm)]))
-      } catch (thrown) {
-        ports.metrics.azureFailures.inc()
-        ports.log.warn(
-          { discovery: 'azure', config, err: messageOf(thrown) },
-          'Could not see which machines are running',
-        )
-      }
-    }
+  /** Reads the states of all machines of the subscription. If the request fails, the last states are kept. */
+  async function refreshPowerStates(api: Api, headers: Headers): Promise<void> {
     try {
-      // The states are requested while the machines are listed. `scaleSet` is '' for a machine outside scale sets.
-      const statesKnown = newStates()
-      const machines = (await pages<Machine>(`${base}${inGroup}/providers/Microsoft.Compute/virtualMachines`)).map(
-        (vm) => ({
-          vm,
-          scaleSet: '',
-        }),
+      const url = `${subscriptionUrl}/providers/Microsoft.Compute/virtualMachines`
+      const machines = await listAllPages<Machine>(api, headers, url, '&statusOnly=true')
+      powerStates = new Map(machines.map((vm) => [vm.id.toLowerCase(), powerState(vm)]))
+    } catch (thrown) {
+      ports.metrics.azureFailures.inc()
+      ports.log.warn(
+        { discovery: 'azure', config: configName, err: messageOf(thrown) },
+        'Could not see which machines are running',
       )
-      for (const { id, name, properties } of await pages<ScaleSet>(
-        `${base}${inGroup}/providers/Microsoft.Compute/virtualMachineScaleSets`,
-      )) {
-        // the list of all machines gives the states of machines in flexible sets
-        const withState = properties?.orchestrationMode === 'Flexible' ? '' : '&$expand=instanceView'
-        for (const vm of await pages<Machine>(`${manager}${id}/virtualMachines`, withState))
-          machines.push({ vm, scaleSet: name })
-      }
-      await statesKnown
+    }
+  }
+
+  async function listMachines(api: Api, headers: Headers): Promise<ListedMachine[]> {
+    const computeUrl = `${subscriptionUrl}${groupPath}/providers/Microsoft.Compute`
+    const singleMachines = await listAllPages<Machine>(api, headers, `${computeUrl}/virtualMachines`)
+    const machines = singleMachines.map((vm): ListedMachine => ({ vm, scaleSet: null }))
+
+    const scaleSets = await listAllPages<ScaleSet>(api, headers, `${computeUrl}/virtualMachineScaleSets`)
+    for (const { id, name, properties } of scaleSets) {
+      // `refreshPowerStates` already finds the states of machines in flexible sets
+      const stateQuery = properties?.orchestrationMode === 'Flexible' ? '' : '&$expand=instanceView'
+      const members = await listAllPages<Machine>(api, headers, `${managerUrl}${id}/virtualMachines`, stateQuery)
+      for (const vm of members) machines.push({ vm, scaleSet: name })
+    }
+    return machines
+  }
+
+  return pollingApi(options, configName, ports, async (api, loginApi) => {
+    // `loginApi()` is a separate HTTP client for login requests.
+    const headers = await authorize(loginApi())
+    try {
+      // The states are requested while the machines are listed
+      const powerStatesRefreshed = refreshPowerStates(api, headers)
+      const machines = await listMachines(api, headers)
+      await powerStatesRefreshed
+
       const nowMs = ports.clock.nowMs()
-      for (const [id, { untilMs }] of nics) if (untilMs <= nowMs) nics.delete(id)
-      const nicOf = async (id: string, scaleSet: string): Promise<Nic | null> => {
-        const known = nics.get(id)
-        if (known !== undefined) {
+      for (const [id, { expiresAtMs }] of nicCache) if (expiresAtMs <= nowMs) nicCache.delete(id)
+      const findNic = async (id: string, scaleSet: string | null): Promise<Nic | null> => {
+        const cached = nicCache.get(id)
+        if (cached !== undefined) {
           ports.metrics.azureCacheHits.inc()
-          return known.nic
+          return cached.nic
         }
-        const nic = await getNic(
-          api,
-          `${manager}${id}`,
-          scaleSet === '' ? networkVersion : scaleSetNetworkVersion,
-          headers,
-        )
-        if (nic !== null) nics.set(id, { nic, untilMs: nowMs + nicRefreshes * refreshIntervalMs })
+        const version = scaleSet === null ? networkVersion : scaleSetNetworkVersion
+        const nic = await getNic(api, `${managerUrl}${id}`, version, headers)
+        if (nic !== null) nicCache.set(id, { nic, expiresAtMs: nowMs + nicCacheRefreshes * refreshIntervalMs })
         return nic
       }
+
       const targets: Labels[] = []
-      for (let at = 0; at < machines.length; at += requestsAtOnce) {
-        const some = machines.slice(at, at + requestsAtOnce)
-        const found = await Promise.all(
-          some.map(({ vm, scaleSet }) => targetOf(vm, scaleSet, states, options, (id) => nicOf(id, scaleSet))),
+      for (let start = 0; start < machines.length; start += concurrentRequests) {
+        const batch = machines.slice(start, start + concurrentRequests)
+        const batchTargets = await Promise.all(
+          batch.map((machine) => toTarget(machine, powerStates, options, (id) => findNic(id, machine.scaleSet))),
         )
-        for (const target of found) if (target !== null) targets.push(target)
+        for (const target of batchTargets) if (target !== null) targets.push(target)
       }
       return targets
     } catch (thrown) {
@@ -188,19 +182,25 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
   })
 }
 
+async function listAllPages<T>(api: Api, headers: Headers, listUrl: string, extraQuery = ''): Promise<T[]> {
+  const items: T[] = []
+  let pageUrl = `${listUrl}?api-version=${computeVersion}${extraQuery}`
+  while (pageUrl !== '') {
+    const page = await api.json<Page<T>>(pageUrl, { headers })
+    appendAll(items, listIn<T>(page, 'value'))
+    pageUrl = page.nextLink ?? ''
+  }
+  return items
+}
+
 /** `running`, `deallocated`, …; '' if unknown. */
-function stateOf({ properties }: Machine): string {
+function powerState({ properties }: Machine): string {
   const code = properties?.instanceView?.statuses?.find((status) => status.code?.startsWith('PowerState/'))?.code
   return code?.slice('PowerState/'.length) ?? ''
 }
 
 /** Null if the interface no longer exists. */
-async function getNic(
-  api: Api,
-  url: string,
-  version: string,
-  headers: Readonly<Record<string, string>>,
-): Promise<Nic | null> {
+async function getNic(api: Api, url: string, version: string, headers: Headers): Promise<Nic | null> {
   try {
     return await api.json<Nic>(`${url}?api-version=${version}&$expand=IPConfigurations/PublicIPAddress`, { headers })
   } catch (thrown) {
@@ -210,16 +210,15 @@ async function getNic(
 }
 
 /** Null for a machine that is switched off, because it has no primary interface. */
-async function targetOf(
-  vm: Machine,
-  scaleSet: string,
-  states: ReadonlyMap<string, string>,
+async function toTarget(
+  { vm, scaleSet }: ListedMachine,
+  powerStates: ReadonlyMap<string, string>,
   { subscriptionId, tenantId, port }: AzureDiscovery,
-  nicOf: (id: string) => Promise<Nic | null>,
+  findNic: (id: string) => Promise<Nic | null>,
 ): Promise<Labels | null> {
   const { properties } = vm
   for (const { id } of properties?.networkProfile?.networkInterfaces ?? []) {
-    const nic = await nicOf(id)
+    const nic = await findNic(id)
     if (nic === null) return null
     if (nic.properties === undefined) continue
 
@@ -231,15 +230,22 @@ async function targetOf(
     const ip = ipConfigurations[0].properties
     const address = ip?.privateIPAddress
     if (address === undefined) throw new PromhiveError('DISCOVERY', `unable to find a private IP for VM ${vm.name}`)
-    return targetLabels('__meta_azure_', hostPort(address, port), machineMeta(vm), keyed('machine_tag_', vm.tags), {
-      subscription_id: subscriptionId,
-      tenant_id: tenantId,
-      machine_resource_group: /\/resourceGroups\/([^/]+)/i.exec(vm.id)?.[1],
-      machine_scale_set: scaleSet,
-      machine_state: stateOf(vm) || states.get(vm.id.toLowerCase()),
-      machine_private_ip: address,
-      machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
-    })
+    const [, resourceGroup] = /\/resourceGroups\/([^/]+)/i.exec(vm.id) ?? []
+    return targetLabels(
+      '__meta_azure_',
+      hostPort(address, port),
+      machineMeta(vm),
+      prefixKeys('machine_tag_', vm.tags),
+      {
+        subscription_id: subscriptionId,
+        tenant_id: tenantId,
+        machine_resource_group: resourceGroup,
+        machine_scale_set: scaleSet,
+        machine_state: powerState(vm) || powerStates.get(vm.id.toLowerCase()),
+        machine_private_ip: address,
+        machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
+      },
+    )
   }
   return null
 }

@@ -11,39 +11,38 @@ import { address, alwaysPrinted, bool, duration, field, list, map, secret, text 
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { Timer } from '../../../core/ports/clock.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { wholeSection, type DiscoveryPorts, type Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, prefixKeys, delimitedList, targetLabels } from '../meta-labels.ts'
 import type { HttpClient } from '../../../core/ports/http.ts'
 import { pause } from '../../../core/ports/pause.ts'
 
+/** An entry of `consul_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = httpSection('consul', {
   usesLongPolling: true,
-  fields: withHttp(
-    {
-      server: field(address(), 'localhost:8500'),
-      path_prefix: field(text()),
-      token: field(secret()),
-      datacenter: field(text()),
-      namespace: field(text()),
-      partition: field(text()),
-      tag_separator: field(text(), ','),
-      scheme: field(text(), 'http'),
-      username: field(text()),
-      password: field(secret()),
-      allow_stale: alwaysPrinted(bool(), true),
-      refresh_interval: field(duration(), 30_000),
-      services: field(list(text())),
-      tags: field(list(text())),
-      node_meta: field(map(text())),
-      filter: field(text()),
-      health_filter: field(text()),
-    },
-    {},
-  ),
-  check: (written, report) => {
-    let value = written
+  fields: {
+    server: field(address(), 'localhost:8500'),
+    path_prefix: field(text()),
+    token: field(secret()),
+    datacenter: field(text()),
+    namespace: field(text()),
+    partition: field(text()),
+    tag_separator: field(text(), ','),
+    scheme: field(text(), 'http'),
+    username: field(text()),
+    password: field(secret()),
+    allow_stale: alwaysPrinted(bool(), true),
+    refresh_interval: field(duration(), 30_000),
+    services: field(list(text())),
+    tags: field(list(text())),
+    node_meta: field(map(text())),
+    filter: field(text()),
+    health_filter: field(text()),
+    ...httpClientFields(),
+  },
+  check: (parsed, report) => {
+    let value = parsed
     if (value.server.trim() === '') report('server', 'consul SD configuration requires a server address')
     if (value.username !== '' || !value.password.isEmpty) {
       if (value.basic_auth !== null) {
@@ -69,6 +68,10 @@ type ConsulDiscovery = OptionsOf<typeof section>
 
 export const consulDiscovery = { ...section, open }
 
+/** The name and value of a parameter in a URL's query. Parameters with an empty value are not sent. */
+type Parameter = [name: string, value: string]
+
+/** An instance of a service, with its node and its health checks. */
 type Entry = Readonly<{
   Node?: Readonly<{
     Address?: string
@@ -89,22 +92,25 @@ type Entry = Readonly<{
 }>
 
 /** How long the server may hold a request while nothing changes. */
-const waitSeconds = 120
+const longPollSeconds = 120
 /** Added to that wait to give the request's timeout. */
-const marginMs = 15_000
+const timeoutMarginMs = 15_000
 const retryMs = 15_000
 /** How long a slow service may delay the first targets of the others. */
 const holdMsMax = 5_000
+/** A request with this index is answered at once. */
+const noIndex = 0
+const quotedCharactersMax = 500
 const prefix = '__meta_consul_'
 
-function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: ConsulDiscovery, _configName: string, ports: DiscoveryPorts): Mechanism {
   const client = ports.http.client(options.http)
   const api = consulApi(options, ports, client)
-  const stopped = new AbortController()
+  const stopController = new AbortController()
   return {
-    start: (emit) => void watchServices(api, options, ports, emit, stopped.signal),
+    start: (emit) => void watchServices(api, options, ports, emit, stopController.signal),
     stop: () => {
-      stopped.abort()
+      stopController.abort()
       void client.close()
     },
   }
@@ -112,19 +118,33 @@ function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts):
 
 type ConsulApi = ReturnType<typeof consulApi>
 
+type FollowOptions<T> = Readonly<{
+  /** Prometheus' name of the call, for metrics: `services` for the catalog, and `service` for one service. */
+  call: 'services' | 'service'
+  path: string
+  parameters: readonly Parameter[]
+  signal: AbortSignal
+  onChange: (value: T) => void
+  /** Called after each request, even a failed one. */
+  afterRequest?: () => void
+}>
+
 function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: HttpClient) {
   const { clock, log, metrics, trouble } = ports
   const [, scheme = options.scheme, address = ''] = /^(?:(https?|unix):\/\/)?(.*)$/i.exec(options.server)!
   const unixSocket = scheme === 'unix' ? address : undefined
-  const base = `${unixSocket === undefined ? `${scheme}://${address}` : 'http://consul'}${withSlash(options.pathPrefix)}/v1`
+  // Over a Unix socket, the host `consul` is only a placeholder
+  const origin = unixSocket === undefined ? `${scheme}://${address}` : 'http://consul'
+  const baseUrl = `${origin}${normalizePathPrefix(options.pathPrefix)}/v1`
+
   const env = (name: string): string => ports.environment[name] ?? ''
-  // reads the file for every request, so that a new token is used
-  const tokenOf = (): string => {
+  /** Reads the file for every request, so that a new token is used. */
+  const readToken = (): string => {
     if (!options.token.isEmpty) return options.token.reveal()
     const file = env('CONSUL_HTTP_TOKEN_FILE')
     return file === '' ? env('CONSUL_HTTP_TOKEN') : decodeText(ports.disk.read(file)).trim()
   }
-  const own: readonly [string, string][] = [
+  const scopeParameters: readonly Parameter[] = [
     ['ns', options.namespace || env('CONSUL_NAMESPACE')],
     ['partition', options.partition || env('CONSUL_PARTITION')],
   ]
@@ -133,18 +153,20 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
    * Sends a request. With the parameter `index`, the server waits until the response differs from the one with that
    * index.
    */
-  const ask = async <T>(
+  const request = async <T>(
     path: string,
-    parameters: readonly [string, string][],
+    parameters: readonly Parameter[],
     signal: AbortSignal,
   ): Promise<{ value: T; index: number }> => {
-    const token = tokenOf()
-    const query = new URLSearchParams([...own, ...parameters].filter(([, value]) => value !== '')).toString()
+    const token = readToken()
+    const query = new URLSearchParams(
+      [...scopeParameters, ...parameters].filter(([, value]) => value !== ''),
+    ).toString()
     const response = await client.request({
       method: 'GET',
-      url: `${base}/${path}${query === '' ? '' : `?${query}`}`,
+      url: `${baseUrl}/${path}${query === '' ? '' : `?${query}`}`,
       headers: { 'user-agent': ports.userAgent, ...(token !== '' && { 'x-consul-token': token }) },
-      timeoutMs: waitSeconds * 1000 + marginMs,
+      timeoutMs: longPollSeconds * 1000 + timeoutMarginMs,
       bodyBytesMax: limits.configBytesMax,
       unixSocket,
       signal,
@@ -153,45 +175,36 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     if (response.status !== 200)
       throw new PromhiveError(
         'DISCOVERY',
-        `Unexpected response code: ${response.status} (${text.slice(0, 500).trim()})`,
+        `Unexpected response code: ${response.status} (${text.slice(0, quotedCharactersMax).trim()})`,
       )
-    return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? 0) }
+    return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? noIndex) }
   }
 
-  /**
-   * Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new responses. `ended`
-   * is called after each request, even a failed one.
-   */
-  const follow = async <T>(
-    call: 'services' | 'service',
-    path: string,
-    more: readonly [string, string][],
-    signal: AbortSignal,
-    changed: (value: T) => void,
-    ended: () => void = () => {},
-  ): Promise<void> => {
+  /** Repeats a request until stopped, at most once per refresh interval, and calls `onChange` for new responses. */
+  const follow = async <T>(followed: FollowOptions<T>): Promise<void> => {
+    const { call, path, signal, onChange, afterRequest } = followed
     const endpoint = call === 'services' ? 'catalog' : 'health'
-    // The index of the last response. With 0, the server responds at once.
-    let index = 0
+    let lastIndex = noIndex
     while (!signal.aborted) {
-      const started = clock.monotonicMs()
+      const startedMs = clock.monotonicMs()
       let waitMs = options.refreshIntervalMs
       try {
-        const parameters: [string, string][] = [
+        const parameters: Parameter[] = [
           ['dc', options.datacenter],
-          ['index', index === 0 ? '' : String(index)],
-          ['wait', `${waitSeconds * 1000}ms`],
-          ...Object.entries(options.nodeMeta).map(([key, value]): [string, string] => ['node-meta', `${key}:${value}`]),
-          ...more,
+          ['index', lastIndex === noIndex ? '' : String(lastIndex)],
+          ['wait', `${longPollSeconds * 1000}ms`],
+          ...Object.entries(options.nodeMeta).map(([key, value]): Parameter => ['node-meta', `${key}:${value}`]),
+          ...followed.parameters,
         ]
         if (options.allowStale) parameters.push(['stale', 'true'])
-        const response = await ask<T>(path, parameters, signal)
+        const response = await request<T>(path, parameters, signal)
         if (signal.aborted) return
+
         // null clears the problem that status pages show for this path.
         trouble(path, null)
-        // a lower index means that the server has restarted
-        if (response.index !== index || index === 0) changed(response.value)
-        index = response.index < index ? 0 : response.index
+        if (lastIndex === noIndex || response.index !== lastIndex) onChange(response.value)
+        const hasServerRestarted = response.index < lastIndex
+        lastIndex = hasServerRestarted ? noIndex : response.index
       } catch (thrown) {
         if (signal.aborted) return
         metrics.consulFailures.inc()
@@ -202,10 +215,10 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
         )
         waitMs = Math.max(waitMs, retryMs)
       } finally {
-        metrics.consulDuration.labels(endpoint, call).observe((clock.monotonicMs() - started) / 1000)
+        metrics.consulDuration.labels(endpoint, call).observe((clock.monotonicMs() - startedMs) / 1000)
       }
-      ended()
-      await pause(clock, waitMs - (clock.monotonicMs() - started), signal)
+      afterRequest?.()
+      await pause(clock, waitMs - (clock.monotonicMs() - startedMs), signal)
     }
   }
 
@@ -214,7 +227,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     let datacenter = options.datacenter
     while (datacenter === '' && !signal.aborted) {
       try {
-        const { value } = await ask<{ Config?: { Datacenter?: string } }>('agent/self', [], signal)
+        const { value } = await request<{ Config?: { Datacenter?: string } }>('agent/self', [], signal)
         datacenter = value.Config?.Datacenter ?? ''
         if (datacenter === '')
           throw new PromhiveError('DISCOVERY', `invalid value '${datacenter}' for Config.Datacenter`)
@@ -242,85 +255,99 @@ async function watchServices(
   signal: AbortSignal,
 ): Promise<void> {
   const datacenter = await findDatacenter(signal)
-  const watched = new Map<string, AbortController>()
+  /** By the name of the service, what stops its requests. */
+  const watchedServices = new Map<string, AbortController>()
   /**
    * Services that have had no response yet. The first groups are held back and emitted together, so that after a reload
    * the first service's response does not remove the targets of the others.
    */
-  const pending = new Set<string>()
-  /** The groups that are held back; null once they have been emitted. */
-  let held: TargetGroup[] | null = []
-  let deadline: Timer | null = null
-  const publish = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
-  const release = (): void => {
-    deadline?.cancel()
-    const first = held ?? []
-    held = null
-    if (first.length > 0) emit(first)
+  const pendingServices = new Set<string>()
+  /** Null once the first groups have been emitted. */
+  let heldGroups: TargetGroup[] | null = []
+  let holdTimer: Timer | null = null
+
+  const emitOrHold = (groups: readonly TargetGroup[]): void => {
+    if (heldGroups === null) emit(groups)
+    else appendAll(heldGroups, groups)
   }
-  const settled = (name: string): void => {
-    if (pending.delete(name) && pending.size === 0) release()
+  const emitHeldGroups = (): void => {
+    holdTimer?.cancel()
+    const groups = heldGroups ?? []
+    heldGroups = null
+    if (groups.length > 0) emit(groups)
   }
-  const watch = (name: string): void => {
-    const stopped = new AbortController()
-    watched.set(name, stopped)
-    if (held !== null) {
-      pending.add(name)
-      deadline ??= clock.after(holdMsMax, release)
+  const stopWaitingFor = (name: string): void => {
+    const wasPending = pendingServices.delete(name)
+    if (wasPending && pendingServices.size === 0) emitHeldGroups()
+  }
+
+  const watchService = (name: string): void => {
+    const controller = new AbortController()
+    watchedServices.set(name, controller)
+    if (heldGroups !== null) {
+      pendingServices.add(name)
+      holdTimer ??= clock.after(holdMsMax, emitHeldGroups)
     }
+
     const labels = labelsFrom([
       [`${prefix}service`, name],
       [`${prefix}dc`, datacenter],
     ])
-    const parameters = [
-      ...options.tags.map((tag): [string, string] => ['tag', tag]),
-      ['filter', options.healthFilter] as [string, string],
-    ]
-    void follow<readonly Entry[] | null>(
-      'service',
-      `health/service/${encodeURIComponent(name)}`,
-      parameters,
-      stopped.signal,
-      (entries) =>
-        publish([
-          { source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) },
-        ]),
-      () => settled(name),
-    )
+    void follow<readonly Entry[] | null>({
+      call: 'service',
+      path: healthPath(name),
+      parameters: [...options.tags.map((tag): Parameter => ['tag', tag]), ['filter', options.healthFilter]],
+      signal: controller.signal,
+      onChange(entries) {
+        const targets = listOf(entries).map((entry) => toTarget(entry, options.tagSeparator))
+        emitOrHold([{ source: name, labels, targets }])
+      },
+      afterRequest: () => stopWaitingFor(name),
+    })
   }
+
   signal.addEventListener('abort', () => {
-    deadline?.cancel()
-    for (const stopped of watched.values()) stopped.abort()
+    holdTimer?.cancel()
+    for (const controller of watchedServices.values()) controller.abort()
   })
   if (signal.aborted) return
+
   const { services, tags, filter } = options
-  // Named services without tags or a filter are watched directly, without the catalog.
-  if (services.length > 0 && tags.length === 0 && filter === '') return new Set(services).forEach(watch)
-  const wanted = (name: string, has: readonly string[]): boolean =>
-    (services.length === 0 || services.includes(name)) && tags.every((tag) => has.includes(tag))
-  await follow<Readonly<Record<string, readonly string[] | null>>>(
-    'services',
-    'catalog/services',
-    [['filter', filter]],
+  const needsCatalog = services.length === 0 || tags.length > 0 || filter !== ''
+  if (!needsCatalog) return new Set(services).forEach(watchService)
+
+  const isWanted = (name: string, serviceTags: readonly string[]): boolean =>
+    (services.length === 0 || services.includes(name)) && tags.every((tag) => serviceTags.includes(tag))
+  await follow<Readonly<Record<string, readonly string[] | null>>>({
+    call: 'services',
+    path: 'catalog/services',
+    parameters: [['filter', filter]],
     signal,
-    (found) => {
-      for (const name in found) if (!watched.has(name) && wanted(name, found[name] ?? [])) watch(name)
-      const gone = [...watched.keys()].filter((name) => !Object.hasOwn(found, name))
-      for (const name of gone) {
-        watched.get(name)!.abort()
-        watched.delete(name)
-        trouble(`health/service/${encodeURIComponent(name)}`, null)
-        settled(name)
+    onChange(tagsByService) {
+      for (const name in tagsByService)
+        if (!watchedServices.has(name) && isWanted(name, tagsByService[name] ?? [])) watchService(name)
+
+      const removedNames = [...watchedServices.keys()].filter((name) => !Object.hasOwn(tagsByService, name))
+      for (const name of removedNames) {
+        watchedServices.get(name)!.abort()
+        watchedServices.delete(name)
+        trouble(healthPath(name), null)
+        stopWaitingFor(name)
       }
-      // Without services there is nothing to wait for. Even an empty result is emitted, as the section's first.
-      if (watched.size === 0) held = null
-      if (gone.length > 0 || watched.size === 0) publish(gone.map((source) => ({ source, targets: [], labels: [] })))
+
+      // Without services there is nothing to wait for. The empty result is emitted too, so that the section has one.
+      const hasNoServices = watchedServices.size === 0
+      if (hasNoServices) heldGroups = null
+      if (removedNames.length > 0 || hasNoServices)
+        emitOrHold(removedNames.map((source) => ({ source, targets: [], labels: [] })))
     },
-  )
+  })
 }
 
+const healthPath = (service: string): string => `health/service/${encodeURIComponent(service)}`
+
 /** The label `tags` has a separator on both sides, so without tags it is two separators, as in Prometheus. */
-function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, separator: string): Labels {
+function toTarget({ Node: node = {}, Service: service = {}, Checks }: Entry, separator: string): Labels {
   const port = service.Port ?? 0
   // a service may have an address other than its node's
   return targetLabels(
@@ -334,29 +361,30 @@ function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, sep
       service_address: service.Address,
       service_port: service.Port ?? 0,
       service_id: service.ID,
-      tags: listed(service.Tags, separator) || separator + separator,
-      health: health(Checks ?? []),
+      tags: delimitedList(service.Tags, separator) || separator + separator,
+      health: worstStatus(Checks ?? []),
     },
-    keyed('metadata_', node.Meta),
-    keyed('service_metadata_', service.Meta),
-    keyed('tagged_address_', node.TaggedAddresses),
+    prefixKeys('metadata_', node.Meta),
+    prefixKeys('service_metadata_', service.Meta),
+    prefixKeys('tagged_address_', node.TaggedAddresses),
   )
 }
 
 /**
  * The worst state of all checks; '' if a check has an unknown state. Source: consul api, HealthChecks.AggregatedStatus.
  */
-function health(checks: readonly Readonly<{ CheckID?: string; Status?: string }>[]): string {
-  const found = new Set<string>()
+function worstStatus(checks: readonly Readonly<{ CheckID?: string; Status?: string }>[]): string {
+  const statuses = new Set<string>()
   for (const { CheckID = '', Status = '' } of checks) {
-    if (CheckID === '_node_maintenance' || CheckID.startsWith('_service_maintenance:')) found.add('maintenance')
-    else if (['passing', 'warning', 'critical'].includes(Status)) found.add(Status)
+    if (CheckID === '_node_maintenance' || CheckID.startsWith('_service_maintenance:')) statuses.add('maintenance')
+    else if (['passing', 'warning', 'critical'].includes(Status)) statuses.add(Status)
     else return ''
   }
-  return ['maintenance', 'critical', 'warning'].find((status) => found.has(status)) ?? 'passing'
+  return ['maintenance', 'critical', 'warning'].find((status) => statuses.has(status)) ?? 'passing'
 }
 
-function withSlash(path: string): string {
-  const bare = path.replace(/^\/+|\/+$/g, '')
-  return bare === '' ? '' : `/${bare}`
+/** `a/b/` becomes `/a/b`. */
+function normalizePathPrefix(path: string): string {
+  const trimmed = path.replace(/^\/+|\/+$/g, '')
+  return trimmed === '' ? '' : `/${trimmed}`
 }

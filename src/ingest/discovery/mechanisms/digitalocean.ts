@@ -3,16 +3,16 @@ import { appendAll } from '../../../core/base/append-all.ts'
 import { alwaysPrinted, duration, int, oneOf, type Schema } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
 import { isNull } from '../../../core/yaml/scalar.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, httpClientFields } from '../section.ts'
 import { type Api, listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['droplets', 'databases'], (name) => `unknown DigitalOcean SD role ${quote(name)}`)
 
 /** The schema of `httpclient`, a field that Prometheus prints by mistake, always as null. */
-const nothing: Schema<null> = {
+const alwaysNull: Schema<null> = {
   read: (node, reader, path) =>
     isNull(node) ? null : reader.problem(node.at, path, 'httpclient cannot be configured'),
   zero: () => null,
@@ -20,16 +20,15 @@ const nothing: Schema<null> = {
   print: () => null,
 }
 
+/** An entry of `digitalocean_sd_configs`. The second argument of `alwaysPrinted` is a key's default. */
 const section = discoverySection('digitalocean', {
-  fields: withHttp(
-    {},
-    {
-      refresh_interval: alwaysPrinted(duration(), 60_000),
-      port: alwaysPrinted(int(), 80),
-      role: alwaysPrinted(role, 'droplets'),
-      httpclient: alwaysPrinted(nothing),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    port: alwaysPrinted(int(), 80),
+    role: alwaysPrinted(role, 'droplets'),
+    httpclient: alwaysPrinted(alwaysNull),
+  },
   check: (value, report) => {
     if (value.role === '') report('role', 'role missing (one of: droplets, databases)')
     return checkHttpClient(value, report)
@@ -71,7 +70,7 @@ type Database = Readonly<{
 }>
 type Page = Readonly<{ links?: Readonly<{ pages?: Readonly<{ next?: string }> | null }> | null }>
 
-const base = 'https://api.digitalocean.com/v2'
+const baseUrl = 'https://api.digitalocean.com/v2'
 const prefix = '__meta_digitalocean_'
 
 const dropletMeta = (droplet: Droplet): Meta => ({
@@ -98,44 +97,48 @@ const databaseMeta = (cluster: Database): Meta => ({
   db_private_host: cluster.private_connection?.host,
 })
 
-function open(options: DigitaloceanDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  return pollingApi(options, config, ports, (api) =>
-    options.role === 'databases' ? databases(api, options) : droplets(api, options),
+function open(options: DigitaloceanDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
+  return pollingApi(options, configName, ports, (api) =>
+    options.role === 'databases' ? databaseTargets(api, options) : dropletTargets(api, options),
   )
 }
 
-async function pages<T>(api: Api, what: string): Promise<T[]> {
-  const found: T[] = []
+async function listAllPages<T>(api: Api, resource: string): Promise<T[]> {
+  const items: T[] = []
   for (let page = 1; ; page++) {
     const response: Page & Readonly<Record<string, unknown>> = await api.json(
-      `${base}/${what}?page=${page}&per_page=200`,
+      `${baseUrl}/${resource}?page=${page}&per_page=200`,
     )
-    appendAll(found, listIn<T>(response, what))
-    if ((response.links?.pages?.next ?? '') === '') return found
+    appendAll(items, listIn<T>(response, resource))
+    if ((response.links?.pages?.next ?? '') === '') return items
   }
 }
 
-async function droplets(api: Api, { port }: DigitaloceanDiscovery): Promise<Labels[]> {
-  return (await pages<Droplet>(api, 'droplets')).flatMap((droplet) => {
-    const v4 = droplet.networks?.v4 ?? []
-    if (v4.length === 0) return [] // it is being created
-    const address = (of: readonly Address[], type: string): string =>
-      of.find((one) => one.type === type)?.ip_address ?? ''
-    const publicIp = address(v4, 'public')
+async function dropletTargets(api: Api, { port }: DigitaloceanDiscovery): Promise<Labels[]> {
+  const droplets = await listAllPages<Droplet>(api, 'droplets')
+  return droplets.flatMap((droplet) => {
+    const ipv4Addresses = droplet.networks?.v4 ?? []
+    if (ipv4Addresses.length === 0) return [] // the droplet is being created
+    const publicIp = findIp(ipv4Addresses, 'public')
     return [
       targetLabels(prefix, hostPort(publicIp, port), dropletMeta(droplet), {
-        private_ipv4: address(v4, 'private'),
+        private_ipv4: findIp(ipv4Addresses, 'private'),
         public_ipv4: publicIp,
-        public_ipv6: address(droplet.networks?.v6 ?? [], 'public'),
-        features: listed(droplet.features),
-        tags: listed(droplet.tags),
+        public_ipv6: findIp(droplet.networks?.v6 ?? [], 'public'),
+        features: delimitedList(droplet.features),
+        tags: delimitedList(droplet.tags),
       }),
     ]
   })
 }
 
-async function databases(api: Api, { port }: DigitaloceanDiscovery): Promise<Labels[]> {
-  return (await pages<Database>(api, 'databases')).map((cluster) => {
+function findIp(addresses: readonly Address[], type: 'public' | 'private'): string {
+  return addresses.find((address) => address.type === type)?.ip_address ?? ''
+}
+
+async function databaseTargets(api: Api, { port }: DigitaloceanDiscovery): Promise<Labels[]> {
+  const clusters = await listAllPages<Database>(api, 'databases')
+  return clusters.map((cluster) => {
     const host = cluster.private_connection?.host || cluster.connection?.host || ''
     return targetLabels(
       prefix,

@@ -1,14 +1,16 @@
 // Targets from DNS records, with one group per name. Source: prometheus discovery/dns.
 import { messageOf } from '../../../core/base/errors.ts'
 import { alwaysPrinted, duration, field, int, list, text } from '../../../core/schema/schema.ts'
-import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
+import type { Labels } from '../../../core/model/labels.ts'
 import { printAddress } from '../../../core/model/net/address.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { Resolver } from '../../../core/ports/resolver.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
+import { targetLabels, type Meta } from '../meta-labels.ts'
 import { refreshing } from '../refresh.ts'
 
+/** An entry of `dns_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('dns', {
   fields: {
     names: alwaysPrinted(list(text())),
@@ -32,52 +34,58 @@ type DnsDiscovery = OptionsOf<typeof section>
 
 export const dnsDiscovery = { ...section, open }
 
-function open(options: DnsDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: DnsDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { metrics, log, resolver, trouble } = ports
   const refresh = async (): Promise<readonly TargetGroup[]> => {
     const groups = await Promise.all(
       options.names.map(async (name): Promise<TargetGroup | null> => {
         metrics.dnsLookups.inc()
         try {
-          const targets = await targetsOf(resolver, name, options)
+          const targets = await lookUpTargets(resolver, name, options)
           // null clears the problem that status pages show for this name.
           trouble(name, null)
           return { source: name, targets, labels: [] }
         } catch (thrown) {
           metrics.dnsLookupFailures.inc()
           trouble(name, messageOf(thrown))
-          log.error({ discovery: 'dns', config, name, err: messageOf(thrown) }, 'Error refreshing DNS targets')
+          log.error(
+            { discovery: 'dns', config: configName, name, err: messageOf(thrown) },
+            'Error refreshing DNS targets',
+          )
           return null
         }
       }),
     )
     return groups.filter((group) => group !== null) // names whose query failed keep their targets
   }
-  return refreshing({ name: 'dns', config, intervalMs: options.refreshIntervalMs, refresh }, ports)
+  return refreshing({ name: 'dns', config: configName, intervalMs: options.refreshIntervalMs, refresh }, ports)
 }
 
-async function targetsOf(resolver: Resolver, name: string, { type, port }: DnsDiscovery): Promise<Labels[]> {
-  const target = (address: string, meta: Readonly<Record<string, string>> = {}): Labels =>
-    labelsFrom([
-      ['__address__', address],
-      ['__meta_dns_name', name],
-      ['__meta_dns_srv_record_target', meta['srv'] ?? ''],
-      ['__meta_dns_srv_record_port', meta['port'] ?? ''],
-      ['__meta_dns_mx_record_target', meta['mx'] ?? ''],
-      ['__meta_dns_ns_record_target', meta['ns'] ?? ''],
-    ])
-  const hostPort = (host: string, at: number): string => printAddress({ host: host.replace(/\.+$/, ''), port: at })
+async function lookUpTargets(resolver: Resolver, name: string, { type, port }: DnsDiscovery): Promise<Labels[]> {
+  const toTarget = (host: string, targetPort: number, meta: Meta = {}): Labels => {
+    const address = printAddress({ host: host.replace(/\.+$/, ''), port: targetPort })
+    return targetLabels('__meta_dns_', address, { name }, meta)
+  }
+
   switch (type) {
-    case 'SRV':
-      return (await resolver.resolve(name, 'SRV')).map((r) =>
-        target(hostPort(r.target, r.port), { srv: r.target, port: String(r.port) }),
+    case 'SRV': {
+      const records = await resolver.resolve(name, 'SRV')
+      return records.map((record) =>
+        toTarget(record.target, record.port, { srv_record_target: record.target, srv_record_port: record.port }),
       )
+    }
     case 'A':
-    case 'AAAA':
-      return (await resolver.resolve(name, type)).map((r) => target(hostPort(r.address, port)))
-    case 'MX':
-      return (await resolver.resolve(name, 'MX')).map((r) => target(hostPort(r.target, port), { mx: r.target }))
-    case 'NS':
-      return (await resolver.resolve(name, 'NS')).map((r) => target(hostPort(r.target, port), { ns: r.target }))
+    case 'AAAA': {
+      const records = await resolver.resolve(name, type)
+      return records.map(({ address }) => toTarget(address, port))
+    }
+    case 'MX': {
+      const records = await resolver.resolve(name, 'MX')
+      return records.map(({ target }) => toTarget(target, port, { mx_record_target: target }))
+    }
+    case 'NS': {
+      const records = await resolver.resolve(name, 'NS')
+      return records.map(({ target }) => toTarget(target, port, { ns_record_target: target }))
+    }
   }
 }

@@ -3,25 +3,24 @@
 import { address, alwaysPrinted, bool, duration, int, list, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, filterSchema, type OptionsOf, httpClientFields } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `docker_sd_configs`. The second argument of `alwaysPrinted` is a key's default. */
 const section = httpSection('docker', {
   goType: 'moby.DockerSDConfig',
-  fields: withHttp(
-    {},
-    {
-      host: alwaysPrinted(address()),
-      port: alwaysPrinted(int(), 80),
-      filters: alwaysPrinted(list(nameValues('moby.Filter'), '[]moby.Filter')),
-      host_networking_host: alwaysPrinted(text(), 'localhost'),
-      refresh_interval: alwaysPrinted(duration(), 60_000),
-      match_first_network: alwaysPrinted(bool(), true),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    host: alwaysPrinted(address()),
+    port: alwaysPrinted(int(), 80),
+    filters: alwaysPrinted(list(filterSchema('moby.Filter'), '[]moby.Filter')),
+    host_networking_host: alwaysPrinted(text(), 'localhost'),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    match_first_network: alwaysPrinted(bool(), true),
+  },
   check: (value, report) => {
     const { problem } = parseGoUrl(value.host)
     if (value.host === '') report('host', 'host missing')
@@ -32,6 +31,7 @@ type DockerDiscovery = OptionsOf<typeof section>
 
 export const dockerDiscovery = { ...section, open }
 
+/** A container's place in one network. */
 type Endpoint = Readonly<{ NetworkID?: string; IPAddress?: string; GlobalIPv6Address?: string }>
 type Container = Readonly<{
   Id: string
@@ -44,9 +44,9 @@ type Container = Readonly<{
   ImageID?: string
 }>
 
-function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: DockerDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const engine = new DockerEngine(options)
-  return pollingApi({ ...options, http: engineHttp(options) }, config, ports, async (api) => {
+  return pollingApi({ ...options, http: engineHttp(options) }, configName, ports, async (api) => {
     const containers = await engine.list<Container>(api, '/containers/json', options.filters)
     const networkLabels = await engine.networks(api)
     const byId = new Map(containers.map((container) => [container.Id, container]))
@@ -54,25 +54,27 @@ function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): 
       const name = container.Names?.[0]
       if (name === undefined) return []
       const mode = container.HostConfig?.NetworkMode ?? ''
-      const common: Meta = {
+      const containerMeta: Meta = {
         container_id: container.Id,
         container_image: container.Image,
         container_image_id: container.ImageID,
         container_name: name,
         container_network_mode: mode,
-        ...keyed('container_label_', container.Labels),
+        ...prefixKeys('container_label_', container.Labels),
       }
-      return networksOf(container, byId, options.matchFirstNetwork).flatMap((network) => {
+      const networks = findNetworks(container, byId)
+      const usedNetworks = options.matchFirstNetwork ? networks.slice(0, 1) : networks
+      return usedNetworks.flatMap((network) => {
         const ip = network.IPAddress || network.GlobalIPv6Address || ''
-        const shared = { ...common, network_ip: ip, ...networkLabels.get(network.NetworkID ?? '') }
-        const open = (container.Ports ?? []).filter(({ Type }) => Type === 'tcp')
-        if (open.length === 0) {
+        const networkMeta = { ...containerMeta, network_ip: ip, ...networkLabels.get(network.NetworkID ?? '') }
+        const tcpPorts = (container.Ports ?? []).filter(({ Type }) => Type === 'tcp')
+        if (tcpPorts.length === 0) {
           // a container in the host's network has no published ports
           const address = mode === 'host' ? options.hostNetworkingHost : hostPort(ip, options.port)
-          return [targetLabels('__meta_docker_', address, shared)]
+          return [targetLabels('__meta_docker_', address, networkMeta)]
         }
-        return open.map(({ PrivatePort = 0, PublicPort = 0, IP }) =>
-          targetLabels('__meta_docker_', hostPort(ip, PrivatePort), shared, {
+        return tcpPorts.map(({ PrivatePort = 0, PublicPort = 0, IP }) =>
+          targetLabels('__meta_docker_', hostPort(ip, PrivatePort), networkMeta, {
             port_private: PrivatePort,
             ...(PublicPort > 0 && { port_public: PublicPort, port_public_ip: IP }),
           }),
@@ -82,24 +84,22 @@ function open(options: DockerDiscovery, config: string, ports: DiscoveryPorts): 
   })
 }
 
-/**
- * The container's networks, or those of the container whose network it shares. With `firstOnly`, only the one whose
- * name sorts first.
- */
-function networksOf(container: Container, byId: ReadonlyMap<string, Container>, firstOnly: boolean): Endpoint[] {
-  let at: Container | undefined = container
-  const seen = new Set<Container>()
-  while (at !== undefined && !seen.has(at)) {
-    seen.add(at)
-    const networks = Object.entries(at.NetworkSettings?.Networks ?? {})
+/** The container's networks, or those of the container whose network it shares, sorted by name. */
+function findNetworks(container: Container, byId: ReadonlyMap<string, Container>): Endpoint[] {
+  let owner: Container | undefined = container
+  const visited = new Set<Container>()
+  while (owner !== undefined && !visited.has(owner)) {
+    visited.add(owner)
+    const networks = Object.entries(owner.NetworkSettings?.Networks ?? {})
     if (networks.length > 0) {
-      const known = networks
-        .filter((entry): entry is [string, Endpoint] => entry[1] !== null)
-        .sort(([a], [b]) => (a < b ? -1 : 1))
-      return known.slice(0, firstOnly ? 1 : undefined).map(([, network]) => network)
+      networks.sort(([aName], [bName]) => (aName < bName ? -1 : 1))
+      return networks.map(([, network]) => network).filter((network) => network !== null)
     }
+
     // The network mode `container:ID` names the container whose network is shared.
-    at = byId.get(/^container:(.*)$/.exec(at.HostConfig?.NetworkMode ?? '')?.[1] ?? '')
+    const mode: string = owner.HostConfig?.NetworkMode ?? ''
+    const [, ownerId = ''] = /^container:(.*)$/.exec(mode) ?? []
+    owner = byId.get(ownerId)
   }
   return []
 }

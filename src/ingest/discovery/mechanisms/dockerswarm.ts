@@ -2,25 +2,31 @@
 import { address, alwaysPrinted, duration, int, list, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl } from '../../../core/model/net/url.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { checkHttpClient, discoverySection, nameValues, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import {
+  checkHttpClient,
+  discoverySection,
+  filterSchema,
+  type OptionsOf,
+  optionsWithHttp,
+  httpClientFields,
+} from '../section.ts'
 import type { Api } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { DockerEngine, engineHttp } from '../docker-engine.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `dockerswarm_sd_configs`. The second argument of `alwaysPrinted` is a key's default. */
 const section = discoverySection('dockerswarm', {
   goType: 'moby.DockerSwarmSDConfig',
-  fields: withHttp(
-    {},
-    {
-      host: alwaysPrinted(address()),
-      role: alwaysPrinted(text()),
-      port: alwaysPrinted(int(), 80),
-      filters: alwaysPrinted(list(nameValues('moby.Filter'), '[]moby.Filter')),
-      refresh_interval: alwaysPrinted(duration(), 60_000),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    host: alwaysPrinted(address()),
+    role: alwaysPrinted(text()),
+    port: alwaysPrinted(int(), 80),
+    filters: alwaysPrinted(list(filterSchema('moby.Filter'), '[]moby.Filter')),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+  },
   check: (value, report) => {
     const { problem } = parseGoUrl(value.host)
     if (value.host === '') report('host', 'host missing')
@@ -38,11 +44,11 @@ type DockerSwarmDiscovery = OptionsOf<typeof section>
 export const dockerSwarmDiscovery = { ...section, open }
 
 type Port = Readonly<{ Name?: string; Protocol?: string; PublishedPort?: number; PublishMode?: string }>
-type Keys = Readonly<Record<string, string>> | null
+type UserLabels = Readonly<Record<string, string>> | null
 type Manager = Readonly<{ Leader?: boolean; Reachability?: string; Addr?: string }>
 type Node = Readonly<{
   ID: string
-  Spec?: Readonly<{ Labels?: Keys; Role?: string; Availability?: string }>
+  Spec?: Readonly<{ Labels?: UserLabels; Role?: string; Availability?: string }>
   Status?: Readonly<{ Addr?: string; State?: string }>
   ManagerStatus?: Manager | null
   Description?: Readonly<{
@@ -54,7 +60,7 @@ type Node = Readonly<{
 type Service = Readonly<{
   ID: string
   Spec?: Readonly<{
-    Labels?: Keys
+    Labels?: UserLabels
     Mode?: Readonly<{ Global?: object | null; Replicated?: object | null }>
     TaskTemplate?: Readonly<{ ContainerSpec?: Readonly<{ Hostname?: string; Image?: string }> | null }> | null
     Name?: string
@@ -68,14 +74,15 @@ type Service = Readonly<{
 type Task = Readonly<{
   ServiceID?: string
   NodeID?: string
-  Spec?: Readonly<{ ContainerSpec?: Readonly<{ Labels?: Keys }> | null }>
+  Spec?: Readonly<{ ContainerSpec?: Readonly<{ Labels?: UserLabels }> | null }>
   Status?: Readonly<{
     PortStatus?: Readonly<{ Ports?: readonly Port[] | null }>
     State?: string
     ContainerStatus?: Readonly<{ ContainerID?: string }> | null
   }>
   NetworksAttachments?:
-    readonly Readonly<{ Network?: Readonly<{ ID?: string }>; Addresses?: readonly string[] | null }>[] | null
+    | readonly Readonly<{ Network?: Readonly<{ ID?: string }>; Addresses?: readonly string[] | null }>[]
+    | null
   ID?: string
   DesiredState?: string
   Slot?: number
@@ -114,14 +121,15 @@ const taskMeta = (task: Task): Meta => ({
   task_container_id: task.Status?.ContainerStatus?.ContainerID,
 })
 
-function open(options: DockerSwarmDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: DockerSwarmDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const engine = new DockerEngine(options)
-  // Each role is the name of the function below that finds its targets.
-  const find = { nodes, services, tasks }[options.role]
-  return pollingApi({ ...options, http: engineHttp(options) }, config, ports, (api) => find(engine, api, options))
+  const findTargets = { nodes: nodeTargets, services: serviceTargets, tasks: taskTargets }[options.role]
+  return pollingApi({ ...options, http: engineHttp(options) }, configName, ports, (api) =>
+    findTargets(engine, api, options),
+  )
 }
 
-async function nodes(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
+async function nodeTargets(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
   return (await engine.list<Node>(api, '/nodes', filters)).map((node) =>
     targetLabels(
       prefix,
@@ -135,20 +143,25 @@ async function nodes(engine: DockerEngine, api: Api, { filters, port }: DockerSw
 
 const nodeLabels = (node: Node): Meta => ({
   ...nodeMeta(node),
-  ...keyed('node_label_', node.Spec?.Labels),
+  ...prefixKeys('node_label_', node.Spec?.Labels),
 })
 
-async function services(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
-  const found = await engine.list<Service>(api, '/services', filters)
+async function serviceTargets(
+  engine: DockerEngine,
+  api: Api,
+  { filters, port }: DockerSwarmDiscovery,
+): Promise<Labels[]> {
+  const services = await engine.list<Service>(api, '/services', filters)
   const networks = await engine.networks(api)
-  return found.flatMap((service) => {
+  return services.flatMap((service) => {
     const common = { ...serviceLabels(service), ...serviceMeta(service) }
     return (service.Endpoint?.VirtualIPs ?? []).flatMap(({ NetworkID = '', Addr = '' }) => {
-      const shared = { ...common, ...networks.get(NetworkID) }
-      const open = tcp(service.Endpoint?.Ports)
-      if (open.length === 0) return [targetLabels(prefix, hostPort(ipOf(Addr), port), shared)]
-      return open.map(({ Name, PublishedPort = 0, PublishMode }) =>
-        targetLabels(prefix, hostPort(ipOf(Addr), PublishedPort), shared, {
+      const networkMeta = { ...common, ...networks.get(NetworkID) }
+      const servicePorts = tcpPorts(service.Endpoint?.Ports)
+      if (servicePorts.length === 0)
+        return [targetLabels(prefix, hostPort(withoutPrefixLength(Addr), port), networkMeta)]
+      return servicePorts.map(({ Name, PublishedPort = 0, PublishMode }) =>
+        targetLabels(prefix, hostPort(withoutPrefixLength(Addr), PublishedPort), networkMeta, {
           service_endpoint_port_name: Name,
           service_endpoint_port_publish_mode: PublishMode,
         }),
@@ -162,44 +175,55 @@ function serviceLabels(service: Service): Meta {
   return {
     service_id: service.ID,
     service_name: service.Spec?.Name,
-    service_mode: Spec?.Mode?.Global ? 'global' : Spec?.Mode?.Replicated ? 'replicated' : '',
-    ...keyed('service_label_', Spec?.Labels),
+    service_mode: serviceMode(service),
+    ...prefixKeys('service_label_', Spec?.Labels),
   }
 }
 
-async function tasks(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
-  const found = await engine.list<Task>(api, '/tasks', filters)
-  const serviceOf = new Map((await engine.list<Service>(api, '/services')).map((service) => [service.ID, service]))
-  const nodeOf = new Map((await engine.list<Node>(api, '/nodes')).map((node) => [node.ID, node]))
+function serviceMode({ Spec }: Service): string {
+  if (Spec?.Mode?.Global) return 'global'
+  return Spec?.Mode?.Replicated ? 'replicated' : ''
+}
+
+async function taskTargets(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
+  const tasks = await engine.list<Task>(api, '/tasks', filters)
+  const services = await engine.list<Service>(api, '/services')
+  const servicesById = new Map(services.map((service) => [service.ID, service]))
+  const nodes = await engine.list<Node>(api, '/nodes')
+  const nodesById = new Map(nodes.map((node) => [node.ID, node]))
   const networks = await engine.networks(api)
-  return found.flatMap((task) => {
-    const service = serviceOf.get(task.ServiceID ?? '')
-    const node = nodeOf.get(task.NodeID ?? '')
+
+  return tasks.flatMap((task) => {
+    const service = servicesById.get(task.ServiceID ?? '')
+    const node = nodesById.get(task.NodeID ?? '')
     const common: Meta = {
       ...taskMeta(task),
-      ...keyed('container_label_', task.Spec?.ContainerSpec?.Labels),
+      ...prefixKeys('container_label_', task.Spec?.ContainerSpec?.Labels),
       ...(service && serviceLabels(service)),
       ...(node && nodeLabels(node)),
     }
-    const at = (ip: string, { PublishedPort = 0, PublishMode }: Port, more: Meta = {}): Labels =>
-      targetLabels(prefix, hostPort(ip, PublishedPort), common, more, { task_port_publish_mode: PublishMode })
+    const portTarget = (ip: string, { PublishedPort = 0, PublishMode }: Port, networkMeta: Meta = {}): Labels =>
+      targetLabels(prefix, hostPort(ip, PublishedPort), common, networkMeta, { task_port_publish_mode: PublishMode })
+
     // A task has targets for the ports that it publishes on its node, and for each of its addresses in networks.
-    const onNode = tcp(task.Status?.PortStatus?.Ports).map((one) => at(node?.Status?.Addr ?? '', one))
-    const inNetworks = (task.NetworksAttachments ?? []).flatMap(({ Network, Addresses }) => {
+    const nodePortTargets = tcpPorts(task.Status?.PortStatus?.Ports).map((tcpPort) =>
+      portTarget(node?.Status?.Addr ?? '', tcpPort),
+    )
+    const networkTargets = (task.NetworksAttachments ?? []).flatMap(({ Network, Addresses }) => {
       const network = networks.get(Network?.ID ?? '') ?? {}
-      const open = tcp(service?.Endpoint?.Ports)
+      const servicePorts = tcpPorts(service?.Endpoint?.Ports)
       return (Addresses ?? []).flatMap((address) => {
-        const ip = ipOf(address)
-        return open.length === 0
+        const ip = withoutPrefixLength(address)
+        return servicePorts.length === 0
           ? [targetLabels(prefix, hostPort(ip, port), common, network)]
-          : open.map((one) => at(ip, one, network))
+          : servicePorts.map((tcpPort) => portTarget(ip, tcpPort, network))
       })
     })
-    return [...onNode, ...inNetworks]
+    return [...nodePortTargets, ...networkTargets]
   })
 }
 
-const tcp = (ports: readonly Port[] | null | undefined): readonly Port[] =>
+const tcpPorts = (ports: readonly Port[] | null | undefined): readonly Port[] =>
   (ports ?? []).filter(({ Protocol }) => Protocol === 'tcp')
 /** The address in `10.0.0.2/24`. */
-const ipOf = (network: string): string => network.split('/')[0]!
+const withoutPrefixLength = (cidr: string): string => cidr.split('/')[0]!

@@ -1,20 +1,20 @@
 // Instances of EC2. Source: prometheus discovery/aws/ec2.go.
-import { metaOf, type Elements } from '../aws/fields.ts'
+import { xmlMeta, type Elements } from '../aws/fields.ts'
 import { messageOf } from '../../../core/base/errors.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
+import { requestXml, filterParameters, tagMeta, ec2Tags } from '../aws/calls.ts'
 import { filters, machineFields } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, listed, targetLabels } from '../meta-labels.ts'
+import { hostPort, delimitedList, targetLabels } from '../meta-labels.ts'
 import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('ec2', {
   goType: 'aws.EC2SDConfig',
-  fields: withHttp({ ...machineFields, filters }, {}),
+  fields: { ...machineFields, filters, ...httpClientFields() },
   check: (value, report) => {
     value.filters.forEach(({ values }, i) => {
       if (values.length === 0) report(['filters', i, 'values'], 'EC2 SD configuration filter values cannot be empty')
@@ -27,42 +27,41 @@ export const ec2Discovery = { ...section, open }
 
 export const ec2Version = '2016-11-15'
 
-function open(options: Ec2Discovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: Ec2Discovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const service = { service: 'ec2', endpoint: options.endpoint, version: ec2Version }
-  const filters = filterParameters(options.filters)
+  const filterQuery = filterParameters(options.filters)
   /** Ids of zones by their names. Ids, unlike names, are the same for all accounts. Requested once. */
-  let zones: ReadonlyMap<string, string> | null = null
-  return pollingApi(options, config, ports, async (api) => {
+  let zoneIds: ReadonlyMap<string, string> | null = null
+  return pollingApi(options, configName, ports, async (api) => {
     const region = await account.region(api)
     try {
-      zones ??= new Map(
-        (await requestXml(api, account, service, 'DescribeAvailabilityZones', {}))
-          .get('availabilityZoneInfo')
-          .all('item')
-          .map((zone) => [zone.get('zoneName').text, zone.get('zoneId').text]),
-      )
+      if (zoneIds === null) {
+        const response = await requestXml(api, account, service, 'DescribeAvailabilityZones', {})
+        const zones = response.get('availabilityZoneInfo').all('item')
+        zoneIds = new Map(zones.map((zone) => [zone.get('zoneName').text, zone.get('zoneId').text]))
+      }
     } catch (thrown) {
       ports.log.debug({ discovery: 'ec2', err: messageOf(thrown) }, 'Unable to describe availability zones')
     }
+
     const reservations = await allPages(async (token) => {
       const page = await requestXml(api, account, service, 'DescribeInstances', {
-        ...filters,
+        ...filterQuery,
         MaxResults: '1000',
         NextToken: token,
       })
       return { items: page.get('reservationSet').all('item'), next: page.get('nextToken').text }
     })
     return reservations.flatMap((reservation) => {
-      const around = { owner: reservation.get('ownerId').text, region, zones, port: options.port }
-      return reservation
-        .get('instancesSet')
-        .all('item')
-        .flatMap((instance) => targetOf(instance, around))
+      const context = { owner: reservation.get('ownerId').text, region, zoneIds, port: options.port }
+      const instances = reservation.get('instancesSet').all('item')
+      return instances.flatMap((instance) => instanceTargets(instance, context))
     })
   })
 }
 
+/** For each label, the XML element with its value, or the path to that element. */
 const instanceElements: Elements = {
   ami: 'imageId',
   architecture: 'architecture',
@@ -81,51 +80,57 @@ const instanceElements: Elements = {
 type TargetContext = Readonly<{
   owner: string
   region: string
-  zones: ReadonlyMap<string, string> | null
+  zoneIds: ReadonlyMap<string, string> | null
   port: number
 }>
 
-/** Empty if the instance has no private address. */
-function targetOf(instance: Xml, { owner, region, zones, port }: TargetContext): Labels[] {
+/** One target; none if the instance has neither a private IPv4 address nor an IPv6 address. */
+function instanceTargets(instance: Xml, { owner, region, zoneIds, port }: TargetContext): Labels[] {
   const text = (...path: string[]): string => instance.get(...path).text
-  const inVpc = text('vpcId') !== ''
-  const interfaces = inVpc
-    ? instance
-        .get('networkInterfaceSet')
-        .all('item')
-        .filter((one) => one.get('subnetId').exists)
-    : []
-  const ipv6: string[] = []
-  /** Primary IPv6 addresses by the index of their interface; '' for interfaces without one. */
-  const primary: string[] = []
-  for (const one of interfaces) {
-    const place = one.get('attachment', 'deviceIndex').text
-    for (const item of one.get('ipv6AddressesSet').all('item')) {
-      const address = item.get('ipv6Address').text
-      if (address === '') continue
-      ipv6.push(address)
-      if (item.get('isPrimaryIpv6').text !== 'true' || !/^\d+$/.test(place)) continue
-      while (primary.length <= Number(place)) primary.push('')
-      primary[Number(place)] = address
-    }
-  }
-  const defaultIpv6 = [...primary, ...ipv6].find((address) => address !== '') ?? ''
+  const isInVpc = text('vpcId') !== ''
+  const allInterfaces = isInVpc ? instance.get('networkInterfaceSet').all('item') : []
+  const interfaces = allInterfaces.filter((networkInterface) => networkInterface.get('subnetId').exists)
+
+  const { addresses: ipv6Addresses, primaryByDevice } = readIpv6Addresses(interfaces)
+  const defaultIpv6 = [...primaryByDevice, ...ipv6Addresses].find((address) => address !== '') ?? ''
   const address = text('privateIpAddress') || defaultIpv6
   if (address === '') return []
-  // `listed` joins items as `,a,b,`. An instance in a VPC with no subnets to list gets `,,`, as in Prometheus.
-  const tags = xmlTags(instance.get('tagSet').all('item'), 'key', 'value')
+
+  // `delimitedList` joins items as `,a,b,`. An instance in a VPC with no subnets to list gets `,,`, as in Prometheus.
+  const subnetIds = new Set(interfaces.map((networkInterface) => networkInterface.get('subnetId').text))
+  const subnetList = delimitedList([...subnetIds]) || ',,'
   return [
-    targetLabels('__meta_ec2_', hostPort(address, port), tagged('tag_', tags), {
-      ...metaOf(instance, instanceElements),
-      availability_zone_id: zones?.get(text('placement', 'availabilityZone')),
+    targetLabels('__meta_ec2_', hostPort(address, port), tagMeta('tag_', ec2Tags(instance)), {
+      ...xmlMeta(instance, instanceElements),
+      availability_zone_id: zoneIds?.get(text('placement', 'availabilityZone')),
       default_ipv6_address: defaultIpv6,
-      ipv6_addresses: listed(ipv6),
+      ipv6_addresses: delimitedList(ipv6Addresses),
       owner_id: owner,
-      primary_ipv6_addresses: listed(primary),
-      primary_subnet_id: inVpc ? text('subnetId') : '',
+      primary_ipv6_addresses: delimitedList(primaryByDevice),
+      primary_subnet_id: isInVpc ? text('subnetId') : '',
       public_dns_name: text('ipAddress') === '' ? '' : text('dnsName'),
       region,
-      subnet_id: inVpc ? listed([...new Set(interfaces.map((one) => one.get('subnetId').text))]) || ',,' : '',
+      subnet_id: isInVpc ? subnetList : '',
     }),
   ]
+}
+
+/** `primaryByDevice` has each primary address at the device index of its interface, and '' in the gaps. */
+function readIpv6Addresses(interfaces: readonly Xml[]): { addresses: string[]; primaryByDevice: string[] } {
+  const addresses: string[] = []
+  const primaryByDevice: string[] = []
+  for (const networkInterface of interfaces) {
+    const deviceIndex = networkInterface.get('attachment', 'deviceIndex').text
+    for (const item of networkInterface.get('ipv6AddressesSet').all('item')) {
+      const address = item.get('ipv6Address').text
+      if (address === '') continue
+      addresses.push(address)
+
+      const isPrimary = item.get('isPrimaryIpv6').text === 'true'
+      if (!isPrimary || !/^\d+$/.test(deviceIndex)) continue
+      while (primaryByDevice.length <= Number(deviceIndex)) primaryByDevice.push('')
+      primaryByDevice[Number(deviceIndex)] = address
+    }
+  }
+  return { addresses, primaryByDevice }
 }

@@ -6,9 +6,9 @@ import { PromhiveError } from '../../../core/base/errors.ts'
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { requestJson, requestXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
-import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { requestJson, requestXml, numberedParameters, tagMeta, ec2Tags } from '../aws/calls.ts'
+import { checkConcurrency, clusterFields, concurrencyField } from '../aws/section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages, type Api, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import { ec2Version } from './ec2.ts'
@@ -18,7 +18,7 @@ import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('ecs', {
   goType: 'aws.ECSSDConfig',
-  fields: withHttp({ ...clusterFields, ...concurrency(20) }, {}),
+  fields: { ...clusterFields, ...concurrencyField({ defaultRequests: 20 }), ...httpClientFields() },
   check: checkConcurrency('ecs'),
 })
 export type EcsDiscovery = OptionsOf<typeof section>
@@ -73,43 +73,50 @@ const taskMeta = (task: Task): Meta => ({
 
 const withTags = { include: ['TAGS'] } as const
 
-function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+/**
+ * The operations that describe resources by their ARNs. `listName` is the field for the list in both request and
+ * response, and `arnsMax` the most ARNs that ECS accepts in one request.
+ */
+const describeOperations = {
+  DescribeClusters: { listName: 'clusters', arnsMax: 100 },
+  DescribeServices: { listName: 'services', arnsMax: 10 },
+  DescribeTasks: { listName: 'tasks', arnsMax: 100 },
+  DescribeContainerInstances: { listName: 'containerInstances', arnsMax: 100 },
+}
+/** The operations that list ARNs, each with the field of its response that has them. */
+const listOperations = { ListClusters: 'clusterArns', ListServices: 'serviceArns', ListTasks: 'taskArns' }
+const idsPerEc2Request = 100
+
+function open(options: EcsDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const region = await account.region(api)
     const { list, describe } = ecsApi(api, account, options)
-    const arns = options.clusters.length > 0 ? options.clusters : await list('ListClusters', 'clusterArns', {})
-    // The number in each call of `describe` is the most ARNs that ECS accepts in one such request.
-    const clusters = await describe<Cluster>('DescribeClusters', 'clusters', arns, 100, withTags)
+    const clusterArns = options.clusters.length > 0 ? options.clusters : await list('ListClusters', {})
+    const clusters = await describe<Cluster>('DescribeClusters', clusterArns, withTags)
     const missing = options.clusters.find(
-      (name) => !clusters.some(({ clusterArn, clusterName }) => [clusterArn, clusterName].includes(name)),
+      (name) => !clusters.some(({ clusterArn, clusterName }) => name === clusterArn || name === clusterName),
     )
     if (missing !== undefined) throw new PromhiveError('DISCOVERY', `there is no cluster ${missing}`)
+
     const targets = clusters.map(async (cluster) => {
-      const asked = { cluster: cluster.clusterArn ?? '' }
-      const taskArns = await list('ListTasks', 'taskArns', asked)
+      const inCluster = { cluster: cluster.clusterArn ?? '' }
+      const taskArns = await list('ListTasks', inCluster)
       if (taskArns.length === 0) return []
-      const serviceArns = await list('ListServices', 'serviceArns', asked)
-      const services = await describe<Service>('DescribeServices', 'services', serviceArns, 10, {
-        ...asked,
-        ...withTags,
-      })
-      const tasks = await describe<Task>('DescribeTasks', 'tasks', taskArns, 100, { ...asked, ...withTags })
+
+      const serviceArns = await list('ListServices', inCluster)
+      const services = await describe<Service>('DescribeServices', serviceArns, { ...inCluster, ...withTags })
+      const tasks = await describe<Task>('DescribeTasks', taskArns, { ...inCluster, ...withTags })
       const instanceArns = [...new Set(tasks.flatMap(({ containerInstanceArn }) => containerInstanceArn ?? []))]
-      const instances = await describe<Instance>(
-        'DescribeContainerInstances',
-        'containerInstances',
-        instanceArns,
-        100,
-        asked,
-      )
-      const around: TargetContext = {
+      const instances = await describe<Instance>('DescribeContainerInstances', instanceArns, inCluster)
+
+      const context: TargetContext = {
         cluster,
         services: new Map(services.map((service) => [service.serviceName ?? '', service])),
-        machines: await machinesOf(api, account, instances),
-        publicIps: await publicIpsOf(api, account, tasks),
+        machines: await describeMachines(api, account, instances),
+        publicIps: await describePublicIps(api, account, tasks),
       }
-      return tasks.flatMap((task) => targetOf(task, around, region, options.port))
+      return tasks.flatMap((task) => taskTargets(task, context, region, options.port))
     })
     return (await Promise.all(targets)).flat()
   })
@@ -119,32 +126,32 @@ type Page = Readonly<Record<string, unknown>>
 
 function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }: EcsDiscovery) {
   const limited = concurrencyLimit(requestConcurrency)
-  const ask = (operation: string, question: object): Promise<Page> =>
-    limited(() =>
-      requestJson<Page>(
-        api,
-        account,
-        { service: 'ecs', endpoint },
-        `AmazonEC2ContainerServiceV20141113.${operation}`,
-        question,
-      ),
-    )
+  const request = (operation: string, parameters: object): Promise<Page> => {
+    const target = `AmazonEC2ContainerServiceV20141113.${operation}`
+    return limited(() => requestJson<Page>(api, account, { service: 'ecs', endpoint }, target, parameters))
+  }
+
   return {
-    list: (operation: string, name: string, question: object): Promise<string[]> =>
+    list: (operation: keyof typeof listOperations, parameters: object): Promise<string[]> =>
       allPages(async (nextToken) => {
-        const page = await ask(operation, { ...question, maxResults: 100, ...(nextToken !== '' && { nextToken }) })
-        return { items: page[name] as readonly string[] | undefined, next: page['nextToken'] as string | undefined }
+        const page = await request(operation, {
+          ...parameters,
+          maxResults: 100,
+          ...(nextToken !== '' && { nextToken }),
+        })
+        const arns = page[listOperations[operation]] as readonly string[] | undefined
+        return { items: arns, next: page['nextToken'] as string | undefined }
       }),
-    /** `name` is the name of the list in the request and the response. A request may contain up to `max` ARNs. */
+
     async describe<T>(
-      operation: string,
-      name: string,
+      operation: keyof typeof describeOperations,
       arns: readonly string[],
-      max: number,
-      question: object,
+      parameters: object,
     ): Promise<T[]> {
-      const pages = await Promise.all(chunks(arns, max).map((batch) => ask(operation, { ...question, [name]: batch })))
-      return pages.flatMap((page) => listOf(page[name] as readonly T[] | undefined))
+      const { listName, arnsMax } = describeOperations[operation]
+      const requests = batches(arns, arnsMax).map((batch) => request(operation, { ...parameters, [listName]: batch }))
+      const pages = await Promise.all(requests)
+      return pages.flatMap((page) => listOf(page[listName] as readonly T[] | undefined))
     },
   }
 }
@@ -163,18 +170,19 @@ function requestEc2(
 }
 
 /** By the container instance's ARN. */
-async function machinesOf(
+async function describeMachines(
   api: Api,
   account: AwsAccount,
   instances: readonly Instance[],
 ): Promise<Map<string, Machine>> {
   const machines = new Map<string, Machine>()
-  for (const batch of chunks([...new Set(instances.flatMap(({ ec2InstanceId }) => ec2InstanceId ?? []))], 100)) {
-    const response = await requestEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
+  const machineIds = new Set(instances.flatMap(({ ec2InstanceId }) => ec2InstanceId ?? []))
+  for (const batch of batches([...machineIds], idsPerEc2Request)) {
+    const response = await requestEc2(api, account, 'DescribeInstances', numberedParameters('InstanceId', batch))
     const reservations = response.get('reservationSet').all('item')
-    for (const machine of reservations.flatMap((one) => one.get('instancesSet').all('item'))) {
+    for (const machine of reservations.flatMap((reservation) => reservation.get('instancesSet').all('item'))) {
       const text = (name: string): string => machine.get(name).text
-      const tags = xmlTags(machine.get('tagSet').all('item'), 'key', 'value')
+      const tags = ec2Tags(machine)
       const id = text('instanceId')
       const privateIp = text('privateIpAddress')
       const publicIp = text('ipAddress')
@@ -182,61 +190,73 @@ async function machinesOf(
         machines.set(id, { id, privateIp, publicIp, subnet: text('subnetId'), type: text('instanceType'), tags })
     }
   }
-  const unknown = { privateIp: '', publicIp: '', subnet: '', type: '', tags: [] }
+
+  const withoutDetails = { privateIp: '', publicIp: '', subnet: '', type: '', tags: [] }
   return new Map(
     instances.map(({ containerInstanceArn = '', ec2InstanceId: id = '' }) => [
       containerInstanceArn,
-      machines.get(id) ?? { id, ...unknown },
+      machines.get(id) ?? { id, ...withoutDetails },
     ]),
   )
 }
 
-async function publicIpsOf(api: Api, account: AwsAccount, tasks: readonly Task[]): Promise<Map<string, string>> {
-  const ids = tasks.map((task) => interfaceOf(task)?.get('networkInterfaceId') ?? '').filter((id) => id !== '')
-  const found = new Map<string, string>()
-  for (const batch of chunks(ids, 100)) {
-    const response = await requestEc2(api, account, 'DescribeNetworkInterfaces', numbered('NetworkInterfaceId', batch))
-    for (const one of response.get('networkInterfaceSet').all('item'))
-      found.set(one.get('networkInterfaceId').text, one.get('association', 'publicIp').text)
+async function describePublicIps(api: Api, account: AwsAccount, tasks: readonly Task[]): Promise<Map<string, string>> {
+  const ids = tasks.map((task) => interfaceDetails(task)?.get('networkInterfaceId') ?? '').filter((id) => id !== '')
+  const publicIps = new Map<string, string>()
+  for (const batch of batches(ids, idsPerEc2Request)) {
+    const response = await requestEc2(
+      api,
+      account,
+      'DescribeNetworkInterfaces',
+      numberedParameters('NetworkInterfaceId', batch),
+    )
+    for (const networkInterface of response.get('networkInterfaceSet').all('item'))
+      publicIps.set(
+        networkInterface.get('networkInterfaceId').text,
+        networkInterface.get('association', 'publicIp').text,
+      )
   }
-  return found
+  return publicIps
 }
 
 /** The details of the task's own network interface, null if it has none. */
-function interfaceOf({ attachments }: Task): Map<string, string> | null {
-  const own = listOf(attachments).find(({ type }) => type === 'ElasticNetworkInterface')
-  return own === undefined ? null : new Map((own.details ?? []).map(({ name = '', value = '' }) => [name, value]))
+function interfaceDetails({ attachments }: Task): Map<string, string> | null {
+  const attachment = listOf(attachments).find(({ type }) => type === 'ElasticNetworkInterface')
+  return attachment === undefined
+    ? null
+    : new Map((attachment.details ?? []).map(({ name = '', value = '' }) => [name, value]))
 }
 
-/** Empty if the task has no address yet. */
-function targetOf(
+/** One target; none if the task has no address yet. */
+function taskTargets(
   task: Task,
   { cluster, services, machines, publicIps }: TargetContext,
   region: string,
   port: number,
 ): Labels[] {
-  const own = interfaceOf(task)
+  const taskInterface = interfaceDetails(task)
   const machine = task.containerInstanceArn === undefined ? undefined : machines.get(task.containerInstanceArn)
-  const place: Meta =
-    own === null
+  const networkMeta: Meta =
+    taskInterface === null
       ? { ip_address: machine?.privateIp, public_ip: machine?.publicIp, subnet_id: machine?.subnet }
       : {
-          ip_address: own.get('privateIPv4Address'),
-          public_ip: publicIps.get(own.get('networkInterfaceId') ?? ''),
-          subnet_id: own.get('subnetId'),
+          ip_address: taskInterface.get('privateIPv4Address'),
+          public_ip: publicIps.get(taskInterface.get('networkInterfaceId') ?? ''),
+          subnet_id: taskInterface.get('subnetId'),
         }
-  const address = place['ip_address']
+  const address = networkMeta['ip_address']
   if (!address) return []
+
   // The group of a task that a service started is `service:NAME`.
-  const name = /^service:(.*)/s.exec(task.group ?? '')?.[1]
-  const service = name === undefined ? undefined : services.get(name)
+  const [, serviceName] = /^service:(.*)/s.exec(task.group ?? '') ?? []
+  const service = serviceName === undefined ? undefined : services.get(serviceName)
   return [
     targetLabels(
       '__meta_ecs_',
       hostPort(String(address), port),
       {
         region,
-        network_mode: own === null ? 'bridge' : 'awsvpc',
+        network_mode: taskInterface === null ? 'bridge' : 'awsvpc',
         cluster: cluster.clusterName,
         cluster_arn: cluster.clusterArn,
         service: service?.serviceName,
@@ -248,15 +268,15 @@ function targetOf(
         ec2_instance_private_ip: machine?.privateIp,
         ec2_instance_public_ip: machine?.publicIp,
       },
-      place,
-      tagged('tag_cluster_', cluster.tags),
-      tagged('tag_service_', service?.tags),
-      tagged('tag_task_', task.tags),
-      tagged('tag_ec2_', machine?.tags),
+      networkMeta,
+      tagMeta('tag_cluster_', cluster.tags),
+      tagMeta('tag_service_', service?.tags),
+      tagMeta('tag_task_', task.tags),
+      tagMeta('tag_ec2_', machine?.tags),
     ),
   ]
 }
 
-function chunks<T>(items: readonly T[], size: number): T[][] {
+function batches<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, i) => items.slice(i * size, (i + 1) * size))
 }

@@ -3,10 +3,10 @@
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { requestXml, tagged, xmlTags } from '../aws/calls.ts'
-import { metaOf, type Elements } from '../aws/fields.ts'
-import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { requestXml, tagMeta, xmlTags } from '../aws/calls.ts'
+import { xmlMeta, type Elements } from '../aws/fields.ts'
+import { checkConcurrency, clusterFields, concurrencyField } from '../aws/section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
@@ -15,7 +15,7 @@ import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('elasticache', {
   goType: 'aws.ElasticacheSDConfig',
-  fields: withHttp({ ...clusterFields, ...concurrency(10) }, {}),
+  fields: { ...clusterFields, ...concurrencyField({ defaultRequests: 10 }), ...httpClientFields() },
   check: checkConcurrency('elasticache'),
 })
 export type ElasticacheDiscovery = OptionsOf<typeof section>
@@ -24,7 +24,11 @@ export const elasticacheDiscovery = { ...section, open }
 
 const prefix = '__meta_elasticache_'
 
+// These tables have, for each label, the XML element with its value.
 const endpointElements: Elements = { address: 'Address', port: 'Port' }
+const dataStorageElements: Elements = { maximum: 'Maximum', minimum: 'Minimum', unit: 'Unit' }
+const ecpuElements: Elements = { maximum: 'Maximum', minimum: 'Minimum' }
+const notificationElements: Elements = { topic_arn: 'TopicArn', topic_status: 'TopicStatus' }
 
 const serverlessElements: Elements = {
   arn: 'ARN',
@@ -88,38 +92,53 @@ const nodeElements: Elements = {
   parameter_group_status: 'ParameterGroupStatus',
 }
 
-function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+const logDeliveryElements: Elements = {
+  destination_type: 'DestinationType',
+  log_format: 'LogFormat',
+  log_type: 'LogType',
+  status: 'Status',
+  message: 'Message',
+}
+
+/** A request for this name describes all caches. */
+const anyName = ''
+
+function open(options: ElasticacheDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const service = { service: 'elasticache', endpoint: options.endpoint, version: '2015-02-02' }
   /** The names of the configured caches, by their resource type. */
-  const chosen: Readonly<Record<string, string[]>> = { serverlesscache: [], replicationgroup: [] }
+  const namesByType: Readonly<Record<string, string[]>> = { serverlesscache: [], replicationgroup: [] }
   for (const arn of options.clusters) {
-    // arn:partition:elasticache:region:account:kind:name
-    const [, , , , , kind = '', name = ''] = arn.split(':')
-    if (chosen[kind] !== undefined && name !== '') chosen[kind].push(name)
+    const [_arn, _partition, _service, _region, _account, type = '', name = ''] = arn.split(':')
+    if (namesByType[type] !== undefined && name !== '') namesByType[type].push(name)
     else
       ports.log.warn(
-        { discovery: 'elasticache', config, arn },
+        { discovery: 'elasticache', config: configName, arn },
         'Skipping a resource that is neither a serverless cache nor a replication group',
       )
   }
-  return pollingApi(options, config, ports, async (api) => {
+
+  return pollingApi(options, configName, ports, async (api) => {
     const limited = concurrencyLimit(options.requestConcurrency)
-    const ask = (action: string, parameters: Readonly<Record<string, string>>): Promise<Xml> =>
+    const request = (action: string, parameters: Readonly<Record<string, string>>): Promise<Xml> =>
       limited(() => requestXml(api, account, service, action, parameters))
-    /** Requests the configured caches, or all if none are configured. The name '' requests all. */
-    const each = async (kind: string, find: (name: string) => Promise<Xml[]>): Promise<Xml[]> =>
-      (await Promise.all((chosen[kind]!.length > 0 ? chosen[kind]! : ['']).map(find))).flat()
+
+    /** Requests the configured caches of a type, or all if none are configured. */
+    const describeCaches = async (type: string, describe: (name: string) => Promise<Xml[]>): Promise<Xml[]> => {
+      const configuredNames = namesByType[type]!
+      const names = configuredNames.length > 0 ? configuredNames : [anyName]
+      return (await Promise.all(names.map(describe))).flat()
+    }
     const [caches, cacheClusters] = await Promise.all([
-      each('serverlesscache', (ServerlessCacheName) =>
+      describeCaches('serverlesscache', (ServerlessCacheName) =>
         allPages(async (NextToken) => {
-          const page = await ask('DescribeServerlessCaches', { MaxResults: '50', NextToken, ServerlessCacheName })
+          const page = await request('DescribeServerlessCaches', { MaxResults: '50', NextToken, ServerlessCacheName })
           return { items: page.get('ServerlessCaches').all('member'), next: page.get('NextToken').text }
         }),
       ),
-      each('replicationgroup', (CacheClusterId) =>
+      describeCaches('replicationgroup', (CacheClusterId) =>
         allPages(async (Marker) => {
-          const page = await ask('DescribeCacheClusters', {
+          const page = await request('DescribeCacheClusters', {
             MaxRecords: '100',
             Marker,
             ShowCacheNodeInfo: 'true',
@@ -129,139 +148,104 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
         }),
       ),
     ])
-    /** Requests a cache's tags, and builds its targets. `start` is the prefix of the tags' labels. */
-    const withTags = async (
-      cache: Xml,
-      targetsOf: (cache: Xml, tags: Meta) => Labels[],
-      start: string,
-    ): Promise<Labels[]> => {
+
+    const requestTags = async (cache: Xml, labelPrefix: string): Promise<Meta> => {
       const ResourceName = cache.get('ARN').text
-      const tags =
-        ResourceName === '' ? [] : (await ask('ListTagsForResource', { ResourceName })).get('TagList').all('Tag')
-      return targetsOf(cache, tagged(start, xmlTags(tags)))
+      if (ResourceName === '') return {}
+      const response = await request('ListTagsForResource', { ResourceName })
+      return tagMeta(labelPrefix, xmlTags(response.get('TagList').all('Tag')))
     }
     const targets = await Promise.all([
-      ...caches.map((cache) => withTags(cache, serverlessTargets, 'serverless_cache_tag_')),
-      ...cacheClusters.map((cluster) => withTags(cluster, clusterTargets, 'cache_cluster_tag_')),
+      ...caches.map(async (cache) => serverlessTargets(cache, await requestTags(cache, 'serverless_cache_tag_'))),
+      ...cacheClusters.map(async (cluster) =>
+        clusterTargets(cluster, await requestTags(cluster, 'cache_cluster_tag_')),
+      ),
     ])
     return targets.flat()
   })
 }
 
 /** '' if host or port is missing. */
-function addressOf(endpoint: Xml): string {
+function endpointAddress(endpoint: Xml): string {
   const host = endpoint.get('Address').text
   const port = endpoint.get('Port').text
   return host === '' || port === '' ? '' : hostPort(host, port)
 }
 
 /** `security_group_id_0`, `security_group_id_1`, … */
-function indexed(name: string, items: readonly Xml[]): Meta {
+function indexedMeta(name: string, items: readonly Xml[]): Meta {
   return Object.fromEntries(items.map((item, i) => [`${name}_${i}`, item.text]))
 }
 
 function serverlessTargets(cache: Xml, tags: Meta): Labels[] {
-  const start = 'serverless_cache_'
-  const limits = cache.get('CacheUsageLimits')
+  const namePrefix = 'serverless_cache_'
+  const dataStorage = cache.get('CacheUsageLimits', 'DataStorage')
+  const ecpu = cache.get('CacheUsageLimits', 'ECPUPerSecond')
   return [
     targetLabels(
       prefix,
-      addressOf(cache.get('Endpoint')),
+      endpointAddress(cache.get('Endpoint')),
       { deployment_option: 'serverless' },
-      metaOf(cache, serverlessElements, start),
-      metaOf(cache.get('Endpoint'), endpointElements, `${start}endpoint_`),
-      metaOf(cache.get('ReaderEndpoint'), endpointElements, `${start}reader_endpoint_`),
-      indexed(`${start}security_group_id`, cache.get('SecurityGroupIds').all()),
-      indexed(`${start}subnet_id`, cache.get('SubnetIds').all()),
-      metaOf(
-        limits.get('DataStorage'),
-        { maximum: 'Maximum', minimum: 'Minimum', unit: 'Unit' },
-        `${start}cache_usage_limit_data_storage_`,
-      ),
-      metaOf(
-        limits.get('ECPUPerSecond'),
-        { maximum: 'Maximum', minimum: 'Minimum' },
-        `${start}cache_usage_limit_ecpu_per_second_`,
-      ),
-      // the names before Prometheus 3.17, which remain until 4.0
-      metaOf(cache.get('ReaderEndpoint'), endpointElements, `${start}endpoint_reader_`),
-      metaOf(
-        limits.get('DataStorage'),
-        { maximum: 'Maximum', minimum: 'Minimum', unit: 'Unit' },
-        `${start}cache_usage_limit_data_storage`,
-      ),
-      metaOf(
-        limits.get('ECPUPerSecond'),
-        { maximum: 'Maximum', minimum: 'Minimum' },
-        `${start}cache_usage_limit_ecpu_per_second`,
-      ),
+      xmlMeta(cache, serverlessElements, namePrefix),
+      xmlMeta(cache.get('Endpoint'), endpointElements, `${namePrefix}endpoint_`),
+      xmlMeta(cache.get('ReaderEndpoint'), endpointElements, `${namePrefix}reader_endpoint_`),
+      indexedMeta(`${namePrefix}security_group_id`, cache.get('SecurityGroupIds').all()),
+      indexedMeta(`${namePrefix}subnet_id`, cache.get('SubnetIds').all()),
+      xmlMeta(dataStorage, dataStorageElements, `${namePrefix}cache_usage_limit_data_storage_`),
+      xmlMeta(ecpu, ecpuElements, `${namePrefix}cache_usage_limit_ecpu_per_second_`),
+      // The next three have the names from before Prometheus 3.17, which remain until 4.0
+      xmlMeta(cache.get('ReaderEndpoint'), endpointElements, `${namePrefix}endpoint_reader_`),
+      xmlMeta(dataStorage, dataStorageElements, `${namePrefix}cache_usage_limit_data_storage`),
+      xmlMeta(ecpu, ecpuElements, `${namePrefix}cache_usage_limit_ecpu_per_second`),
       tags,
     ),
   ]
 }
 
 function clusterTargets(cluster: Xml, tags: Meta): Labels[] {
-  const start = 'cache_cluster_'
+  const namePrefix = 'cache_cluster_'
   const pending = cluster.get('PendingModifiedValues')
-  const removed = pending.get('CacheNodeIdsToRemove').all('CacheNodeId')
-  const logs = cluster
-    .get('LogDeliveryConfigurations')
-    .all('LogDeliveryConfiguration')
-    .map((log, i) => {
-      const details = log.get('DestinationDetails')
-      const more = {
-        log_group: details.get('CloudWatchLogsDetails', 'LogGroup').text,
-        delivery_stream: details.get('KinesisFirehoseDetails', 'DeliveryStream').text,
-      }
-      const all = {
-        ...metaOf(log, {
-          destination_type: 'DestinationType',
-          log_format: 'LogFormat',
-          log_type: 'LogType',
-          status: 'Status',
-          message: 'Message',
-        }),
-        ...more,
-      }
-      return Object.fromEntries(
-        Object.entries(all).map(([name, value]) => [`${start}log_delivery_configuration_${name}_${i}`, value]),
-      )
-    })
-  const groups = cluster
-    .get('SecurityGroups')
-    .all('member')
-    .map((group, i) => ({
-      [`${start}security_group_membership_id_${i}`]: group.get('SecurityGroupId').text,
-      [`${start}security_group_membership_status_${i}`]: group.get('Status').text,
-    }))
+  const nodesToRemove = pending.get('CacheNodeIdsToRemove').all('CacheNodeId')
+  const logDeliveries = cluster.get('LogDeliveryConfigurations').all('LogDeliveryConfiguration')
+  const securityGroups = cluster.get('SecurityGroups').all('member')
+
   const common: readonly Meta[] = [
     {
       deployment_option: 'node',
-      [`${start}cache_parameter_group`]: cluster.get('CacheParameterGroup', 'CacheParameterGroupName').text,
-      [`${start}pending_modified_values_cache_node_ids_to_remove`]: removed.map(({ text }) => text).join(),
+      [`${namePrefix}cache_parameter_group`]: cluster.get('CacheParameterGroup', 'CacheParameterGroupName').text,
+      [`${namePrefix}pending_modified_values_cache_node_ids_to_remove`]: nodesToRemove.map(({ text }) => text).join(),
     },
-    metaOf(cluster, clusterElements, start),
-    metaOf(cluster.get('ConfigurationEndpoint'), endpointElements, `${start}configuration_endpoint_`),
-    metaOf(
-      cluster.get('NotificationConfiguration'),
-      { topic_arn: 'TopicArn', topic_status: 'TopicStatus' },
-      `${start}notification_`,
-    ),
-    metaOf(pending, pendingChangesElements, `${start}pending_modified_values_`),
-    ...logs,
-    ...groups,
+    xmlMeta(cluster, clusterElements, namePrefix),
+    xmlMeta(cluster.get('ConfigurationEndpoint'), endpointElements, `${namePrefix}configuration_endpoint_`),
+    xmlMeta(cluster.get('NotificationConfiguration'), notificationElements, `${namePrefix}notification_`),
+    xmlMeta(pending, pendingChangesElements, `${namePrefix}pending_modified_values_`),
+    ...logDeliveries.map((delivery, i) => logDeliveryMeta(delivery, `${namePrefix}log_delivery_configuration_`, i)),
+    ...securityGroups.map((group, i) => ({
+      [`${namePrefix}security_group_membership_id_${i}`]: group.get('SecurityGroupId').text,
+      [`${namePrefix}security_group_membership_status_${i}`]: group.get('Status').text,
+    })),
     tags,
   ]
-  return cluster
-    .get('CacheNodes')
-    .all('CacheNode')
-    .map((node) =>
-      targetLabels(
-        prefix,
-        addressOf(node.get('Endpoint')),
-        ...common,
-        metaOf(node, nodeElements, `${start}node_`),
-        metaOf(node.get('Endpoint'), endpointElements, `${start}node_endpoint_`),
-      ),
-    )
+
+  const nodes = cluster.get('CacheNodes').all('CacheNode')
+  return nodes.map((node) =>
+    targetLabels(
+      prefix,
+      endpointAddress(node.get('Endpoint')),
+      ...common,
+      xmlMeta(node, nodeElements, `${namePrefix}node_`),
+      xmlMeta(node.get('Endpoint'), endpointElements, `${namePrefix}node_endpoint_`),
+    ),
+  )
+}
+
+/** A cluster may deliver several logs, so the name of each label ends with the index of its delivery. */
+function logDeliveryMeta(delivery: Xml, namePrefix: string, index: number): Meta {
+  const details = delivery.get('DestinationDetails')
+  const meta = {
+    ...xmlMeta(delivery, logDeliveryElements),
+    log_group: details.get('CloudWatchLogsDetails', 'LogGroup').text,
+    delivery_stream: details.get('KinesisFirehoseDetails', 'DeliveryStream').text,
+  }
+  return Object.fromEntries(Object.entries(meta).map(([name, value]) => [`${namePrefix}${name}_${index}`, value]))
 }

@@ -18,14 +18,17 @@ import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { parseTargetGroups } from '../target-file.ts'
 import { nextWaitMs } from '../../../core/base/back-off.ts'
 
-const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
+/** A file name with a known extension. Only the last segment of the path may have a `*`. */
+const validFilePattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 
+/** An entry of `file_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('file', {
   fields: {
     files: alwaysPrinted(
       list(
         filePath({
-          check: (name) => (pattern.test(name) ? null : `path name ${quote(name)} is not valid for file discovery`),
+          check: (name) =>
+            validFilePattern.test(name) ? null : `path name ${quote(name)} is not valid for file discovery`,
         }),
       ),
     ),
@@ -48,27 +51,27 @@ const settleMs = 50
  */
 const retryMsMin = 2_000
 
-function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: FileDiscovery, _configName: string, ports: DiscoveryPorts): Mechanism {
   const { clock, disk, log, metrics, trouble, watcher } = ports
   /** Identifies this section in `metrics.fileTimes`. */
   const owner = {}
   /** The number of groups in each file when it was last read successfully; 0 for a file that never was. */
-  const known = new Map<string, number>()
+  const groupCounts = new Map<string, number>()
   /**
    * Digests of the files whose groups have been emitted. Any change causes all files to be read again, and the digests
    * save parsing the unchanged ones, which costs much more than reading.
    */
   const digests = new Map<string, string>()
+  /** By directory. */
   const watches = new Map<string, Watch>()
-  /** Starts the next `round`: the regular one, or a retry. */
-  let timer: Timer | null = null
+  /** Starts the next round: the regular one, or a retry. */
+  let roundTimer: Timer | null = null
   /** Runs while a change of a directory waits for further changes. */
-  let settle: Timer | null = null
+  let settleTimer: Timer | null = null
+  /** Paths that the last scan could not examine. The files at and below them keep their groups. */
+  let unlistedPaths = new Set<string>()
 
-  /** Paths that the last scan could not examine. */
-  let unlisted = new Set<string>()
-
-  const matching = (pattern: string, onUnknown: (path: string, thrown: unknown) => void): string[] => {
+  const expandGlob = (pattern: string, onUnknown: (path: string, thrown: unknown) => void): string[] => {
     try {
       return glob(disk, pattern, onUnknown)
     } catch (thrown) {
@@ -78,7 +81,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   }
 
   /** Null if the file is unchanged. */
-  const read = (path: string): TargetGroup[] | null => {
+  const readIfChanged = (path: string): TargetGroup[] | null => {
     const { sizeBytes, modifiedMs } = disk.stat(path)
     if (sizeBytes > limits.configBytesMax)
       throw new PromhiveError('DISCOVERY', `${sizeBytes} bytes, limit ${limits.configBytesMax}`)
@@ -88,58 +91,66 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     const groups = digest === digests.get(path) ? null : parseTargetGroups(bytes, format, (i) => `${path}:${i}`)
     digests.set(path, digest)
     metrics.fileTimes.set(owner, path, Math.floor(modifiedMs / 1000))
-    return groups?.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) })) ?? null
+    if (groups === null) return null
+    return groups.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) }))
   }
 
   /** Returns false if a temporary error has left something unread, so that a retry is needed. */
-  const readAll = (emit: (groups: readonly TargetGroup[]) => void): boolean => {
-    const started = clock.monotonicMs()
-    const out: TargetGroup[] = []
-    // Below, `isShortage` tells whether an error may be temporary, and `trouble(path, null)` clears the problem that
-    // status pages show for a path.
+  const scanFiles = (emit: (groups: readonly TargetGroup[]) => void): boolean => {
+    const startedMs = clock.monotonicMs()
+    const changedGroups: TargetGroup[] = []
+    // `isShortage` tells whether an error may be temporary. `trouble` shows a problem with a path on the status pages,
+    // and null clears it.
     let isComplete = true
-    const unlistedBefore = unlisted
-    unlisted = new Set()
+
+    const previouslyUnlisted = unlistedPaths
+    unlistedPaths = new Set()
     const onUnknown = (path: string, thrown: unknown): void => {
-      unlisted.add(path)
-      isComplete &&= !isShortage(thrown)
+      unlistedPaths.add(path)
+      if (isShortage(thrown)) isComplete = false
       metrics.fileReadErrors.inc()
       trouble(path, messageOf(thrown))
       log.error({ discovery: 'file', path, err: messageOf(thrown) }, 'Error expanding glob')
     }
-    const present = new Set(options.files.flatMap((pattern) => matching(pattern, onUnknown)))
-    for (const path of unlistedBefore) if (!unlisted.has(path)) trouble(path, null)
-    for (const path of present) {
-      const before = known.get(path) ?? 0
+    const presentPaths = new Set(options.files.flatMap((pattern) => expandGlob(pattern, onUnknown)))
+    for (const path of previouslyUnlisted) if (!unlistedPaths.has(path)) trouble(path, null)
+
+    for (const path of presentPaths) {
+      const oldCount = groupCounts.get(path) ?? 0
       try {
-        const groups = read(path)
+        const groups = readIfChanged(path)
         trouble(path, null)
         if (groups === null) continue
-        appendAll(out, groups)
-        appendAll(out, removed(path, groups.length, before))
-        known.set(path, groups.length)
+        appendAll(changedGroups, groups)
+        appendAll(changedGroups, emptyGroups(path, { start: groups.length, end: oldCount }))
+        groupCounts.set(path, groups.length)
       } catch (thrown) {
         if (isAbsent(thrown)) {
-          present.delete(path) // deleted since the directory was listed
+          presentPaths.delete(path) // deleted since the directory was listed
           continue
         }
-        isComplete &&= !isShortage(thrown)
-        known.set(path, before)
+        if (isShortage(thrown)) isComplete = false
+        groupCounts.set(path, oldCount)
         metrics.fileReadErrors.inc()
         trouble(path, `cannot read ${path}: ${messageOf(thrown)}`)
         log.error({ discovery: 'file', path, err: messageOf(thrown) }, 'Error reading file')
       }
     }
-    for (const [path, count] of known) {
-      if (present.has(path) || [...unlisted].some((top) => isAtOrBelow(path, top))) continue
-      appendAll(out, removed(path, 0, count))
-      known.delete(path)
+
+    // Removes the groups of deleted files
+    for (const [path, count] of groupCounts) {
+      if (presentPaths.has(path)) continue
+      const mayStillExist = [...unlistedPaths].some((unlistedPath) => isAtOrBelow(path, unlistedPath))
+      if (mayStillExist) continue
+      appendAll(changedGroups, emptyGroups(path, { start: 0, end: count }))
+      groupCounts.delete(path)
       digests.delete(path)
       trouble(path, null)
       metrics.fileTimes.remove(owner, path)
     }
-    metrics.fileScanDuration.observe((clock.monotonicMs() - started) / 1000)
-    emit(out)
+
+    metrics.fileScanDuration.observe((clock.monotonicMs() - startedMs) / 1000)
+    emit(changedGroups)
     return isComplete
   }
 
@@ -147,19 +158,20 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
    * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old
    * watch does not report.
    */
-  const watchAll = (changed: () => void, onShortage: () => void): void => {
+  const renewWatches = (onChange: () => void, onShortage: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()
+
     // The scan that follows reports the paths that cannot be examined
-    for (const directory of new Set(
-      options.files.flatMap((pattern) =>
-        matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && onShortage()),
-      ),
-    )) {
-      const watch = watcher.watch(directory, changed, (why, mayPass) => {
+    const onUnknown = (_path: string, thrown: unknown): void => {
+      if (isShortage(thrown)) onShortage()
+    }
+    const directories = new Set(options.files.flatMap((pattern) => expandGlob(directoryOf(pattern), onUnknown)))
+    for (const directory of directories) {
+      const watch = watcher.watch(directory, onChange, (reason, isTemporary) => {
         metrics.fileWatcherErrors.inc()
-        log.error({ discovery: 'file', path: directory, err: why }, 'Error watching directory')
-        if (mayPass) onShortage()
+        log.error({ discovery: 'file', path: directory, err: reason }, 'Error watching directory')
+        if (isTemporary) onShortage()
       })
       watches.set(directory, watch)
     }
@@ -169,48 +181,49 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     start(emit) {
       let retryMs = retryMsMin
       let isRetrying = false
-      const retry = (): void => {
+      const scheduleRetry = (): void => {
         if (isRetrying) return
         isRetrying = true
-        timer?.cancel()
-        timer = clock.after(Math.min(retryMs, options.refreshIntervalMs), round)
+        roundTimer?.cancel()
+        roundTimer = clock.after(Math.min(retryMs, options.refreshIntervalMs), runRound)
         retryMs = nextWaitMs(retryMs)
       }
-      const changed = (): void => {
-        settle ??= clock.after(settleMs, () => {
-          settle = null
-          if (!readAll(emit)) retry()
+      const scanOrRetry = (): void => {
+        const isComplete = scanFiles(emit)
+        if (!isComplete) scheduleRetry()
+      }
+      const onChange = (): void => {
+        settleTimer ??= clock.after(settleMs, () => {
+          settleTimer = null
+          scanOrRetry()
         })
       }
       /** Renews the watches, reads all files, and schedules the next round. */
-      const round = (): void => {
-        timer = clock.after(options.refreshIntervalMs, round)
+      const runRound = (): void => {
+        roundTimer = clock.after(options.refreshIntervalMs, runRound)
         isRetrying = false
-        watchAll(changed, retry)
-        if (!readAll(emit)) retry()
+        renewWatches(onChange, scheduleRetry)
+        scanOrRetry()
         if (!isRetrying) retryMs = retryMsMin
       }
-      round()
+      runRound()
     },
     stop() {
-      timer?.cancel()
-      settle?.cancel()
+      roundTimer?.cancel()
+      settleTimer?.cancel()
       for (const watch of watches.values()) watch.close()
       metrics.fileTimes.removeAll(owner)
     },
   }
 }
 
-const isAtOrBelow = (path: string, top: string): boolean =>
-  top === '.' || top === '/' || `${path}/`.startsWith(`${top}/`)
+const isAtOrBelow = (path: string, directory: string): boolean =>
+  directory === '.' || directory === '/' || `${path}/`.startsWith(`${directory}/`)
 
-/**
- * Empty groups, which remove the groups that a file no longer contains. They have the indexes `from` up to, but not
- * including, `to`.
- */
-function removed(path: string, from: number, to: number): TargetGroup[] {
-  return Array.from({ length: Math.max(0, to - from) }, (_, i) => ({
-    source: `${path}:${from + i}`,
+/** Empty groups with the indexes in [start, end), which remove the groups that a file no longer contains. */
+function emptyGroups(path: string, { start, end }: Readonly<{ start: number; end: number }>): TargetGroup[] {
+  return Array.from({ length: Math.max(0, end - start) }, (_, i) => ({
+    source: `${path}:${start + i}`,
     targets: [],
     labels: [],
   }))

@@ -7,8 +7,9 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { keyed, listed, targetLabels } from '../meta-labels.ts'
+import { prefixKeys, delimitedList, targetLabels } from '../meta-labels.ts'
 
+/** An entry of `gce_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('gce', {
   fields: {
     project: alwaysPrinted(text()),
@@ -47,44 +48,48 @@ type Instance = Readonly<{
   machineType?: string
 }>
 
-const scope = 'https://www.googleapis.com/auth/compute.readonly'
+const oauthScope = 'https://www.googleapis.com/auth/compute.readonly'
 
-function open(options: GceDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: GceDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { project, zone, filter, port, tagSeparator } = options
-  const { http, authorize } = googleLogin(ports, scope)
-  const url = `https://compute.googleapis.com/compute/v1/projects/${encodeURIComponent(project)}/zones/${encodeURIComponent(zone)}/instances`
-  return pollingApi({ ...options, http }, config, ports, async (api) => {
+  const { http, authorize } = googleLogin(ports, oauthScope)
+  const projectUrl = `https://compute.googleapis.com/compute/v1/projects/${encodeURIComponent(project)}`
+  const url = `${projectUrl}/zones/${encodeURIComponent(zone)}/instances`
+  return pollingApi({ ...options, http }, configName, ports, async (api) => {
     const headers = await authorize(api)
     const targets: Labels[] = []
-    let next = ''
+    let pageToken = ''
     do {
-      const parameters = Object.entries({ filter, pageToken: next }).filter(([, value]) => value !== '')
+      const parameters = Object.entries({ filter, pageToken }).filter(([, value]) => value !== '')
       const query = parameters.length === 0 ? '' : `?${new URLSearchParams(parameters).toString()}`
       const page = await api.json<Readonly<{ items?: readonly Instance[]; nextPageToken?: string }>>(url + query, {
         headers,
       })
-      for (const instance of listOf(page.items)) appendAll(targets, targetOf(instance, project, port, tagSeparator))
-      next = page.nextPageToken ?? ''
-    } while (next !== '')
+      for (const instance of listOf(page.items))
+        appendAll(targets, instanceTargets(instance, project, port, tagSeparator))
+      pageToken = page.nextPageToken ?? ''
+    } while (pageToken !== '')
     return targets
   })
 }
 
-function targetOf(instance: Instance, project: string, port: number, separator: string): Labels[] {
+/** One target; none if the instance has no network interface. */
+function instanceTargets(instance: Instance, project: string, port: number, separator: string): Labels[] {
   const interfaces = instance.networkInterfaces ?? []
-  const [first] = interfaces
-  if (first === undefined) return []
-  const nat = first.accessConfigs?.[0]
+  const [firstInterface] = interfaces
+  if (firstInterface === undefined) return []
+  const accessConfig = firstInterface.accessConfigs?.[0]
+  const ipsByInterface = Object.fromEntries(interfaces.map(({ name, networkIP }) => [name ?? '', networkIP ?? '']))
   const metadata = (instance.metadata?.items ?? []).flatMap(({ key, value }) =>
     value === undefined ? [] : [[key, value]],
   )
   return [
     targetLabels(
       '__meta_gce_',
-      `${first.networkIP ?? ''}:${port}`,
-      keyed('interface_ipv4_', Object.fromEntries(interfaces.map((one) => [one.name ?? '', one.networkIP ?? '']))),
-      keyed('metadata_', Object.fromEntries(metadata)),
-      keyed('label_', instance.labels),
+      `${firstInterface.networkIP ?? ''}:${port}`,
+      prefixKeys('interface_ipv4_', ipsByInterface),
+      prefixKeys('metadata_', Object.fromEntries(metadata)),
+      prefixKeys('label_', instance.labels),
       {
         project,
         zone: instance.zone,
@@ -92,11 +97,11 @@ function targetOf(instance: Instance, project: string, port: number, separator: 
         instance_name: instance.name,
         instance_status: instance.status,
         machine_type: instance.machineType,
-        network: first.network,
-        subnetwork: first.subnetwork,
-        private_ip: first.networkIP,
-        public_ip: nat?.type === 'ONE_TO_ONE_NAT' ? nat.natIP : '',
-        tags: listed(instance.tags?.items, separator),
+        network: firstInterface.network,
+        subnetwork: firstInterface.subnetwork,
+        private_ip: firstInterface.networkIP,
+        public_ip: accessConfig?.type === 'ONE_TO_ONE_NAT' ? accessConfig.natIP : '',
+        tags: delimitedList(instance.tags?.items, separator),
       },
     ),
   ]

@@ -2,24 +2,23 @@
 import { appendAll } from '../../../core/base/append-all.ts'
 import { alwaysPrinted, duration, field, int, oneOf, text } from '../../../core/schema/schema.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, httpClientFields } from '../section.ts'
 import { type Api, listIn, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, sanitized, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, sanitized, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['robot', 'hcloud'], (name) => `unknown role ${quote(name)}`)
 
+/** An entry of `hetzner_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('hetzner', {
-  fields: withHttp(
-    {},
-    {
-      refresh_interval: alwaysPrinted(duration(), 60_000),
-      port: alwaysPrinted(int(), 80),
-      role: alwaysPrinted(role),
-      label_selector: field(text()),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    port: alwaysPrinted(int(), 80),
+    role: alwaysPrinted(role),
+    label_selector: field(text()),
+  },
   check: (value, report) => {
     if (value.role === '') report('role', 'role missing (one of: robot, hcloud)')
     return checkHttpClient(value, report)
@@ -57,8 +56,8 @@ type RobotServer = Readonly<{
   }>
 }>
 
-const cloud = 'https://api.hetzner.cloud/v1'
-const robot = 'https://robot-ws.your-server.de'
+const cloudUrl = 'https://api.hetzner.cloud/v1'
+const robotUrl = 'https://robot-ws.your-server.de'
 
 const cloudServerMeta = (server: CloudServer): Meta => ({
   server_id: server.id,
@@ -83,38 +82,39 @@ const robotServerMeta = (server: RobotServer['server']): Meta => ({
   robot_cancelled: server.cancelled ?? false,
 })
 
-function open(options: HetznerDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  return pollingApi(options, config, ports, (api) =>
+function open(options: HetznerDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
+  return pollingApi(options, configName, ports, (api) =>
     options.role === 'robot' ? robotServers(api, options) : cloudServers(api, options),
   )
 }
 
-async function pages<T>(api: Api, what: string, query = ''): Promise<T[]> {
-  const found: T[] = []
-  for (let page: number | null = 1; page !== null;) {
+async function listAllPages<T>(api: Api, resource: string, query = ''): Promise<T[]> {
+  const items: T[] = []
+  let page: number | null = 1
+  while (page !== null) {
     const response: Page & Readonly<Record<string, unknown>> = await api.json(
-      `${cloud}/${what}?page=${page}&per_page=50${query}`,
+      `${cloudUrl}/${resource}?page=${page}&per_page=50${query}`,
     )
-    appendAll(found, listIn<T>(response, what))
+    appendAll(items, listIn<T>(response, resource))
     page = response.meta?.pagination?.next_page ?? null
   }
-  return found
+  return items
 }
 
 async function cloudServers(api: Api, { port, labelSelector }: HetznerDiscovery): Promise<Labels[]> {
   const selector = labelSelector === '' ? '' : `&label_selector=${encodeURIComponent(labelSelector)}`
-  const servers = await pages<CloudServer>(api, 'servers', selector)
-  const networks = new Map(
-    (await pages<Readonly<{ id: number; name: string }>>(api, 'networks')).map(({ id, name }) => [id, name]),
-  )
+  const servers = await listAllPages<CloudServer>(api, 'servers', selector)
+  const networks = await listAllPages<Readonly<{ id: number; name: string }>>(api, 'networks')
+  const networkNames = new Map(networks.map(({ id, name }) => [id, name]))
+
   return servers.map((server) => {
     const location = server.location ?? server.datacenter?.location
     const ipv4 = server.public_net?.ipv4?.ip ?? ''
-    const privateIps = Object.fromEntries(
-      (server.private_net ?? []).flatMap(({ network, ip }) =>
-        networks.has(network) ? [[`hcloud_private_ipv4_${sanitized(networks.get(network)!)}`, ip]] : [],
-      ),
-    )
+    const privateIps: Record<string, string | undefined> = {}
+    for (const { network, ip } of server.private_net ?? [])
+      if (networkNames.has(network)) privateIps[`hcloud_private_ipv4_${sanitized(networkNames.get(network)!)}`] = ip
+    const labelPresence = Object.fromEntries(Object.keys(server.labels ?? {}).map((key) => [key, 'true']))
+
     return targetLabels(
       '__meta_hetzner_',
       // relabeling can set the address of a server without a public one
@@ -130,14 +130,14 @@ async function cloudServers(api: Api, { port, labelSelector }: HetznerDiscovery)
       },
       cloudServerMeta(server),
       privateIps,
-      keyed('hcloud_label_', server.labels),
-      keyed('hcloud_labelpresent_', Object.fromEntries(Object.keys(server.labels ?? {}).map((key) => [key, 'true']))),
+      prefixKeys('hcloud_label_', server.labels),
+      prefixKeys('hcloud_labelpresent_', labelPresence),
     )
   })
 }
 
 async function robotServers(api: Api, { port }: HetznerDiscovery): Promise<Labels[]> {
-  return listOf(await api.json<readonly RobotServer[]>(`${robot}/server`)).map(({ server }) => {
+  return listOf(await api.json<readonly RobotServer[]>(`${robotUrl}/server`)).map(({ server }) => {
     const datacenter = server.dc?.toLowerCase()
     const ip = server.server_ip ?? ''
     const ipv6 = (server.subnet ?? []).find((subnet) => subnet.ip.includes(':'))

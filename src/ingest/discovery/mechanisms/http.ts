@@ -6,13 +6,14 @@ import { address, alwaysPrinted, duration, field } from '../../../core/schema/sc
 import { withLabel } from '../../../core/model/labels.ts'
 import type { TargetGroup } from '../../../core/model/target-group.ts'
 import { redactUrl } from '../../../core/model/net/url.ts'
-import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { checkWebUrl, httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { refreshing } from '../refresh.ts'
 import { parseTargetGroups } from '../target-file.ts'
 
+/** An entry of `http_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = httpSection('http', {
-  fields: withHttp({}, { refresh_interval: field(duration(), 60_000), url: alwaysPrinted(address()) }),
+  fields: { ...httpClientFields(), refresh_interval: field(duration(), 60_000), url: alwaysPrinted(address()) },
   check: (value, report) => {
     checkWebUrl(value.url, (message) => report('url', message))
   },
@@ -21,11 +22,12 @@ type HttpDiscovery = OptionsOf<typeof section>
 
 export const httpDiscovery = { ...section, open }
 
-function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+const jsonContentType = /^application\/json(;\s*charset=("utf-8"|utf-8))?$/i
+
+function open(options: HttpDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const client = ports.http.client(options.http)
-  const shown = redactUrl(options.url) // without secrets, because all users see labels and sources
-  /** The number of groups in the last response. */
-  let before = 0
+  const redactedUrl = redactUrl(options.url) // without secrets, because all users see labels and sources
+  let lastGroupCount = 0
   const refresh = async (signal: AbortSignal): Promise<readonly TargetGroup[]> => {
     try {
       const response = await client.request({
@@ -43,28 +45,31 @@ function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Me
       if (response.status !== 200)
         throw new PromhiveError('DISCOVERY', `server returned HTTP status ${response.status}`)
       const contentType = response.headers['content-type'] ?? ''
-      if (!/^application\/json(;\s*charset=("utf-8"|utf-8))?$/i.test(contentType.trim())) {
+      if (!jsonContentType.test(contentType.trim())) {
         throw new PromhiveError('DISCOVERY', `unsupported content type ${JSON.stringify(contentType)}`)
       }
-      const groups = parseTargetGroups(response.body, 'json', (i) => `${shown}:${i}`).map((group) => ({
+
+      const sourceOfGroup = (index: number): string => `${redactedUrl}:${index}`
+      const groups: TargetGroup[] = parseTargetGroups(response.body, 'json', sourceOfGroup).map((group) => ({
         ...group,
-        labels: withLabel(group.labels, '__meta_url', shown),
+        labels: withLabel(group.labels, '__meta_url', redactedUrl),
       }))
-      const found: TargetGroup[] = [...groups]
+      const groupCount = groups.length
       // Empty groups remove those that the response no longer has.
-      for (let i = groups.length; i < before; i++) found.push({ source: `${shown}:${i}`, targets: [], labels: [] })
-      before = groups.length
-      return found
+      for (let i = groupCount; i < lastGroupCount; i++)
+        groups.push({ source: sourceOfGroup(i), targets: [], labels: [] })
+      lastGroupCount = groupCount
+      return groups
     } catch (thrown) {
       ports.metrics.httpFailures.inc()
       throw thrown
     }
   }
-  const inner = refreshing({ name: 'http', config, intervalMs: options.refreshIntervalMs, refresh }, ports)
+  const poller = refreshing({ name: 'http', config: configName, intervalMs: options.refreshIntervalMs, refresh }, ports)
   return {
-    start: (emit) => inner.start(emit),
+    start: (emit) => poller.start(emit),
     stop: () => {
-      inner.stop()
+      poller.stop()
       void client.close()
     },
   }

@@ -6,24 +6,23 @@ import { address, duration, field, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
 import { printDuration } from '../../../core/model/duration.ts'
 import { type Labels, labelsFrom } from '../../../core/model/labels.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { type Api, listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { keyed, merged, targetLabels } from '../meta-labels.ts'
+import { prefixKeys, mergeLabelSets, targetLabels } from '../meta-labels.ts'
 
+/** An entry of `kuma_sd_configs`. The second argument of `field` is a key's default. */
 const section = httpSection('kuma', {
   goType: 'xds.KumaSDConfig',
   plainType: 'xds.plainKumaConf',
-  fields: withHttp(
-    {},
-    {
-      refresh_interval: field(duration(), 15_000),
-      fetch_timeout: field(duration(), 120_000),
-      server: field(address()),
-      client_id: field(text()),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    refresh_interval: field(duration(), 15_000),
+    fetch_timeout: field(duration(), 120_000),
+    server: field(address()),
+    client_id: field(text()),
+  },
   check: (value, report) => {
     const { problem, scheme, host } = parseGoUrl(value.server)
     if (value.server === '') report('server', 'kuma SD server must not be empty: ')
@@ -63,78 +62,85 @@ type ApiResponse = Readonly<{
 
 const resourceType = 'type.googleapis.com/kuma.observability.v1.MonitoringAssignment'
 /** The time for the transfer, in addition to the server's wait. */
-const marginMs = 15_000
+const timeoutMarginMs = 15_000
 
-function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: KumaDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { clock, metrics } = ports
   const url = new URL(options.server)
   url.pathname = `${url.pathname.replace(/\/+$/, '')}/v3/discovery:monitoringassignments`
   url.search = `?fetch-timeout=${printDuration(options.fetchTimeoutMs)}`
-  const id = options.clientId || ports.hostname
-  /** The last response. Each request repeats its version and nonce, which are '' before the first response. */
-  let known: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = {
+  const clientId = options.clientId || ports.hostname
+  /** Each request repeats the version and nonce of the last response. They are '' before the first one. */
+  let lastResponse: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = {
     version: '',
     nonce: '',
     targets: [],
   }
 
   /** Returns null if nothing has changed. */
-  const ask = async (api: Api): Promise<ApiResponse | null> => {
-    const question = {
-      ...(known.version !== '' && { version_info: known.version }),
-      node: { id },
+  const fetchChanges = async (api: Api): Promise<ApiResponse | null> => {
+    const discoveryRequest = {
+      ...(lastResponse.version !== '' && { version_info: lastResponse.version }),
+      node: { id: clientId },
       type_url: resourceType,
-      ...(known.nonce !== '' && { response_nonce: known.nonce }),
+      ...(lastResponse.nonce !== '' && { response_nonce: lastResponse.nonce }),
     }
-    const body = new TextEncoder().encode(JSON.stringify(question))
+    const body = new TextEncoder().encode(JSON.stringify(discoveryRequest))
     const headers = { 'content-type': 'application/json' }
     try {
       return await api.json<ApiResponse>(url.href, {
         method: 'POST',
         headers,
         body,
-        timeoutMs: options.fetchTimeoutMs + marginMs,
+        timeoutMs: options.fetchTimeoutMs + timeoutMarginMs,
       })
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 304) return null // not modified
       throw thrown
     }
   }
-  return pollingApi(options, config, ports, async (api) => {
-    const started = clock.monotonicMs()
+
+  return pollingApi(options, configName, ports, async (api) => {
+    const startedMs = clock.monotonicMs()
     try {
-      const response = await ask(api)
+      const response = await fetchChanges(api)
       if (response === null) metrics.kumaSkippedUpdates.inc()
       else {
         const type = response.typeUrl ?? response.type_url
         if (type !== resourceType) throw new PromhiveError('DISCOVERY', `received resources of type "${type ?? ''}"`)
-        const targets = listOf(response.resources).flatMap(targetsOf)
-        known = { version: response.versionInfo ?? response.version_info ?? '', nonce: response.nonce ?? '', targets }
+        const targets = listOf(response.resources).flatMap(assignmentTargets)
+        lastResponse = {
+          version: response.versionInfo ?? response.version_info ?? '',
+          nonce: response.nonce ?? '',
+          targets,
+        }
       }
-      return known.targets
+      return lastResponse.targets
     } catch (thrown) {
       metrics.kumaFailures.inc()
       throw thrown
     } finally {
-      metrics.kumaDuration.observe((clock.monotonicMs() - started) / 1000)
+      metrics.kumaDuration.observe((clock.monotonicMs() - startedMs) / 1000)
     }
   })
 }
 
-function targetsOf({ '@type': type, mesh, service, labels, targets }: Assignment): Labels[] {
+function assignmentTargets({ '@type': type, mesh, service, labels, targets }: Assignment): Labels[] {
   if (type !== resourceType) throw new PromhiveError('DISCOVERY', `received a resource of type "${type ?? ''}"`)
-  return listOf(targets).map(({ name = '', address = '', scheme = '', metricsPath, metrics_path: path, labels: own }) =>
-    merged(
-      targetLabels('__meta_kuma_', address, keyed('label_', own), keyed('label_', labels), {
-        mesh,
-        service,
-        dataplane: name,
-      }),
-      labelsFrom([
-        ['instance', name],
-        ['__scheme__', scheme],
-        ['__metrics_path__', metricsPath ?? path ?? ''],
-      ]),
-    ),
-  )
+  return listOf(targets).map((target) => {
+    const { name = '', address = '', scheme = '' } = target
+    const metaLabels = targetLabels(
+      '__meta_kuma_',
+      address,
+      prefixKeys('label_', target.labels),
+      prefixKeys('label_', labels),
+      { mesh, service, dataplane: name },
+    )
+    const scrapeLabels = labelsFrom([
+      ['instance', name],
+      ['__scheme__', scheme],
+      ['__metrics_path__', target.metricsPath ?? target.metrics_path ?? ''],
+    ])
+    return mergeLabelSets(metaLabels, scrapeLabels)
+  })
 }

@@ -1,16 +1,16 @@
 // Instances of Lightsail. Source: prometheus discovery/aws/lightsail.go; API version 2016-11-28.
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { requestJson, tagged } from '../aws/calls.ts'
+import { requestJson, tagMeta } from '../aws/calls.ts'
 import { machineFields } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('lightsail', {
   goType: 'aws.LightsailSDConfig',
-  fields: withHttp(machineFields, {}),
+  fields: { ...machineFields, ...httpClientFields() },
 })
 export type LightsailDiscovery = OptionsOf<typeof section>
 
@@ -42,14 +42,14 @@ const instanceMeta = (instance: Instance): Meta => ({
   public_ip: instance.publicIpAddress,
 })
 
-function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: LightsailDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const service = { service: 'lightsail', endpoint: options.endpoint }
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const region = await account.region(api)
     const instances = await allPages(async (pageToken) => {
-      const question = pageToken === '' ? {} : { pageToken }
-      const page = await requestJson<Page>(api, account, service, 'Lightsail_20161128.GetInstances', question)
+      const parameters = pageToken === '' ? {} : { pageToken }
+      const page = await requestJson<Page>(api, account, service, 'Lightsail_20161128.GetInstances', parameters)
       return { items: page.instances, next: page.nextPageToken }
     })
     return instances.flatMap((instance) => {
@@ -59,10 +59,10 @@ function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts
         targetLabels(
           '__meta_lightsail_',
           hostPort(address, options.port),
-          tagged('tag_', instance.tags),
+          tagMeta('tag_', instance.tags),
           instanceMeta(instance),
           {
-            ipv6_addresses: listed(instance.ipv6Addresses),
+            ipv6_addresses: delimitedList(instance.ipv6Addresses),
             region,
           },
         ),

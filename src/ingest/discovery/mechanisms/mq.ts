@@ -4,18 +4,18 @@ import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
 import { withoutFraction } from '../aws/fields.ts'
-import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { checkConcurrency, clusterFields, concurrencyField } from '../aws/section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages, listIn, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
 // Unlike the other AWS sections for clusters, this one has no `port` and no `clusters`.
-const { port: _, clusters: __, ...fields } = clusterFields
+const { port: _port, clusters: _clusters, ...fields } = clusterFields
 const section = httpSection('mq', {
   goType: 'aws.MQSDConfig',
-  fields: withHttp({ ...fields, ...concurrency(10) }, {}),
+  fields: { ...fields, ...concurrencyField({ defaultRequests: 10 }), ...httpClientFields() },
   check: checkConcurrency('mq'),
 })
 export type MqDiscovery = OptionsOf<typeof section>
@@ -66,10 +66,10 @@ const plainFields = [
 ]
 const scheme = 'https://'
 
-function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: MqDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const { endpoint } = options
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const limited = concurrencyLimit(options.requestConcurrency)
     const get = <T>(path: string): Promise<T> =>
       limited(async () => parseJson<T>(await account.call(api, { service: 'mq', endpoint, path, headers: {} }), 'mq'))
@@ -79,24 +79,24 @@ function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mech
       return { items: listIn<Readonly<{ brokerId?: string }>>(page, 'brokerSummaries'), next: page.nextToken }
     })
     const targets = brokers.map(async ({ brokerId = '' }) =>
-      targetsOf(await get<Broker>(`/v1/brokers/${encodeURIComponent(brokerId)}`)),
+      brokerTargets(await get<Broker>(`/v1/brokers/${encodeURIComponent(brokerId)}`)),
     )
     return (await Promise.all(targets)).flat()
   })
 }
 
-function targetsOf(broker: Broker): Labels[] {
+function brokerTargets(broker: Broker): Labels[] {
   const { id, revision } = broker.configurations?.current ?? {}
+  const fieldValues = broker as Readonly<Record<string, unknown>>
+  const plainPairs = plainFields.flatMap((name) => flatten(snakeCase(name), fieldValues[name]))
   const common: readonly Meta[] = [
-    Object.fromEntries(
-      plainFields.flatMap((name) => flat(snakeCase(name), (broker as Readonly<Record<string, unknown>>)[name])),
-    ),
+    Object.fromEntries(plainPairs),
     {
       created: withoutFraction(broker.created ?? ''),
       configurations_current_id: id,
       configurations_current_revision: revision,
     },
-    keyed('tags_', broker.tags),
+    prefixKeys('tags_', broker.tags),
   ]
   return listOf(broker.brokerInstances).flatMap(({ endpoints, ipAddress }) =>
     listOf(endpoints)
@@ -110,12 +110,12 @@ function targetsOf(broker: Broker): Labels[] {
   )
 }
 
-/** Nested fields have the names of all levels. Lists are joined with commas. */
-function flat(name: string, value: unknown): [string, string][] {
+/** Pairs of label name and value. Nested fields have the names of all levels. Lists are joined with commas. */
+function flatten(name: string, value: unknown): [string, string][] {
   if (value === undefined || value === null) return []
   if (Array.isArray(value)) return [[name, value.join()]]
   if (typeof value === 'object')
-    return Object.entries(value).flatMap(([key, inner]) => flat(`${name}_${snakeCase(key)}`, inner))
+    return Object.entries(value).flatMap(([key, nested]) => flatten(`${name}_${snakeCase(key)}`, nested))
   return [[name, String(value)]]
 }
 

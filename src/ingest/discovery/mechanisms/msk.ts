@@ -3,16 +3,16 @@
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { checkConcurrency, clusterFields, concurrencyField } from '../aws/section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages, listOf, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
 const section = httpSection('msk', {
   goType: 'aws.MSKSDConfig',
-  fields: withHttp({ ...clusterFields, ...concurrency(10) }, {}),
+  fields: { ...clusterFields, ...concurrencyField({ defaultRequests: 10 }), ...httpClientFields() },
   check: checkConcurrency('msk'),
 })
 export type MskDiscovery = OptionsOf<typeof section>
@@ -76,16 +76,17 @@ const brokerMeta = (broker: NonNullable<Node['brokerNodeInfo']>): Meta => ({
 
 const provisioned = 'PROVISIONED'
 
-function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: MskDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const { endpoint, port } = options
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const limited = concurrencyLimit(options.requestConcurrency)
     const get = <T>(path: string): Promise<T> =>
       limited(async () =>
         parseJson<T>(await account.call(api, { service: 'kafka', endpoint, path, headers: {} }), 'kafka'),
       )
-    const list = <T>(path: string, name: string, parameters: Readonly<Record<string, string>>): Promise<T[]> =>
+    /** Requests all pages, and returns the items of their field `listName`. */
+    const list = <T>(path: string, listName: string, parameters: Readonly<Record<string, string>> = {}): Promise<T[]> =>
       allPages(async (token) => {
         const query = new URLSearchParams({
           ...parameters,
@@ -93,51 +94,56 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
           ...(token !== '' && { nextToken: token }),
         })
         const page = await get<Readonly<Record<string, unknown>>>(`${path}?${query.toString()}`)
-        return { items: page[name] as readonly T[] | undefined, next: page['nextToken'] as string | undefined }
+        return { items: page[listName] as readonly T[] | undefined, next: page['nextToken'] as string | undefined }
       })
-    const named = async (arn: string): Promise<Cluster[]> => {
+    const describeCluster = async (arn: string): Promise<Cluster[]> => {
       const { clusterInfo } = await get<Readonly<{ clusterInfo?: Cluster }>>(
         `/api/v2/clusters/${encodeURIComponent(arn)}`,
       )
       // Only provisioned clusters have reachable brokers
       return clusterInfo?.clusterType === provisioned ? [clusterInfo] : []
     }
+
     const clusters =
       options.clusters.length > 0
-        ? (await Promise.all(options.clusters.map(named))).flat()
+        ? (await Promise.all(options.clusters.map(describeCluster))).flat()
         : await list<Cluster>('/api/v2/clusters', 'clusterInfoList', { clusterTypeFilter: provisioned })
     const targets = clusters.map(async (cluster) => {
-      const nodes = await list<Node>(
-        `/v1/clusters/${encodeURIComponent(cluster.clusterArn ?? '')}/nodes`,
-        'nodeInfoList',
-        {},
-      )
-      return nodes.flatMap((node) => targetsOf(cluster, node, port))
+      const path = `/v1/clusters/${encodeURIComponent(cluster.clusterArn ?? '')}/nodes`
+      const nodes = await list<Node>(path, 'nodeInfoList')
+      return nodes.flatMap((node) => nodeTargets(cluster, node, port))
     })
     return (await Promise.all(targets)).flat()
   })
 }
 
-function targetsOf(cluster: Cluster, node: Node, port: number): Labels[] {
+function nodeTargets(cluster: Cluster, node: Node, port: number): Labels[] {
   const exporters = cluster.provisioned?.openMonitoring?.prometheus
   /** Undefined, which gives no label, if the cluster has no settings for the exporter. */
-  const isOn = (exporter: Exporter | undefined): boolean | undefined => exporter && (exporter.enabledInBroker ?? false)
+  const isEnabled = (exporter: Exporter | undefined): boolean | undefined =>
+    exporter && (exporter.enabledInBroker ?? false)
   const common: Meta = {
     ...clusterMeta(cluster),
     ...nodeMeta(node),
-    cluster_jmx_exporter_enabled: isOn(exporters?.jmxExporter),
-    ...keyed('cluster_tag_', cluster.tags),
+    cluster_jmx_exporter_enabled: isEnabled(exporters?.jmxExporter),
+    ...prefixKeys('cluster_tag_', cluster.tags),
   }
-  /** A target for each endpoint. `index` is the name of the label for the endpoint's position in the list. */
-  const each = (endpoints: readonly string[] | null | undefined, index: string, meta: Meta): Labels[] =>
-    listOf(endpoints).map((host, i) => targetLabels('__meta_msk_', hostPort(host, port), common, meta, { [index]: i }))
+
+  /** A target for each endpoint. `indexLabel` names the label for the endpoint's position in the list. */
+  const endpointTargets = (endpoints: readonly string[] | null | undefined, indexLabel: string, meta: Meta): Labels[] =>
+    listOf(endpoints).map((host, i) =>
+      targetLabels('__meta_msk_', hostPort(host, port), common, meta, { [indexLabel]: i }),
+    )
+
   const { brokerNodeInfo: broker, controllerNodeInfo: controller } = node
   if (broker) {
-    return each(broker.endpoints, 'broker_endpoint_index', {
+    return endpointTargets(broker.endpoints, 'broker_endpoint_index', {
       node_type: 'BROKER',
       ...brokerMeta(broker),
-      broker_node_exporter_enabled: isOn(exporters?.nodeExporter),
+      broker_node_exporter_enabled: isEnabled(exporters?.nodeExporter),
     })
   }
-  return controller ? each(controller.endpoints, 'controller_endpoint_index', { node_type: 'CONTROLLER' }) : []
+  return controller
+    ? endpointTargets(controller.endpoints, 'controller_endpoint_index', { node_type: 'CONTROLLER' })
+    : []
 }

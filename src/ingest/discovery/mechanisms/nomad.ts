@@ -1,23 +1,23 @@
 // Services in Nomad's own registry. Source: prometheus discovery/nomad.
 import { address, alwaysPrinted, bool, duration, field, text } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `nomad_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = httpSection('nomad', {
-  fields: withHttp(
-    { allow_stale: alwaysPrinted(bool(), true) },
-    {
-      namespace: alwaysPrinted(text(), 'default'),
-      refresh_interval: alwaysPrinted(duration(), 60_000),
-      region: alwaysPrinted(text(), 'global'),
-      server: alwaysPrinted(address(), 'http://localhost:4646'),
-      tag_separator: field(text(), ','),
-    },
-  ),
+  fields: {
+    allow_stale: alwaysPrinted(bool(), true),
+    ...httpClientFields(),
+    namespace: alwaysPrinted(text(), 'default'),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    region: alwaysPrinted(text(), 'global'),
+    server: alwaysPrinted(address(), 'http://localhost:4646'),
+    tag_separator: field(text(), ','),
+  },
   check: (value, report) => {
     if (value.server.trim() === '') report('server', 'nomad SD configuration requires a server address')
   },
@@ -38,22 +38,23 @@ type Instance = Readonly<{
   ID?: string
 }>
 
-function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: NomadDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { server, namespace, region, allowStale, tagSeparator } = options
   const parameters = Object.entries({ namespace, region, stale: allowStale ? 'true' : '' }).filter(
     ([, value]) => value !== '',
   )
   const query = parameters.length === 0 ? '' : `?${new URLSearchParams(parameters).toString()}`
-  const base = `${server.replace(/\/+$/, '')}/v1`
-  return pollingApi(options, config, ports, async (api) => {
+  const baseUrl = `${server.replace(/\/+$/, '')}/v1`
+
+  return pollingApi(options, configName, ports, async (api) => {
     try {
       const targets: Labels[] = []
-      const found = listOf(await api.json<readonly Namespace[] | null>(`${base}/services${query}`))
-      for (const { ServiceName } of found.flatMap(({ Services }) => Services ?? [])) {
+      const namespaces = listOf(await api.json<readonly Namespace[] | null>(`${baseUrl}/services${query}`))
+      for (const { ServiceName } of namespaces.flatMap(({ Services }) => Services ?? [])) {
         const instances = await api.json<readonly Instance[] | null>(
-          `${base}/service/${encodeURIComponent(ServiceName)}${query}`,
+          `${baseUrl}/service/${encodeURIComponent(ServiceName)}${query}`,
         )
-        for (const instance of listOf(instances)) targets.push(targetOf(instance, tagSeparator))
+        for (const instance of listOf(instances)) targets.push(toTarget(instance, tagSeparator))
       }
       return targets
     } catch (thrown) {
@@ -74,9 +75,9 @@ const instanceMeta = (instance: Instance): Meta => ({
   service_port: instance.Port ?? 0,
 })
 
-function targetOf(instance: Instance, separator: string): Labels {
+function toTarget(instance: Instance, separator: string): Labels {
   const { Address = '', Port = 0, Tags } = instance
   return targetLabels('__meta_nomad_', hostPort(Address, Port), instanceMeta(instance), {
-    tags: listed(Tags, separator),
+    tags: delimitedList(Tags, separator),
   })
 }

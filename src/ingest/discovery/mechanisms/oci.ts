@@ -10,27 +10,28 @@ import { type Labels, quote } from '../../../core/model/labels.ts'
 import { formatFloatF } from '../../../core/model/number-text.ts'
 import { OciLogin } from '../../../core/cloud/oci.ts'
 import { ociUrl } from '../../../core/cloud/oci-regions.ts'
-import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
+import { checkHttpClient, discoverySection, type OptionsOf, optionsWithHttp, httpClientFields } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `oci_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('oci', {
-  fields: withHttp(
-    {
-      auth: field(text(), 'api_key'),
-      tenancy: field(text()),
-      user: field(text()),
-      fingerprint: field(text()),
-      key_file: field(filePath()),
-      key_passphrase: field(secret()),
-      key_passphrase_file: field(filePath()),
-      region: alwaysPrinted(text()),
-      compartments: field(list(text())),
-    },
-    { port: alwaysPrinted(int(), 80), refresh_interval: alwaysPrinted(duration(), 60_000) },
-  ),
+  fields: {
+    auth: field(text(), 'api_key'),
+    tenancy: field(text()),
+    user: field(text()),
+    fingerprint: field(text()),
+    key_file: field(filePath()),
+    key_passphrase: field(secret()),
+    key_passphrase_file: field(filePath()),
+    region: alwaysPrinted(text()),
+    compartments: field(list(text())),
+    ...httpClientFields(),
+    port: alwaysPrinted(int(), 80),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+  },
   check: (value, report) => {
     if (value.region === '') report('region', 'oci_sd: region is required')
     if (value.auth === 'api_key') {
@@ -42,10 +43,8 @@ const section = discoverySection('oci', {
       }
     } else if (value.auth === 'instance_principal') {
       const { tenancy, user, fingerprint, key_file, key_passphrase_file } = value
-      if (
-        !value.key_passphrase.isEmpty ||
-        [tenancy, user, fingerprint, key_file, key_passphrase_file].some((text) => text !== '')
-      ) {
+      const hasKeySettings = [tenancy, user, fingerprint, key_file, key_passphrase_file].some((text) => text !== '')
+      if (hasKeySettings || !value.key_passphrase.isEmpty) {
         report(
           'auth',
           'oci_sd: instance_principal auth must not have tenancy, user, fingerprint, key_file, key_passphrase, or key_passphrase_file set',
@@ -84,8 +83,10 @@ type Instance = Readonly<{
   compartmentId?: string
   imageId?: string
 }>
+/** Oracle's folder of resources. Compartments form a tree, whose root is the tenancy, which is the account. */
 type Compartment = Readonly<{ id: string; lifecycleState?: string }>
 type Attachment = Readonly<{ instanceId?: string; vnicId?: string; lifecycleState?: string }>
+/** A virtual network card. */
 type Vnic = Readonly<{
   isPrimary?: boolean
   privateIp?: string | null
@@ -110,13 +111,15 @@ const instanceMeta = (instance: Instance): Meta => ({
 /** Oracle accepts about 20 requests per second and user. At most this many run at once. */
 const requestsMax = 10
 
-function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: OciDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { log, environment } = ports
   const login = new OciLogin(options, ports)
-  const [iaas, identity] = (['iaas', 'identity'] as const).map(
-    (name) => `${ociUrl(name, options.region, environment)}/20160918`,
-  )
-  return pollingApi(options, config, ports, async (api) => {
+  const serviceUrl = (service: 'iaas' | 'identity'): string =>
+    `${ociUrl(service, options.region, environment)}/20160918`
+  const iaasUrl = serviceUrl('iaas')
+  const identityUrl = serviceUrl('identity')
+
+  return pollingApi(options, configName, ports, async (api) => {
     const limited = concurrencyLimit(requestsMax)
     const tenancy = await login.tenancy(api)
     const list = <T>(url: string, parameters: Readonly<Record<string, string>>): Promise<T[]> =>
@@ -125,78 +128,76 @@ function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mec
         const { value, next } = await limited(() => login.get<readonly T[]>(api, `${url}?${query.toString()}`))
         return { items: value, next }
       })
-    const childrenOf = async (compartmentId: string): Promise<Compartment[]> => {
+
+    const listChildren = async (compartmentId: string): Promise<Compartment[]> => {
       const parameters = { compartmentId, accessLevel: 'ACCESSIBLE', compartmentIdInSubtree: 'false' }
       try {
-        return await list<Compartment>(`${identity}/compartments`, parameters)
+        return await list<Compartment>(`${identityUrl}/compartments`, parameters)
       } catch (thrown) {
-        if (!isGone(thrown)) throw thrown
+        if (!isMissingOrForbidden(thrown)) throw thrown
         log.warn(
-          { discovery: 'oci', config, compartment: compartmentId, err: messageOf(thrown) },
+          { discovery: 'oci', config: configName, compartment: compartmentId, err: messageOf(thrown) },
           'Could not list the resources of a compartment',
         )
         return []
       }
     }
-    const compartments = async (root: string): Promise<string[]> => {
-      const found = [root]
+
+    const listCompartmentTree = async (root: string): Promise<string[]> => {
+      const ids = [root]
       // The loop also visits the compartments that it appends, so it walks the whole tree.
-      for (const compartment of found) {
-        for (const { id, lifecycleState } of await childrenOf(compartment))
-          if (lifecycleState === 'ACTIVE' && !found.includes(id)) found.push(id)
+      for (const compartment of ids) {
+        for (const { id, lifecycleState } of await listChildren(compartment))
+          if (lifecycleState === 'ACTIVE' && !ids.includes(id)) ids.push(id)
       }
-      return found
+      return ids
     }
-    const primaryOf = async (attachments: readonly Attachment[]): Promise<Vnic | null> => {
+
+    const findPrimaryVnic = async (attachments: readonly Attachment[]): Promise<Vnic | null> => {
       for (const { vnicId, lifecycleState } of attachments) {
         if (vnicId === undefined || lifecycleState !== 'ATTACHED') continue
-        const { value } = await limited(() => login.get<Vnic>(api, `${iaas}/vnics/${encodeURIComponent(vnicId)}`))
+        const { value } = await limited(() => login.get<Vnic>(api, `${iaasUrl}/vnics/${encodeURIComponent(vnicId)}`))
         if (value.isPrimary === true) return value
       }
       return null
     }
-    const ids = options.compartments.length > 0 ? options.compartments : await compartments(tenancy)
-    const targets = ids.map(async (compartmentId) => {
-      const instances = await list<Instance>(`${iaas}/instances`, { compartmentId })
+
+    const compartmentIds = options.compartments.length > 0 ? options.compartments : await listCompartmentTree(tenancy)
+    const targets = compartmentIds.map(async (compartmentId) => {
+      const instances = await list<Instance>(`${iaasUrl}/instances`, { compartmentId })
       if (instances.length === 0) return []
       const attachments = Map.groupBy(
-        await list<Attachment>(`${iaas}/vnicAttachments`, { compartmentId }),
+        await list<Attachment>(`${iaasUrl}/vnicAttachments`, { compartmentId }),
         ({ instanceId }) => instanceId,
       )
-      const found = instances.map(async (instance) => {
+      const instanceResults = instances.map(async (instance) => {
         try {
-          return targetOf(instance, await primaryOf(attachments.get(instance.id) ?? []), tenancy, options.port)
+          const vnic = await findPrimaryVnic(attachments.get(instance.id) ?? [])
+          return instanceTargets(instance, vnic, tenancy, options.port)
         } catch (thrown) {
-          if (!isGone(thrown)) throw thrown
+          if (!isMissingOrForbidden(thrown)) throw thrown
           log.warn(
-            { discovery: 'oci', config, instance: instance.id, err: messageOf(thrown) },
+            { discovery: 'oci', config: configName, instance: instance.id, err: messageOf(thrown) },
             'Could not see the network card of an instance',
           )
           return []
         }
       })
-      return (await Promise.all(found)).flat()
+      return (await Promise.all(instanceResults)).flat()
     })
     return (await Promise.all(targets)).flat()
   })
 }
 
 /** The resource was deleted meanwhile, or the user lacks permission: Oracle does not distinguish these cases. */
-const isGone = (thrown: unknown): boolean => thrown instanceof PromhiveError && thrown.detail['status'] === 404
+const isMissingOrForbidden = (thrown: unknown): boolean =>
+  thrown instanceof PromhiveError && thrown.detail['status'] === 404
 
-/** Empty if the instance has no address. */
-function targetOf(instance: Instance, vnic: Vnic | null, tenancy: string, port: number): Labels[] {
+/** One target; none if the instance has no address. */
+function instanceTargets(instance: Instance, vnic: Vnic | null, tenancy: string, port: number): Labels[] {
   const ipv6 = (vnic?.ipv6Addresses ?? []).toSorted()
   const address = vnic?.privateIp || vnic?.publicIp || ipv6[0]
   if (!address) return []
-  // Defined tags are grouped in namespaces, and are named `namespace_key`. Only scalar values give labels.
-  const tags = Object.entries(instance.definedTags ?? {}).flatMap(([space, values]) =>
-    Object.entries(values).flatMap(([key, value]) =>
-      ['string', 'number', 'boolean'].includes(typeof value)
-        ? [[`${space}_${key}`, typeof value === 'number' ? formatFloatF(value) : String(value)]]
-        : [],
-    ),
-  )
   return [
     targetLabels(
       '__meta_oci_',
@@ -208,10 +209,23 @@ function targetOf(instance: Instance, vnic: Vnic | null, tenancy: string, port: 
         public_ip: vnic?.publicIp,
         hostname_label: vnic?.hostnameLabel,
         tenancy_id: tenancy,
-        ipv6_addresses: listed(ipv6),
+        ipv6_addresses: delimitedList(ipv6),
       },
-      keyed('tag_', instance.freeformTags),
-      keyed('defined_tag_', Object.fromEntries(tags)),
+      prefixKeys('tag_', instance.freeformTags),
+      prefixKeys('defined_tag_', flattenDefinedTags(instance)),
     ),
   ]
+}
+
+/** Defined tags are grouped in namespaces, and are named `namespace_key`. Only scalar values give labels. */
+function flattenDefinedTags({ definedTags }: Instance): Record<string, string> {
+  const tags: [name: string, value: string][] = []
+  for (const [namespace, values] of Object.entries(definedTags ?? {})) {
+    for (const [key, value] of Object.entries(values)) {
+      const name = `${namespace}_${key}`
+      if (typeof value === 'number') tags.push([name, formatFloatF(value)])
+      else if (typeof value === 'string' || typeof value === 'boolean') tags.push([name, String(value)])
+    }
+  }
+  return Object.fromEntries(tags)
 }

@@ -6,10 +6,11 @@ import { type Cloud, openstackLogin } from '../../../core/cloud/openstack.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels, type Meta } from '../meta-labels.ts'
 
 const role = oneOf(['hypervisor', 'instance', 'loadbalancer'], (name) => `unknown OpenStack SD role ${quote(name)}`)
 
+/** An entry of `openstack_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('openstack', {
   fields: {
     identity_endpoint: alwaysPrinted(address()),
@@ -68,6 +69,8 @@ type Hypervisor = Readonly<{
   state?: string
   hypervisor_type?: string
 }>
+/** `device_id` is the id of the device, such as a server, that the port belongs to. */
+type NetworkPort = Readonly<{ id: string; device_id?: string }>
 type FloatingIp = Readonly<{ port_id?: string | null; fixed_ip_address?: string | null; floating_ip_address: string }>
 type LoadBalancer = Readonly<{
   id: string
@@ -108,40 +111,41 @@ const balancerMeta = (balancer: LoadBalancer): Meta => ({
   loadbalancer_provider: balancer.provider,
 })
 
-function open(options: OpenstackDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: OpenstackDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const login = openstackLogin(options, ports)
   const http = { followRedirects: true, enableHttp2: false, ...(options.tls !== null && { tls: options.tls }) }
-  const find = { instance: instances, hypervisor: hypervisors, loadbalancer: loadBalancers }[options.role]
-  return pollingApi({ ...options, http }, config, ports, async (api) => find(await login(api), options))
+  const findersByRole = { instance: instanceTargets, hypervisor: hypervisorTargets, loadbalancer: loadBalancerTargets }
+  const findTargets = findersByRole[options.role]
+  return pollingApi({ ...options, http }, configName, ports, async (api) => findTargets(await login(api), options))
 }
 
-async function hypervisors(cloud: Cloud, { port }: OpenstackDiscovery): Promise<Labels[]> {
-  return (await cloud.list<Hypervisor>('compute', '/os-hypervisors/detail', 'hypervisors')).map((one) =>
-    targetLabels(prefix, hostPort(one.host_ip ?? '', port), hypervisorMeta(one)),
+// `cloud.list` takes the type of a service, a path, and the field of the response that has the list.
+
+function listFloatingIps(cloud: Cloud): Promise<readonly FloatingIp[]> {
+  return cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')
+}
+
+async function hypervisorTargets(cloud: Cloud, { port }: OpenstackDiscovery): Promise<Labels[]> {
+  const hypervisors = await cloud.list<Hypervisor>('compute', '/os-hypervisors/detail', 'hypervisors')
+  return hypervisors.map((hypervisor) =>
+    targetLabels(prefix, hostPort(hypervisor.host_ip ?? '', port), hypervisorMeta(hypervisor)),
   )
 }
 
-async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery): Promise<Labels[]> {
-  /** The id of the device, such as a server, that each network port belongs to. */
-  const devices = new Map(
-    (await cloud.list<Readonly<{ id: string; device_id?: string }>>('network', '/v2.0/ports', 'ports')).map((one) => [
-      one.id,
-      one.device_id,
-    ]),
-  )
+async function instanceTargets(cloud: Cloud, { port, allTenants }: OpenstackDiscovery): Promise<Labels[]> {
+  const networkPorts = await cloud.list<NetworkPort>('network', '/v2.0/ports', 'ports')
+  const devicesByPort = new Map(networkPorts.map(({ id, device_id }) => [id, device_id]))
   /** Floating addresses by device and fixed address. */
-  const floating = new Map<string, string>()
-  for (const ip of await cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')) {
-    const device = devices.get(ip.port_id ?? '')
+  const floatingByFixed = new Map<string, string>()
+  for (const ip of await listFloatingIps(cloud)) {
+    const device = devicesByPort.get(ip.port_id ?? '')
     if (device !== undefined && ip.fixed_ip_address)
-      floating.set(`${device} ${ip.fixed_ip_address}`, ip.floating_ip_address)
+      floatingByFixed.set(`${device} ${ip.fixed_ip_address}`, ip.floating_ip_address)
   }
-  const isFloating = new Set(floating.values())
-  const servers = await cloud.list<Server>(
-    'compute',
-    `/servers/detail${allTenants ? '?all_tenants=true' : ''}`,
-    'servers',
-  )
+  const floatingAddresses = new Set(floatingByFixed.values())
+
+  const serversPath = allTenants ? '/servers/detail?all_tenants=true' : '/servers/detail'
+  const servers = await cloud.list<Server>('compute', serversPath, 'servers')
   return servers.flatMap((server) => {
     const flavor = server.flavor?.original_name ?? server.flavor?.id
     if (flavor === undefined) return []
@@ -153,39 +157,41 @@ async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery)
       user_id: server.user_id,
       instance_flavor: flavor,
       instance_image: server.image === '' ? '' : server.image?.id,
-      ...keyed('tag_', server.metadata),
+      ...prefixKeys('tag_', server.metadata),
     }
     return Object.entries(server.addresses ?? {}).flatMap(([pool, addresses]) =>
       addresses.flatMap(({ addr }) => {
         // A floating address is no target of its own: it is the `public_ip` of its fixed address.
-        if (addr === undefined || isFloating.has(addr)) return []
-        const own = { address_pool: pool, private_ip: addr, public_ip: floating.get(`${server.id} ${addr}`) }
-        return [targetLabels(prefix, hostPort(addr, port), common, own)]
+        if (addr === undefined || floatingAddresses.has(addr)) return []
+        const addressMeta = {
+          address_pool: pool,
+          private_ip: addr,
+          public_ip: floatingByFixed.get(`${server.id} ${addr}`),
+        }
+        return [targetLabels(prefix, hostPort(addr, port), common, addressMeta)]
       }),
     )
   })
 }
 
 /** Load balancers that serve metrics themselves, with a listener for Prometheus. */
-async function loadBalancers(cloud: Cloud): Promise<Labels[]> {
+async function loadBalancerTargets(cloud: Cloud): Promise<Labels[]> {
   const balancers = await cloud.list<LoadBalancer>('load-balancer', '/v2.0/lbaas/loadbalancers', 'loadbalancers')
   const listeners = await cloud.list<Listener>('load-balancer', '/v2.0/lbaas/listeners', 'listeners')
-  const floating = new Map(
-    (await cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')).map((ip) => [
-      ip.port_id ?? '',
-      ip.floating_ip_address,
-    ]),
-  )
+  const floatingIps = await listFloatingIps(cloud)
+  const floatingByPort = new Map(floatingIps.map((ip) => [ip.port_id ?? '', ip.floating_ip_address]))
+
   return balancers.flatMap((balancer) => {
     const listener = listeners.find(
-      (one) => one.protocol === 'PROMETHEUS' && one.loadbalancers?.some(({ id }) => id === balancer.id),
+      (candidate) =>
+        candidate.protocol === 'PROMETHEUS' && candidate.loadbalancers?.some(({ id }) => id === balancer.id),
     )
     if (listener === undefined) return []
     return [
       targetLabels(prefix, hostPort(balancer.vip_address ?? '', listener.protocol_port ?? 0), {
         ...balancerMeta(balancer),
         project_id: balancer.project_id,
-        loadbalancer_floating_ip: balancer.vip_port_id && floating.get(balancer.vip_port_id),
+        loadbalancer_floating_ip: balancer.vip_port_id && floatingByPort.get(balancer.vip_port_id),
         loadbalancer_tags: balancer.tags?.join(','),
       }),
     ]

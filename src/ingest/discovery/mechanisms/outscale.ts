@@ -3,26 +3,25 @@
 import { signRequest } from '../../../core/base/aws/sigv4.ts'
 import { decodeText } from '../../../core/base/text-file.ts'
 import { address, alwaysPrinted, duration, field, filePath, int, secret, text } from '../../../core/schema/schema.ts'
-import { tagged } from '../aws/calls.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { tagMeta } from '../aws/calls.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages, listIn, withRetries } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, targetLabels } from '../meta-labels.ts'
 
+/** An entry of `outscale_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = httpSection('outscale', {
-  fields: withHttp(
-    {
-      endpoint: field(address()),
-      region: alwaysPrinted(text(), 'eu-west-2'),
-      access_key: alwaysPrinted(text()),
-      secret_key: alwaysPrinted(secret()),
-      secret_key_file: alwaysPrinted(filePath()),
-      refresh_interval: field(duration(), 60_000),
-      port: alwaysPrinted(int(), 80),
-    },
-    {},
-  ),
+  fields: {
+    endpoint: field(address()),
+    region: alwaysPrinted(text(), 'eu-west-2'),
+    access_key: alwaysPrinted(text()),
+    secret_key: alwaysPrinted(secret()),
+    secret_key_file: alwaysPrinted(filePath()),
+    refresh_interval: field(duration(), 60_000),
+    port: alwaysPrinted(int(), 80),
+    ...httpClientFields(),
+  },
   check: (value, report) => {
     if (value.region === '') report('region', 'outscale SD configuration requires a region')
     if (value.access_key === '') report('access_key', 'outscale SD configuration requires access_key')
@@ -49,10 +48,10 @@ type Vm = Readonly<{
   Tags?: readonly Readonly<{ Key?: string; Value?: string }>[] | null
 }>
 
-function open(options: OutscaleDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: OutscaleDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { endpoint, region, accessKey, secretKey, secretKeyFile, port } = options
   const url = `${endpoint.replace(/\/+$/, '')}/ReadVms`
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const secret = secretKeyFile === '' ? secretKey.reveal() : decodeText(ports.disk.read(secretKeyFile)).trim()
     const credentials = { accessKey, secretKey: secret, sessionToken: '' }
     const vms = await allPages(async (NextPageToken) => {
@@ -68,6 +67,7 @@ function open(options: OutscaleDiscovery, config: string, ports: DiscoveryPorts)
       })
       return { items: listIn<Vm>(page, 'Vms'), next: page.NextPageToken }
     })
+
     return vms.flatMap(({ VmId, State, PrivateIp, PublicIp, Placement, Tags }) => {
       const address = PrivateIp || PublicIp
       if (!address) return []
@@ -80,7 +80,7 @@ function open(options: OutscaleDiscovery, config: string, ports: DiscoveryPorts)
           state: State,
           private_ip: PrivateIp,
           public_ip: PublicIp,
-          ...tagged('tag_', tags),
+          ...tagMeta('tag_', tags),
         }),
       ]
     })

@@ -10,8 +10,9 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { merged, targetLabels, type Meta } from '../meta-labels.ts'
+import { mergeLabelSets, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `ovhcloud_sd_configs`. The second argument of `alwaysPrinted` is a key's default. */
 const section = discoverySection('ovhcloud', {
   fields: {
     endpoint: alwaysPrinted(address(), 'ovh-eu'),
@@ -99,7 +100,7 @@ const vpsMeta = (server: Server): Meta => ({
   vcore: server.vcore ?? 0,
 })
 
-const endpoints: Readonly<Record<string, string>> = {
+const endpointUrls: Readonly<Record<string, string>> = {
   'ovh-eu': 'https://eu.api.ovh.com/1.0',
   'ovh-ca': 'https://ca.api.ovh.com/1.0',
   'ovh-us': 'https://api.us.ovhcloud.com/1.0',
@@ -109,65 +110,70 @@ const endpoints: Readonly<Record<string, string>> = {
   'soyoustart-ca': 'https://ca.api.soyoustart.com/1.0',
 }
 
-function open(options: OvhcloudDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  const base = endpoints[options.endpoint] ?? options.endpoint
-  if (!/^https?:\/\//.test(base))
+function open(options: OvhcloudDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
+  const baseUrl = endpointUrls[options.endpoint] ?? options.endpoint
+  if (!/^https?:\/\//.test(baseUrl))
     throw new PromhiveError('CONFIG_INVALID', `unknown endpoint '${redactUrl(options.endpoint)}'`)
   const path = options.service === 'vps' ? '/vps' : '/dedicated/server'
-  return pollingApi({ ...options, http: cloudHttpClientOptions }, config, ports, async (api) => {
-    // a signature is valid for a short time, according to the server's clock
-    const aheadSeconds =
-      (await api.json<number>(`${base}/auth/time`, { headers: { 'x-ovh-application': options.applicationKey } })) -
-      Math.floor(ports.clock.nowMs() / 1000)
-    const get = <T>(url: string): Promise<T> => {
-      const time = Math.floor(ports.clock.nowMs() / 1000) + aheadSeconds
-      return api.json<T>(url, { headers: signed(options, url, time) })
-    }
+
+  return pollingApi({ ...options, http: cloudHttpClientOptions }, configName, ports, async (api) => {
+    // A signature is valid for a short time, according to the server's clock
+    const nowSeconds = (): number => Math.floor(ports.clock.nowMs() / 1000)
+    const headers = { 'x-ovh-application': options.applicationKey }
+    const serverSeconds = await api.json<number>(`${baseUrl}/auth/time`, { headers })
+    const serverAheadSeconds = serverSeconds - nowSeconds()
+    const get = <T>(url: string): Promise<T> =>
+      api.json<T>(url, { headers: signedHeaders(options, url, nowSeconds() + serverAheadSeconds) })
+
     const targets: Labels[] = []
-    for (const name of listOf(await get<readonly string[]>(`${base}${path}`))) {
-      const url = `${base}${path}/${encodeURIComponent(name)}`
+    for (const name of listOf(await get<readonly string[]>(`${baseUrl}${path}`))) {
+      const url = `${baseUrl}${path}/${encodeURIComponent(name)}`
       try {
         const server = await get<Server>(url)
-        const ips = addressesOf(listOf(await get<readonly string[]>(`${url}/ips`)))
-        targets.push(targetOf(server, options.service, ips))
+        const ips = pickAddresses(listOf(await get<readonly string[]>(`${url}/ips`)))
+        targets.push(toTarget(server, options.service, ips))
       } catch (thrown) {
-        ports.log.warn({ discovery: 'ovhcloud', config, err: messageOf(thrown) }, `Could not get details of ${name}`)
+        ports.log.warn(
+          { discovery: 'ovhcloud', config: configName, err: messageOf(thrown) },
+          `Could not get details of ${name}`,
+        )
       }
     }
     return targets
   })
 }
 
-/** The headers that authenticate a GET request. `time` is in seconds, by the server's clock. */
-function signed(options: OvhcloudDiscovery, url: string, time: number): Record<string, string> {
+/** The headers that authenticate a GET request. The time is that of the server's clock. */
+function signedHeaders(options: OvhcloudDiscovery, url: string, timeSeconds: number): Record<string, string> {
   const { applicationKey, applicationSecret, consumerKey } = options
-  const text = [applicationSecret.reveal(), consumerKey.reveal(), 'GET', url, '', time].join('+')
+  const body = ''
+  const signedText = [applicationSecret.reveal(), consumerKey.reveal(), 'GET', url, body, timeSeconds].join('+')
   return {
     'x-ovh-application': applicationKey,
     'x-ovh-consumer': consumerKey.reveal(),
-    'x-ovh-timestamp': String(time),
-    'x-ovh-signature': `$1$${hexOf(sha1(text))}`,
+    'x-ovh-timestamp': String(timeSeconds),
+    'x-ovh-signature': `$1$${hexOf(sha1(signedText))}`,
   }
 }
 
 type Ips = Readonly<{ ipv4: string; ipv6: string }>
 
 /** The last address of each family. Networks are ignored unless they contain only one address. */
-function addressesOf(list: readonly string[]): Ips {
-  const single = list.filter((ip) => !ip.includes('/') || ip.endsWith('/32')).map((ip) => ip.split('/')[0]!)
-  if (single.length === 0) throw new PromhiveError('DISCOVERY', 'could not parse IP addresses from list')
+function pickAddresses(ipList: readonly string[]): Ips {
+  const singleAddresses = ipList.filter((ip) => !ip.includes('/') || ip.endsWith('/32')).map((ip) => ip.split('/')[0]!)
+  if (singleAddresses.length === 0) throw new PromhiveError('DISCOVERY', 'could not parse IP addresses from list')
   return {
-    ipv4: single.findLast((ip) => !ip.includes(':')) ?? '',
-    ipv6: single.findLast((ip) => ip.includes(':')) ?? '',
+    ipv4: singleAddresses.findLast((ip) => !ip.includes(':')) ?? '',
+    ipv6: singleAddresses.findLast((ip) => ip.includes(':')) ?? '',
   }
 }
 
-function targetOf(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {
+function toTarget(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {
   // A list of data centers is printed as Go does: `[a b]`.
   const meta =
     service === 'vps'
       ? { ...vpsMeta(server), datacenter: `[${(server.model?.datacenter ?? []).join(' ')}]` }
       : dedicatedMeta(server)
   const target = targetLabels(`__meta_ovhcloud_${service}_`, ips.ipv4 || ips.ipv6, meta, ips)
-  return merged(target, labelsFrom([['instance', server.name ?? '']]))
+  return mergeLabelSets(target, labelsFrom([['instance', server.name ?? '']]))
 }

@@ -2,10 +2,10 @@
 import { concurrencyLimit } from '../../../core/base/concurrency-limit.ts'
 import type { Labels } from '../../../core/model/labels.ts'
 import { AwsAccount } from '../../../core/cloud/aws.ts'
-import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
-import { metaOf, type Elements } from '../aws/fields.ts'
-import { checkConcurrency, clusterFields, concurrency, filters } from '../aws/section.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { requestXml, filterParameters, tagMeta, xmlTags } from '../aws/calls.ts'
+import { xmlMeta, type Elements } from '../aws/fields.ts'
+import { checkConcurrency, clusterFields, concurrencyField, filters } from '../aws/section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { allPages } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
@@ -14,7 +14,12 @@ import type { Xml } from '../../../core/cloud/xml.ts'
 
 const section = httpSection('rds', {
   goType: 'aws.RDSSDConfig',
-  fields: withHttp({ ...clusterFields, filters, ...concurrency(10) }, {}),
+  fields: {
+    ...clusterFields,
+    filters,
+    ...concurrencyField({ defaultRequests: 10 }),
+    ...httpClientFields(),
+  },
   check: checkConcurrency('rds'),
 })
 export type RdsDiscovery = OptionsOf<typeof section>
@@ -140,53 +145,57 @@ const endpointElements: Elements = {
   port: 'Port',
 }
 
-function open(options: RdsDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: RdsDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const account = new AwsAccount(options, ports)
   const service = { service: 'rds', endpoint: options.endpoint, version: '2014-10-31' }
-  return pollingApi(options, config, ports, async (api) => {
+  return pollingApi(options, configName, ports, async (api) => {
     const limited = concurrencyLimit(options.requestConcurrency)
-    /** For `DescribeDBClusters`, returns the elements `DBCluster` in `DBClusters`. */
-    const describe = (what: string, parameters: Readonly<Record<string, string>>): Promise<Xml[]> =>
+    /** For the type `DBCluster`, requests `DescribeDBClusters`, and returns each `DBCluster` in `DBClusters`. */
+    const describe = (resourceType: string, parameters: Readonly<Record<string, string>>): Promise<Xml[]> =>
       allPages(async (Marker) => {
         const page = await limited(() =>
-          requestXml(api, account, service, `Describe${what}s`, { ...parameters, MaxRecords: '100', Marker }),
+          requestXml(api, account, service, `Describe${resourceType}s`, { ...parameters, MaxRecords: '100', Marker }),
         )
-        return { items: page.get(`${what}s`).all(what), next: page.get('Marker').text }
+        return { items: page.get(`${resourceType}s`).all(resourceType), next: page.get('Marker').text }
       })
-    const named = options.clusters.map((DBClusterIdentifier) => describe('DBCluster', { DBClusterIdentifier }))
-    const clusters = named.length > 0 ? (await Promise.all(named)).flat() : await describe('DBCluster', {})
+
+    const namedClusters = options.clusters.map((DBClusterIdentifier) => describe('DBCluster', { DBClusterIdentifier }))
+    const clusters =
+      namedClusters.length > 0 ? (await Promise.all(namedClusters)).flat() : await describe('DBCluster', {})
     const targets = clusters.map(async (cluster) => {
-      const ofCluster = { name: 'db-cluster-id', values: [cluster.get('DBClusterArn').text] }
-      const instances = await describe('DBInstance', filterParameters([ofCluster, ...options.filters], 'nested'))
-      return targetsOf(cluster, instances, options.port)
+      const clusterFilter = { name: 'db-cluster-id', values: [cluster.get('DBClusterArn').text] }
+      const instances = await describe('DBInstance', filterParameters([clusterFilter, ...options.filters], 'nested'))
+      return clusterTargets(cluster, instances, options.port)
     })
     return (await Promise.all(targets)).flat()
   })
 }
 
-function targetsOf(cluster: Xml, instances: readonly Xml[], port: number): Labels[] {
-  const tags = (start: string, of: Xml): Meta => tagged(start, xmlTags(of.get('TagList').all('Tag')))
-  const common = { ...metaOf(cluster, clusterElements, 'cluster_'), ...tags('cluster_tag_', cluster) }
+function clusterTargets(cluster: Xml, instances: readonly Xml[], port: number): Labels[] {
+  const tagsOf = (namePrefix: string, resource: Xml): Meta =>
+    tagMeta(namePrefix, xmlTags(resource.get('TagList').all('Tag')))
+  const common = { ...xmlMeta(cluster, clusterElements, 'cluster_'), ...tagsOf('cluster_tag_', cluster) }
   const members = cluster.get('DBClusterMembers').all('DBClusterMember')
-  const isWriter = new Map(
+  const writerFlags = new Map(
     members.map((member) => [member.get('DBInstanceIdentifier').text, member.get('IsClusterWriter').text]),
   )
   return instances.map((instance) => {
     const endpoint = instance.get('Endpoint')
-    // a database that is being created has no address yet
-    const address = endpoint.get('Address').text
+    // A database that is being created has no address yet
+    const host = endpoint.get('Address').text
+    const hasAddress = host !== '' && endpoint.get('Port').text !== ''
     return targetLabels(
       '__meta_rds_',
-      address === '' || endpoint.get('Port').text === '' ? '' : hostPort(address, port),
+      hasAddress ? hostPort(host, port) : '',
       common,
-      metaOf(instance, instanceElements, 'instance_'),
-      metaOf(endpoint, endpointElements, 'instance_endpoint_'),
-      metaOf(instance.get('ListenerEndpoint'), endpointElements, 'instance_listener_endpoint_'),
+      xmlMeta(instance, instanceElements, 'instance_'),
+      xmlMeta(endpoint, endpointElements, 'instance_endpoint_'),
+      xmlMeta(instance.get('ListenerEndpoint'), endpointElements, 'instance_listener_endpoint_'),
       {
-        instance_is_cluster_writer: isWriter.get(instance.get('DBInstanceIdentifier').text),
+        instance_is_cluster_writer: writerFlags.get(instance.get('DBInstanceIdentifier').text),
         instance_subnet_group: instance.get('DBSubnetGroup', 'DBSubnetGroupName').text,
       },
-      tags('instance_tag_', instance),
+      tagsOf('instance_tag_', instance),
     )
   })
 }

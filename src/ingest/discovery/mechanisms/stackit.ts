@@ -1,33 +1,32 @@
 // Servers of a STACKIT project. Source: prometheus discovery/stackit, docs.api.eu01.stackit.cloud "IaaS API".
 import { PromhiveError } from '../../../core/base/errors.ts'
-import { hasOptionalFile } from '../../../core/ports/disk.ts'
+import { hasOptionalFile, type Disk } from '../../../core/ports/disk.ts'
 import { decodeJsonText, decodeText } from '../../../core/base/text-file.ts'
 import { address, alwaysPrinted, duration, field, int, secret, text } from '../../../core/schema/schema.ts'
 import { parseGoUrl, redactUrl } from '../../../core/model/net/url.ts'
 import type { HttpClientOptions } from '../../../core/model/http-options.ts'
 import { type Labels, quote } from '../../../core/model/labels.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { listIn, parseJson } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
+import { hostPort, prefixKeys, targetLabels } from '../meta-labels.ts'
 
+/** An entry of `stackit_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = httpSection('stackit', {
-  fields: withHttp(
-    {},
-    {
-      project: alwaysPrinted(text()),
-      refresh_interval: field(duration(), 60_000),
-      port: field(int(), 80),
-      region: field(text(), 'eu01'),
-      endpoint: field(address()),
-      service_account_key: field(secret()),
-      private_key: field(secret()),
-      service_account_key_path: field(text()),
-      private_key_path: field(text()),
-      credentials_file_path: field(text()),
-    },
-  ),
+  fields: {
+    ...httpClientFields(),
+    project: alwaysPrinted(text()),
+    refresh_interval: field(duration(), 60_000),
+    port: field(int(), 80),
+    region: field(text(), 'eu01'),
+    endpoint: field(address()),
+    service_account_key: field(secret()),
+    private_key: field(secret()),
+    service_account_key_path: field(text()),
+    private_key_path: field(text()),
+    credentials_file_path: field(text()),
+  },
   check: (value, report) => {
     if (value.endpoint === '' && value.region === '') report('endpoint', 'stackit_sd: endpoint and region missing')
     const { problem } = parseGoUrl(value.endpoint)
@@ -61,26 +60,28 @@ type AccountKey = Readonly<{
   }>
 }>
 
-const tokenUrl = 'https://service-account.api.stackit.cloud/token'
+const defaultTokenUrl = 'https://service-account.api.stackit.cloud/token'
 
-function open(options: StackitDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: StackitDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { project, endpoint, region, port } = options
-  const base = (endpoint || `https://iaas.api.${region}.stackit.cloud`).replace(/\/+$/, '')
-  const url = `${base}/v1/projects/${encodeURIComponent(project)}/servers?details=true`
-  return pollingApi({ ...options, http: withAccount(options, ports) }, config, ports, async (api) =>
-    listIn<Server>(await api.json<unknown>(url), 'items').flatMap((server) => targetOf(server, project, port)),
+  const baseUrl = (endpoint || `https://iaas.api.${region}.stackit.cloud`).replace(/\/+$/, '')
+  const url = `${baseUrl}/v1/projects/${encodeURIComponent(project)}/servers?details=true`
+  return pollingApi({ ...options, http: authenticatedHttpOptions(options, ports) }, configName, ports, async (api) =>
+    listIn<Server>(await api.json<unknown>(url), 'items').flatMap((server) => serverTargets(server, project, port)),
   )
 }
 
-/** Empty if the server has no address. */
-function targetOf(server: Server, project: string, port: number): Labels[] {
+/** One target; none if the server has no address. */
+function serverTargets(server: Server, project: string, port: number): Labels[] {
   const nics = server.nics ?? []
   const publicIp = nics.find((nic) => nic.publicIp)?.publicIp
   const address = publicIp ?? nics.find((nic) => nic.ipv4)?.ipv4
   if (!address) return []
-  const labels = Object.entries(server.labels ?? {}).filter(
-    (pair): pair is [string, string] => typeof pair[1] === 'string',
+
+  const labels = Object.entries(server.labels ?? {}).flatMap(([name, value]) =>
+    typeof value === 'string' ? [[name, value] as const] : [],
   )
+  const privateIps = nics.flatMap(({ networkName = '', ipv4 }) => (ipv4 ? [[networkName, ipv4] as const] : []))
   return [
     targetLabels(
       '__meta_stackit_',
@@ -94,51 +95,57 @@ function targetOf(server: Server, project: string, port: number): Labels[] {
         power_status: server.powerStatus,
         type: server.machineType,
       },
-      keyed(
-        'private_ipv4_',
-        Object.fromEntries(nics.flatMap(({ networkName = '', ipv4 }) => (ipv4 ? [[networkName, ipv4]] : []))),
-      ),
-      keyed('label_', Object.fromEntries(labels)),
-      keyed('labelpresent_', Object.fromEntries(labels.map(([name]) => [name, 'true']))),
+      prefixKeys('private_ipv4_', Object.fromEntries(privateIps)),
+      prefixKeys('label_', Object.fromEntries(labels)),
+      prefixKeys('labelpresent_', Object.fromEntries(labels.map(([name]) => [name, 'true']))),
     ),
   ]
 }
 
-/**
- * The section's own credentials, or those of a service account's key. Throws CONFIG_INVALID if the key can't be used.
- */
-function withAccount(options: StackitDiscovery, { disk, environment }: DiscoveryPorts): HttpClientOptions {
-  const { http, serviceAccountKey, serviceAccountKeyPath, credentialsFilePath } = options
-  if (serviceAccountKey.isEmpty && serviceAccountKeyPath === '') return http
-  /** The value itself if it is given, or else the content of the file; '' if neither is. */
-  const text = (inline: string, path: string): string => inline || (path === '' ? '' : decodeText(disk.read(path)))
-  const { credentials = {} } = parseJson<AccountKey>(
-    new TextEncoder().encode(text(serviceAccountKey.reveal(), serviceAccountKeyPath)),
-    'service_account_key',
-  )
-  /** The private key if the section has none: from the environment, or else from a file in the user's directory. */
-  const elsewhere = (): string => {
-    const key = environment['STACKIT_PRIVATE_KEY'] ?? ''
-    const path = environment['STACKIT_PRIVATE_KEY_PATH'] ?? ''
-    if (key + path !== '') return path === '' ? key : text('', path)
-    const file =
-      credentialsFilePath ||
-      environment['STACKIT_CREDENTIALS_PATH'] ||
-      `${environment['HOME'] ?? ''}/.stackit/credentials.json`
-    if (!hasOptionalFile(disk, file)) return ''
-    const known = JSON.parse(decodeJsonText(disk.read(file))) as Readonly<Record<string, string | undefined>>
-    return text(
-      known['STACKIT_PRIVATE_KEY_PATH'] ? '' : (known['STACKIT_PRIVATE_KEY'] ?? ''),
-      known['STACKIT_PRIVATE_KEY_PATH'] ?? '',
-    )
+/** The value itself if it is given, or else the content of the file; '' if neither is. */
+function inlineOrFile(disk: Disk, inline: string, path: string): string {
+  if (inline !== '' || path === '') return inline
+  return decodeText(disk.read(path))
+}
+
+/** The private key that the environment gives, or else a file of credentials; '' if there is none. */
+function externalPrivateKey({ credentialsFilePath }: StackitDiscovery, { disk, environment }: DiscoveryPorts): string {
+  /** Both sources have the same two settings, of which the path wins. */
+  const keyIn = (settings: Readonly<Record<string, string | undefined>>): string => {
+    const path = settings['STACKIT_PRIVATE_KEY_PATH']
+    return path ? decodeText(disk.read(path)) : (settings['STACKIT_PRIVATE_KEY'] ?? '')
   }
+  if (environment['STACKIT_PRIVATE_KEY'] || environment['STACKIT_PRIVATE_KEY_PATH']) return keyIn(environment)
+
+  const file =
+    credentialsFilePath ||
+    environment['STACKIT_CREDENTIALS_PATH'] ||
+    `${environment['HOME'] ?? ''}/.stackit/credentials.json`
+  if (!hasOptionalFile(disk, file)) return ''
+  return keyIn(JSON.parse(decodeJsonText(disk.read(file))) as Readonly<Record<string, string | undefined>>)
+}
+
+/**
+ * HTTP options with the section's own credentials, or with those of a service account's key. Throws CONFIG_INVALID if
+ * the key can't be used.
+ */
+function authenticatedHttpOptions(options: StackitDiscovery, ports: DiscoveryPorts): HttpClientOptions {
+  const { disk, environment } = ports
+  const { http, serviceAccountKey, serviceAccountKeyPath } = options
+  if (serviceAccountKey.isEmpty && serviceAccountKeyPath === '') return http
+
+  const accountKey = inlineOrFile(disk, serviceAccountKey.reveal(), serviceAccountKeyPath)
+  const { credentials = {} } = parseJson<AccountKey>(new TextEncoder().encode(accountKey), 'service_account_key')
   const privateKey =
-    text(options.privateKey.reveal(), options.privateKeyPath) || elsewhere() || (credentials.privateKey ?? '')
+    inlineOrFile(disk, options.privateKey.reveal(), options.privateKeyPath) ||
+    externalPrivateKey(options, ports) ||
+    (credentials.privateKey ?? '')
   if (privateKey === '')
     throw new PromhiveError(
       'CONFIG_INVALID',
       'stackit_sd: the service account key has no private key, and none is given',
     )
+
   // STACKIT's own client requests tokens with the section's proxy and TLS settings
   const { tls, proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader } = http
   const oauth2 = {
@@ -159,7 +166,7 @@ function withAccount(options: StackitDiscovery, { disk, environment }: Discovery
     audience: credentials.aud ?? '',
     claims: {},
     scopes: [],
-    tokenUrl: environment['STACKIT_TOKEN_BASEURL'] || credentials.tokenEndpoint || tokenUrl,
+    tokenUrl: environment['STACKIT_TOKEN_BASEURL'] || credentials.tokenEndpoint || defaultTokenUrl,
     endpointParams: {},
   }
   return { ...http, oauth2 }

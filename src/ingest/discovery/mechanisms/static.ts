@@ -5,7 +5,8 @@ import type { TargetGroup } from '../../../core/model/target-group.ts'
 import type { DiscoverySection, OptionsOf } from '../section.ts'
 import type { Mechanism } from '../mechanism.ts'
 
-// The string is the Go type that Prometheus' error messages name.
+// The long string is the Go type that Prometheus' error messages name. `alwaysPrinted` keys appear in the printed
+// configuration even if they are empty.
 const group = struct('struct { Targets []string "yaml:\\"targets\\""; Labels model.LabelSet "yaml:\\"labels\\"" }', {
   targets: alwaysPrinted(list(text())),
   labels: field(labelSet()),
@@ -16,7 +17,7 @@ const section: DiscoverySection<'static', { groups: readonly TargetGroup[] }> = 
   kind: 'static',
   key: 'static_configs',
   list: list(group, '[]*targetgroup.Group', 'empty or null section in static_configs'),
-  /** All groups of a list are one section; their sources are '0', '1', … */
+  /** All groups of the list become one mechanism. A group's source, which identifies it, is its index: '0', '1', … */
   toOptions(values) {
     if (values.length === 0) return []
     const groups = (values as readonly StaticGroup[]).map(({ targets, labels }, i) =>

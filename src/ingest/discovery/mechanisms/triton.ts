@@ -5,8 +5,9 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `triton_sd_configs`. The second argument of `field` and `alwaysPrinted` is a key's default. */
 const section = discoverySection('triton', {
   fields: {
     account: alwaysPrinted(text()),
@@ -58,26 +59,28 @@ const containerMeta = (container: Container): Meta => ({
   server_id: container.server_uuid,
 })
 
-function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
+function open(options: TritonDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
   const { role, endpoint, port, version, groups, dnsSuffix, tls } = options
   // `groups` are Triton's groups of containers. The role `cn` means compute nodes, whose path has `gz` (global zone).
   const query = groups.length === 0 ? '' : `?groups=${encodeURIComponent(groups.join(','))}`
-  const url = `https://${endpoint}:${port}/v${version}/${role === 'cn' ? 'gz/' : ''}discover${query}`
+  const path = role === 'cn' ? 'gz/discover' : 'discover'
+  const url = `https://${endpoint}:${port}/v${version}/${path}${query}`
   const http = { followRedirects: true, enableHttp2: false, ...(tls !== null && { tls }) }
-  const address = (id: string): string => `${id}.${dnsSuffix}:${port}`
-  return pollingApi({ ...options, http }, config, ports, async (api) => {
+  const targetAddress = (id: string): string => `${id}.${dnsSuffix}:${port}`
+
+  return pollingApi({ ...options, http }, configName, ports, async (api) => {
     const response = await api.json<unknown>(url)
     if (role === 'cn') {
       return listIn<Node>(response, 'cns').map((node) =>
-        targetLabels('__meta_triton_', address(node.server_uuid), {
+        targetLabels('__meta_triton_', targetAddress(node.server_uuid), {
           machine_id: node.server_uuid,
           machine_alias: node.server_hostname,
         }),
       )
     }
     return listIn<Container>(response, 'containers').map((container) =>
-      targetLabels('__meta_triton_', address(container.vm_uuid), containerMeta(container), {
-        groups: listed(container.groups),
+      targetLabels('__meta_triton_', targetAddress(container.vm_uuid), containerMeta(container), {
+        groups: delimitedList(container.groups),
       }),
     )
   })

@@ -1,14 +1,19 @@
 // Instances of Vultr. Source: prometheus discovery/vultr.
 import { alwaysPrinted, duration, int } from '../../../core/schema/schema.ts'
 import type { Labels } from '../../../core/model/labels.ts'
-import { httpSection, type OptionsOf, withHttp } from '../section.ts'
+import { httpSection, type OptionsOf, httpClientFields } from '../section.ts'
 import { listIn } from '../../../core/cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
-import { hostPort, listed, targetLabels, type Meta } from '../meta-labels.ts'
+import { hostPort, delimitedList, targetLabels, type Meta } from '../meta-labels.ts'
 
+/** An entry of `vultr_sd_configs`. The second argument of `alwaysPrinted` is a key's default. */
 const section = httpSection('vultr', {
-  fields: withHttp({}, { refresh_interval: alwaysPrinted(duration(), 60_000), port: alwaysPrinted(int(), 80) }),
+  fields: {
+    ...httpClientFields(),
+    refresh_interval: alwaysPrinted(duration(), 60_000),
+    port: alwaysPrinted(int(), 80),
+  },
 })
 type VultrDiscovery = OptionsOf<typeof section>
 
@@ -40,13 +45,13 @@ type ApiResponse = Readonly<{
 
 const url = 'https://api.vultr.com/v2/instances?per_page=100'
 
-function open(options: VultrDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  return pollingApi(options, config, ports, async (api) => {
+function open(options: VultrDiscovery, configName: string, ports: DiscoveryPorts): Mechanism {
+  return pollingApi(options, configName, ports, async (api) => {
     const targets: Labels[] = []
     let cursor = ''
     do {
       const response: ApiResponse = await api.json(cursor === '' ? url : `${url}&cursor=${encodeURIComponent(cursor)}`)
-      for (const instance of listIn<Instance>(response, 'instances')) targets.push(targetOf(instance, options.port))
+      for (const instance of listIn<Instance>(response, 'instances')) targets.push(toTarget(instance, options.port))
       cursor = response.meta?.links?.next ?? ''
     } while (cursor !== '')
     return targets
@@ -71,7 +76,7 @@ const instanceMeta = (instance: Instance): Meta => ({
   disk_gb: instance.disk ?? 0,
 })
 
-function targetOf(instance: Instance, port: number): Labels {
-  const lists = { features: listed(instance.features), tags: listed(instance.tags) }
+function toTarget(instance: Instance, port: number): Labels {
+  const lists = { features: delimitedList(instance.features), tags: delimitedList(instance.tags) }
   return targetLabels('__meta_vultr_instance_', hostPort(instance.main_ip ?? '', port), instanceMeta(instance), lists)
 }

@@ -4,7 +4,7 @@ import { finishSteps } from '../../../../src/core/base/steps.ts'
 import { noteWork } from '../../../../src/core/base/thread/work.ts'
 import { nodeDisk } from '../../../../src/core/ports/node/disk.ts'
 import { StallMeter, type ThreadState } from '../../../../src/core/ports/node/stalls/stall-meter.ts'
-import { viewOf } from '../../../../src/core/ports/node/stalls/thread-state.ts'
+import { threadView } from '../../../../src/core/ports/node/stalls/thread-state.ts'
 
 type Seen = Readonly<{ state: ThreadState; progress?: number; isInDiskCall?: boolean }>
 
@@ -31,14 +31,14 @@ test.each<[string, number, (second: number) => Seen]>([
   ['long work with progress', 0, (second) => ({ state: running(second * 1_000), progress: second })],
   ['progress after a long sleep', 2_000, (second) => ({ state: sleeping, progress: Number(second >= 8) })],
   ['a slow sync', 0, () => ({ state: sleeping, isInDiskCall: true })],
-  ['swapping', 0, () => ({ state: { kind: 'held', cpuMs: 50_000 } })],
+  ['swapping', 0, () => ({ state: { kind: 'blocked', cpuMs: 50_000 } })],
   ['no free file descriptor', 0, () => ({ state: { kind: 'unreadable' } })],
 ])('%s counts %i ms', (_, expected, seenAt) => expect(stuckMs(seenAt)).toBe(expected))
 
 test('steps and calls of the disk, also failed ones, are progress', () => {
   const cells = new Int32Array(cellCount)
   shareProgress(cells)
-  const view = viewOf(cells)
+  const view = threadView(cells)
   finishSteps([undefined, undefined].values())
   expect(view.progress()).toBe(2)
   expect(() => nodeDisk().read(`${import.meta.filename}.absent`)).toThrow()

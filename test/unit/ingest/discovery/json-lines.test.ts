@@ -10,6 +10,6 @@ it('reads lines that arrive in a reused Buffer of any size', () => {
     const reused = Buffer.alloc(size)
     for (let at = 0; at < stream.length; at += size) reader.feed(reused.subarray(0, stream.copy(reused, 0, at)))
     reused.fill(0)
-    expect([...lines, reader.rest()]).toEqual([...expected, 'rest'])
+    expect([...lines, reader.takeIncompleteLine()]).toEqual([...expected, 'rest'])
   }
 })

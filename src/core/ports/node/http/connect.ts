@@ -7,10 +7,12 @@ import { printAddress, type Address } from '../../../model/net/address.ts'
 import { unescaped } from '../../http-request.ts'
 import { handshake, type TlsConnect } from '../net/handshake.ts'
 import type { Dial } from './counts.ts'
-import type { Dialed, Endpoint } from '../net/dial.ts'
+import type { DialCallback, Endpoint } from '../net/dial.ts'
 import { ProxyConnectError } from '../net/errors.ts'
 import { proxyAuthorization } from './proxy-rules.ts'
 
+/** `setTimeout` fires at once for longer delays, including Infinity. */
+const timerDelayMsLimit = 2 ** 31
 /** Limit of a proxy's response to CONNECT. */
 const proxyResponseBytesMax = 64 << 10
 
@@ -38,11 +40,12 @@ export type Proxy = Readonly<{
   headers: Readonly<Record<string, readonly string[]>>
 }>
 
-/**
- * `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity:
- * no limit.
- */
-type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
+type Timeouts = Readonly<{
+  /** The performance.now() at which dialing fails. */
+  expiresAtMs: number
+  /** The time for TLS and tunnels after dialing. Infinity: no limit. */
+  handshakeMs: number
+}>
 
 /** The TCP connection below each socket with layers. */
 const transports = new WeakMap<net.Socket, net.Socket>()
@@ -59,8 +62,8 @@ export function reset(socket: net.Socket): void {
 
 /**
  * @param dial opens the TCP or Unix socket, and returns a function that cancels the attempt.
- * @param onread receives the data of a route without layers. With layers, the socket is handed over paused, and the
- * caller reads its `data` events.
+ * @param onread Node's option that makes a socket read into a given buffer. It is used only for a route without
+ * layers. With layers, the socket is handed over paused, and the caller reads its `data` events.
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
  * @returns a function that cancels the connection. `done` is then not called.
  */
@@ -68,26 +71,25 @@ export function connect(
   route: Route,
   dial: Dial,
   onread: net.OnReadOpts,
-  { dueMs, handshakeMs }: Timeouts,
-  done: Dialed,
+  { expiresAtMs, handshakeMs }: Timeouts,
+  done: DialCallback,
 ): () => void {
   const { endpoint, layers } = route
-  if (layers === null) return dial(endpoint, onread, dueMs, done)
+  if (layers === null) return dial(endpoint, onread, expiresAtMs, done)
 
-  let cancelled = false
+  let isCancelled = false
   // Cancels the dialing at first, and the handshakes once there is a socket
-  let cancel = dial(endpoint, undefined, dueMs, (failed, socket) => {
-    if (failed !== null) return done(layers.proxy === null ? failed : new ProxyConnectError(failed), null)
+  let cancel = dial(endpoint, undefined, expiresAtMs, (error, socket) => {
+    if (error !== null) return done(layers.proxy === null ? error : new ProxyConnectError(error), null)
     socket!.on('error', () => {}) // prevents an unhandled error between two steps
     const fail = (thrown: unknown): void => {
       cancel()
-      if (!cancelled) done(thrown as Error, null)
-      cancelled = true
+      if (!isCancelled) done(thrown as Error, null)
+      isCancelled = true
     }
 
-    // No timer for Infinity or other delays beyond 31 bits, for which `setTimeout` would fire at once
     const timer =
-      handshakeMs < 2 ** 31
+      handshakeMs < timerDelayMsLimit
         ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs)
         : undefined
     cancel = () => {
@@ -95,20 +97,20 @@ export function connect(
       socket!.destroy()
     }
 
-    addLayers(socket!, layers).then((ready) => {
+    addLayers(socket!, layers).then((layeredSocket) => {
       clearTimeout(timer)
-      transports.set(ready, socket!)
-      return cancelled ? ready.destroy() : done(null, ready)
+      transports.set(layeredSocket, socket!)
+      return isCancelled ? layeredSocket.destroy() : done(null, layeredSocket)
     }, fail)
   })
   return () => {
-    cancelled = true
+    isCancelled = true
     cancel()
   }
 }
 
-async function addLayers(first: net.Socket, { target, tls, http2, proxy }: Layers): Promise<net.Socket> {
-  let socket = first
+async function addLayers(dialedSocket: net.Socket, { target, tls, http2, proxy }: Layers): Promise<net.Socket> {
+  let socket = dialedSocket
   if (proxy !== null) {
     if (proxy.tls !== null) {
       socket = await handshake(socket, proxy.tls, [proxy.url.hostname], ['http/1.1']).catch((thrown: unknown) => {
@@ -117,7 +119,9 @@ async function addLayers(first: net.Socket, { target, tls, http2, proxy }: Layer
     }
     if (proxy.tunnel) await openTunnel(socket, proxy.url, target, proxy.headers)
   }
-  return tls === null ? socket : handshake(socket, tls, [target.host], http2 ? ['h2', 'http/1.1'] : ['http/1.1'])
+  if (tls === null) return socket
+  const offeredProtocols = http2 ? ['h2', 'http/1.1'] : ['http/1.1']
+  return handshake(socket, tls, [target.host], offeredProtocols)
 }
 
 /** Makes the proxy at the other end of the socket connect it to the target. */
@@ -127,6 +131,7 @@ export function openTunnel(socket: net.Socket, proxy: URL, target: Address, head
     : connectTunnel(socket, proxy, target, headers)
 }
 
+/** Opens a tunnel with HTTP's method CONNECT. */
 async function connectTunnel(
   socket: net.Socket,
   proxy: URL,
@@ -138,13 +143,14 @@ async function connectTunnel(
   for (const [name, values] of Object.entries(headers))
     for (const value of values) head += `${name}: ${value.replace(/[\r\n]/g, ' ')}\r\n`
   const authorization = proxyAuthorization(proxy)
-  if (authorization !== null && !Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization'))
-    head += `Proxy-Authorization: ${authorization}\r\n`
+  const hasConfiguredAuthorization = Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization')
+  if (authorization !== null && !hasConfiguredAuthorization) head += `Proxy-Authorization: ${authorization}\r\n`
 
   socket.write(head + '\r\n', 'latin1')
-  const response = await readUntil(socket, (bytes) => {
-    const end = bytes.indexOf('\r\n\r\n')
-    return end < 0 ? -1 : end + 4
+  const response = await readMessage(socket, (bytes) => {
+    const endOfHead = '\r\n\r\n'
+    const offset = bytes.indexOf(endOfHead)
+    return offset < 0 ? null : offset + endOfHead.length
   })
   const [, status, reason] = /^HTTP\/1\.[01] (\d{3}) ?(.*)/.exec(response.toString('latin1')) ?? []
   if (status === undefined) throw new Error('malformed HTTP response from the proxy')
@@ -152,35 +158,62 @@ async function connectTunnel(
     throw new PromhiveError('UNAVAILABLE', reason || `proxy answered ${status}`, { status: Number(status) })
 }
 
-/** RFC 1928 with RFC 1929 names and passwords. The proxy resolves the target's name, as in Go. */
+/** The numbers of SOCKS5 (RFC 1928), and of its login with name and password (RFC 1929). */
+const socks = {
+  version: 5,
+  loginVersion: 1,
+  methods: { noLogin: 0, password: 2 },
+  connectCommand: 1,
+  reserved: 0,
+  addressTypes: { ipv4: 1, hostName: 3, ipv6: 4 },
+  success: 0,
+  /** The length of a name or password is sent as one byte. */
+  textBytesMax: 255,
+} as const
+
+/** Opens a tunnel with SOCKS5. The proxy resolves the target's name, as in Go. */
 async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Address): Promise<void> {
   const user = Buffer.from(unescaped(proxy.username), 'latin1')
   const password = Buffer.from(unescaped(proxy.password), 'latin1')
-  const withPassword = user.length > 0
-  if (user.length > 255 || password.length > 255) throw new Error('socks: name or password too long')
+  const hasPassword = user.length > 0
+  if (user.length > socks.textBytesMax || password.length > socks.textBytesMax)
+    throw new Error('socks: name or password too long')
 
-  // Version 5, the number of methods, and the methods: 0 is no authentication, 2 is name and password
-  socket.write(Buffer.from(withPassword ? [5, 2, 0, 2] : [5, 1, 0]))
-  const [version, method] = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
-  if (version !== 5) throw new Error(`socks: unexpected protocol version ${version}`)
-  if (method === 2 && withPassword) {
-    socket.write(Buffer.concat([Buffer.from([1, user.length]), user, Buffer.from([password.length]), password]))
-    const response = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
-    if (response[1] !== 0) throw new Error('socks: username/password authentication failed')
-  } else if (method !== 0) throw new Error('socks: no acceptable authentication methods')
+  const offeredMethods = hasPassword ? [socks.methods.noLogin, socks.methods.password] : [socks.methods.noLogin]
+  socket.write(Buffer.from([socks.version, offeredMethods.length, ...offeredMethods]))
+  const [version, method] = await readTwoBytes(socket)
+  if (version !== socks.version) throw new Error(`socks: unexpected protocol version ${version}`)
+
+  if (method === socks.methods.password && hasPassword) {
+    socket.write(Buffer.from([socks.loginVersion, user.length, ...user, password.length, ...password]))
+    const [, loginStatus] = await readTwoBytes(socket)
+    if (loginStatus !== socks.success) throw new Error('socks: username/password authentication failed')
+  } else if (method !== socks.methods.noLogin) throw new Error('socks: no acceptable authentication methods')
 
   const name = Buffer.from(host)
-  if (name.length > 255) throw new Error('socks: host name too long')
-  // Version 5, the command CONNECT, a reserved byte, and address type 3, which is a host name
-  socket.write(Buffer.concat([Buffer.from([5, 1, 0, 3, name.length]), name, Buffer.from([port >> 8, port & 255])]))
+  if (name.length > socks.textBytesMax) throw new Error('socks: host name too long')
+  const command = [socks.version, socks.connectCommand, socks.reserved, socks.addressTypes.hostName]
+  const portBytes = [port >> 8, port & 0xff]
+  socket.write(Buffer.from([...command, name.length, ...name, ...portBytes]))
 
-  const reply = await readUntil(socket, (bytes) => {
-    if (bytes.length < 5) return -1
-    // Four bytes, an address and a port. Address type 1 is IPv4, and 4 is IPv6; a name begins with its length.
-    const addressBytes = bytes[3] === 1 ? 4 : bytes[3] === 4 ? 16 : 1 + bytes[4]!
-    return bytes.length < 6 + addressBytes ? -1 : 6 + addressBytes
-  })
-  if (reply[1] !== 0) throw new Error(`socks connect: ${socksFailures[reply[1]!] ?? `unknown code ${reply[1]}`}`)
+  const [, status] = await readMessage(socket, socksReplyLength)
+  if (status !== socks.success) throw new Error(`socks connect: ${socksFailures[status!] ?? `unknown code ${status}`}`)
+}
+
+/** A reply has version, status, a reserved byte, the address type, an address and a port. Null if it is incomplete. */
+function socksReplyLength(bytes: Buffer): number | null {
+  const [, , , addressType, firstAddressByte] = bytes
+  if (firstAddressByte === undefined) return null
+
+  const bytesBesidesAddress = 6
+  const length = bytesBesidesAddress + socksAddressLength(addressType!, firstAddressByte)
+  return bytes.length < length ? null : length
+}
+
+function socksAddressLength(addressType: number, firstByte: number): number {
+  if (addressType === socks.addressTypes.ipv4) return 4
+  if (addressType === socks.addressTypes.ipv6) return 16
+  return 1 + firstByte // a host name begins with its length
 }
 
 const socksFailures: Readonly<Record<number, string>> = {
@@ -194,8 +227,15 @@ const socksFailures: Readonly<Record<number, string>> = {
   8: 'address type not supported',
 }
 
-/** Reads until `complete` returns a length ≥ 0. Bytes after this length are put back. */
-function readUntil(socket: net.Socket, complete: (bytes: Buffer) => number): Promise<Buffer> {
+function readTwoBytes(socket: net.Socket): Promise<Buffer> {
+  return readMessage(socket, (bytes) => (bytes.length < 2 ? null : 2))
+}
+
+/**
+ * Reads one message of the proxy, and puts the bytes after it back into the socket.
+ * @param messageLength gets the bytes so far, and returns null while the message is incomplete.
+ */
+function readMessage(socket: net.Socket, messageLength: (bytes: Buffer) => number | null): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     let bytes = Buffer.alloc(0)
     const settle = (action: () => void): void => {
@@ -205,8 +245,8 @@ function readUntil(socket: net.Socket, complete: (bytes: Buffer) => number): Pro
     }
     const onData = (chunk: Buffer): void => {
       bytes = Buffer.concat([bytes, chunk])
-      const length = complete(bytes)
-      if (length >= 0)
+      const length = messageLength(bytes)
+      if (length !== null)
         return settle(() => {
           if (length < bytes.length) socket.unshift(bytes.subarray(length))
           resolve(bytes.subarray(0, length))

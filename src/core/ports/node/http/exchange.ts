@@ -1,20 +1,23 @@
-// A request with its response and its deadline.
+// What the HTTP client's pool and connections pass to each other: an exchange, which is one request together with its
+// deadline and the callbacks for its response.
 import type { Cancellation } from '../../../base/cancel.ts'
 import type { PromhiveError } from '../../../base/errors.ts'
 import { BodyMemory, type BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
 import { canceledError, deadlineError, EofError } from '../net/errors.ts'
 
-/** If `packed` is set, `body` is still in gzip or zstd, and is a view of that buffer. Free it after decompression. */
 export type RawResponse = {
   status: number
   headers: Record<string, string>
   body: Uint8Array<ArrayBuffer>
-  packed?: BodyBuffer
+  /** If set, `body` is still in gzip or zstd, and is a view of this buffer. Free it after decompression. */
+  compressed?: BodyBuffer
 }
 
-/** Memory for compressed bodies. */
-export const packedMemory = new BodyMemory()
+export const compressedBodyMemory = new BodyMemory()
+
+/** `setTimeout` fires at once for longer delays. */
+const timerDelayMsMax = 2 ** 31 - 1
 
 /**
  * One timer for all running requests. It is set for the request that is due first, and is then set for the next one.
@@ -23,90 +26,96 @@ export const packedMemory = new BodyMemory()
 class DeadlineTimer {
   readonly #waiting = new Set<Deadline>()
   #timer: NodeJS.Timeout | null = null
-  /** performance.now() at which the timer fires. */
-  #firesMs = Infinity
+  /** The performance.now() at which the timer fires; Infinity while there is no timer. */
+  #firesAtMs = Infinity
 
   add(deadline: Deadline): void {
     this.#waiting.add(deadline)
-    if (deadline.dueMs < this.#firesMs) this.#set(deadline.dueMs)
-    else if (this.#waiting.size === 1) this.#timer!.ref()
+    const isOnlyRequest = this.#waiting.size === 1
+    if (deadline.expiresAtMs < this.#firesAtMs) this.#schedule(deadline.expiresAtMs)
+    else if (isOnlyRequest) this.#timer!.ref() // undoes the `unref` in `remove`
   }
 
   remove(deadline: Deadline): void {
     // The timer must not keep the process alive if no request is running
-    if (this.#waiting.delete(deadline) && this.#waiting.size === 0) this.#timer?.unref()
+    const wasWaiting = this.#waiting.delete(deadline)
+    if (wasWaiting && this.#waiting.size === 0) this.#timer?.unref()
   }
 
-  #set(dueMs: number): void {
+  #schedule(expiresAtMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#firesMs = dueMs
-    this.#timer = setTimeout(
-      () => this.#fire(),
-      Math.min(Math.max(1, Math.ceil(dueMs - performance.now())), 2 ** 31 - 1),
-    )
+    this.#firesAtMs = expiresAtMs
+    const remainingMs = Math.max(1, Math.ceil(expiresAtMs - performance.now()))
+    this.#timer = setTimeout(() => this.#fire(), Math.min(remainingMs, timerDelayMsMax))
   }
 
   #fire(): void {
     this.#timer = null
-    this.#firesMs = Infinity
-    const now = performance.now()
-    const over: Deadline[] = []
-    let next = Infinity
+    this.#firesAtMs = Infinity
+
+    const nowMs = performance.now()
+    const expired: Deadline[] = []
+    let nextExpiryMs = Infinity
     for (const deadline of this.#waiting) {
-      if (deadline.dueMs <= now) over.push(deadline)
-      else next = Math.min(next, deadline.dueMs)
+      if (deadline.expiresAtMs <= nowMs) expired.push(deadline)
+      else nextExpiryMs = Math.min(nextExpiryMs, deadline.expiresAtMs)
     }
-    for (const deadline of over) this.#waiting.delete(deadline)
-    if (next < Infinity) this.#set(next)
-    for (const deadline of over) deadline.pass()
+
+    for (const deadline of expired) this.#waiting.delete(deadline)
+    if (nextExpiryMs < Infinity) this.#schedule(nextExpiryMs)
+    for (const deadline of expired) deadline.expire()
   }
 }
 
-const deadlines = new DeadlineTimer()
+const deadlineTimer = new DeadlineTimer()
 
 /**
  * The deadline of a request, which includes connecting, credentials, redirects and the body. Has at most one listener.
  */
 export class Deadline {
-  /** The error if the time is over or the request was cancelled, null before. */
-  over: PromhiveError | null = null
+  /** Null until the time is over or the request is cancelled. */
+  error: PromhiveError | null = null
   /** Called once, when the time is over or the caller cancels. */
-  onOver: ((why: PromhiveError) => void) | null = null
+  onError: ((reason: PromhiveError) => void) | null = null
   /** performance.now() at the deadline. */
-  readonly dueMs: number
+  readonly expiresAtMs: number
   readonly #signal: Cancellation | undefined
-  readonly #abort = (): void => this.#end(canceledError())
+  readonly #onAbort = (): void => this.#end(canceledError())
 
   constructor(timeoutMs: number, signal: Cancellation | undefined) {
-    this.dueMs = performance.now() + timeoutMs
+    this.expiresAtMs = performance.now() + timeoutMs
     this.#signal = signal
-    deadlines.add(this)
-    if (signal?.aborted === true) this.over = canceledError()
-    else signal?.addEventListener('abort', this.#abort)
+    deadlineTimer.add(this)
+    if (signal?.aborted === true) this.error = canceledError()
+    else signal?.addEventListener('abort', this.#onAbort)
   }
-  /** Called when the time is over. */
-  pass(): void {
+
+  /** Called by the timer when the time is over. */
+  expire(): void {
     this.#end(deadlineError())
   }
-  #end(why: PromhiveError): void {
-    if (this.over !== null) return
-    this.over = why
-    this.onOver?.(why)
+
+  #end(reason: PromhiveError): void {
+    if (this.error !== null) return
+    this.error = reason
+    this.onError?.(reason)
   }
+
   /** Rejects if the time is over before the promise settles. */
   async within<T>(promise: Promise<T>): Promise<T> {
-    if (this.over !== null) throw this.over
+    if (this.error !== null) throw this.error
     try {
-      return await Promise.race([promise, new Promise<never>((_, reject) => (this.onOver = reject))])
+      return await Promise.race([promise, new Promise<never>((_, reject) => (this.onError = reject))])
     } finally {
-      this.onOver = null
+      this.onError = null
     }
   }
+
   /** Stops watching the time and the signal. Must be called when the request has ended. */
-  done(): void {
-    deadlines.remove(this)
-    this.#signal?.removeEventListener('abort', this.#abort)
-    this.onOver = null
+  release(): void {
+    deadlineTimer.remove(this)
+    this.#signal?.removeEventListener('abort', this.#onAbort)
+    this.onError = null
   }
 }
 
@@ -144,15 +153,18 @@ export type Exchange = {
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void
   /** The connection that is working on it, which is notified of a timeout. */
-  connection: { fail(why: Error): void } | null
+  connection: { fail(reason: Error): void } | null
   /** Whether HTTP/2 has already refused the request once. The second time is an error. */
-  repeated: boolean
+  wasRetried: boolean
 }
 
-/** An error of a connection. */
+/** Stands for the status of a response whose headers have not arrived. */
+export const noStatus = 0
+
+/** The error of a connection, with the status of the response that it has interrupted. */
 export class ExchangeError extends Error {
   override readonly name = 'ExchangeError'
-  /** Status of the response that had begun; 0 if there was none. */
+  /** Status of the response that had begun, or `noStatus`. */
   readonly status: number
   constructor(cause: Error, status: number) {
     super(cause.message, { cause })

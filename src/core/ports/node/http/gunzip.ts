@@ -3,8 +3,7 @@
 // Node's public functions create an inflater and output buffers for each body. On a server that scrapes all day, this
 // would leave megabytes to the garbage collector. So inflaters are reused, through the internal handle that zlib's
 // synchronous functions use. If a version of Node has no such handle, the public function is used.
-import { createGunzip, gunzip, type Gunzip } from 'node:zlib'
-import { constants } from 'node:zlib'
+import { constants, createGunzip, gunzip, type Gunzip } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
@@ -15,6 +14,11 @@ import { nextTurn } from '../turn.ts'
 const stepBytes = 512 << 10
 /** Number of idle inflaters that are kept, at about 40 KiB each. A body has one to itself until it is decompressed. */
 const inflatersMax = 4
+/** The size of gzip's header and trailer. The trailer ends with the uncompressed length, in four bytes. */
+const gzipBytesMin = 18
+/** The first reservation trusts the length in the trailer only up to this compression ratio. */
+const trustedRatioMax = 64
+const firstReservationBytesMin = 4096
 
 /**
  * @param into memory for the result; undefined: new memory.
@@ -24,44 +28,58 @@ const inflatersMax = 4
 export async function decompress(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,
-  deadline: Pick<Deadline, 'over'>,
+  deadline: Pick<Deadline, 'error'>,
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
   if (body.length === 0) return into.view()
-  // gzip data has at least 18 bytes, and ends with its uncompressed length. This may be wrong, so it is limited.
-  // One more byte is reserved to detect that there is no more data
-  const claimed =
-    body.length < 18 ? 0 : new DataView(body.buffer, body.byteOffset + body.length - 4, 4).getUint32(0, true)
-  // The first reservation trusts the claim only up to a compression of 64 to 1
-  into.reserve(Math.min(Math.max(claimed + 1, 4096), bytesMax + 1, body.length * 64 + 1024))
+  into.reserve(firstReservationBytes(body, bytesMax))
+
   const inflater = Inflater.take()
-  if (inflater === null) return decompressPublic(body, bytesMax, into)
+  if (inflater === null) return decompressWithPublicApi(body, bytesMax, into)
   inflater.open(body)
-  for (let done = false; !done;) {
-    done = inflater.step(into, bytesMax)
-    if (into.length > bytesMax || !into.accepts(into.length) || deadline.over !== null) {
-      inflater.drop()
-      throw deadline.over ?? tooLarge(bytesMax)
+  let isDone = false
+  while (!isDone) {
+    isDone = inflater.step(into, bytesMax)
+    const isTooLarge = into.length > bytesMax || !into.accepts(into.length)
+    if (isTooLarge || deadline.error !== null) {
+      inflater.close()
+      throw deadline.error ?? tooLarge(bytesMax)
     }
-    if (!done) await nextTurn()
+    if (!isDone) await nextTurn() // of the event loop
   }
-  inflater.keep()
+  inflater.release()
   return into.view()
 }
 
-async function decompressPublic(
+/**
+ * The uncompressed length that the body's trailer claims, within limits, because the claim may be wrong. One more byte
+ * is reserved to detect that there is no more data.
+ */
+function firstReservationBytes(body: Uint8Array, bytesMax: number): number {
+  const claimedBytes = body.length < gzipBytesMin ? 0 : lastUint32(body)
+  const wantedBytes = Math.max(claimedBytes + 1, firstReservationBytesMin)
+  const plausibleBytes = body.length * trustedRatioMax + 1024
+  return Math.min(wantedBytes, bytesMax + 1, plausibleBytes)
+}
+
+function lastUint32(bytes: Uint8Array): number {
+  const isLittleEndian = true
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(bytes.length - 4, isLittleEndian)
+}
+
+async function decompressWithPublicApi(
   body: Uint8Array,
   bytesMax: number,
   into: BodyBuffer,
 ): Promise<Uint8Array<ArrayBuffer>> {
   try {
-    const out = await new Promise<Buffer>((resolve, reject) =>
+    const decompressed = await new Promise<Buffer>((resolve, reject) =>
       gunzip(body, { maxOutputLength: bytesMax }, (error, result) =>
         error === null ? resolve(result) : reject(error),
       ),
     )
-    into.append(out, 0, out.length)
+    into.append(decompressed, 0, decompressed.length)
     return into.view()
   } catch (thrown) {
     if ((thrown as { code?: unknown }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(bytesMax)
@@ -70,7 +88,7 @@ async function decompressPublic(
 }
 
 /** The methods of zlib's native object that are used; see src/node_zlib.cc. */
-type Handle = {
+type ZlibHandle = {
   writeSync(
     flush: number,
     input: Uint8Array,
@@ -85,45 +103,44 @@ type Handle = {
 }
 
 class Inflater {
-  static readonly #kept: Inflater[] = []
+  static readonly #idle: Inflater[] = []
   readonly #stream: Gunzip
-  readonly #handle: Handle
-  /** Remaining bytes of output and of input after the last write. */
-  readonly #left: Uint32Array
-  #input: Uint8Array = nothing
-  #at = 0
+  readonly #handle: ZlibHandle
+  /** zlib updates this at each write: the room that is left in the output, and the number of unread input bytes. */
+  readonly #writeState: Uint32Array
+  #input: Uint8Array = noBytes
+  #inputOffset = 0
   #problem: string | null = null
 
-  private constructor(stream: Gunzip, handle: Handle, left: Uint32Array) {
+  private constructor(stream: Gunzip, handle: ZlibHandle, writeState: Uint32Array) {
     this.#stream = stream
     this.#handle = handle
-    this.#left = left
-    handle.onerror = (message) => void (this.#problem = message)
+    this.#writeState = writeState
+    handle.onerror = (message) => {
+      this.#problem = message
+    }
   }
 
   /** Null if this version of Node has another internal structure. */
   static take(): Inflater | null {
-    const kept = Inflater.#kept.pop()
-    if (kept !== undefined) return kept
+    const idleInflater = Inflater.#idle.pop()
+    if (idleInflater !== undefined) return idleInflater
+
     const stream = createGunzip()
-    const { _handle: handle, _writeState: left } = stream as unknown as {
-      _handle?: Partial<Handle> | null
+    const { _handle: handle, _writeState: writeState } = stream as unknown as {
+      _handle?: Partial<ZlibHandle> | null
       _writeState?: unknown
     }
-    if (
-      typeof handle?.writeSync === 'function' &&
-      typeof handle.reset === 'function' &&
-      left instanceof Uint32Array &&
-      left.length === 2
-    )
-      return new Inflater(stream, handle as Handle, left)
+    const isHandleUsable = typeof handle?.writeSync === 'function' && typeof handle.reset === 'function'
+    if (isHandleUsable && writeState instanceof Uint32Array && writeState.length === 2)
+      return new Inflater(stream, handle as ZlibHandle, writeState)
     stream.close()
     return null
   }
 
   open(input: Uint8Array): void {
     this.#input = input
-    this.#at = 0
+    this.#inputOffset = 0
     this.#problem = null
   }
 
@@ -134,31 +151,35 @@ class Inflater {
    */
   step(into: BodyBuffer, bytesMax: number): boolean {
     if (into.length === into.bytes.length) into.reserve(Math.min(into.length * 2, bytesMax + 1))
-    const room = Math.min(into.bytes.length - into.length, stepBytes)
+    const roomBytes = Math.min(into.bytes.length - into.length, stepBytes)
     const input = this.#input
-    this.#handle.writeSync(constants.Z_FINISH, input, this.#at, input.length - this.#at, into.bytes, into.length, room)
+    const inputBytes = input.length - this.#inputOffset
+    this.#handle.writeSync(constants.Z_FINISH, input, this.#inputOffset, inputBytes, into.bytes, into.length, roomBytes)
     if (this.#problem !== null) {
-      this.drop()
+      this.close()
       throw new PromhiveError('UNAVAILABLE', `gzip: ${this.#problem}`)
     }
-    this.#at = input.length - this.#left[1]!
-    into.length += room - this.#left[0]!
+
+    const unusedRoomBytes = this.#writeState[0]!
+    const unreadInputBytes = this.#writeState[1]!
+    this.#inputOffset = input.length - unreadInputBytes
+    into.length += roomBytes - unusedRoomBytes
     // zlib leaves room in the output only when it has reached the end of the data
-    return this.#left[0]! > 0
+    return unusedRoomBytes > 0
   }
 
   /** Returns the inflater to the idle ones, or closes it if there are enough. */
-  keep(): void {
-    this.#input = nothing
-    if (Inflater.#kept.length >= inflatersMax) return this.drop()
+  release(): void {
+    this.#input = noBytes
+    if (Inflater.#idle.length >= inflatersMax) return this.close()
     this.#handle.reset()
-    Inflater.#kept.push(this)
+    Inflater.#idle.push(this)
   }
 
-  drop(): void {
-    this.#input = nothing
+  close(): void {
+    this.#input = noBytes
     this.#stream.close()
   }
 }
 
-const nothing = new Uint8Array(0)
+const noBytes = new Uint8Array(0)

@@ -29,11 +29,11 @@ import { Deadline, ExchangeError, type RawResponse, type WireRequest } from './e
 import { CredentialFiles } from '../net/files.ts'
 import { decompress } from './gunzip.ts'
 import { TokenSource } from './oauth2.ts'
-import { machineNames, type HostLookup } from '../net/lookup.ts'
+import { machineLookup, type HostLookup } from '../net/lookup.ts'
 import { ConnectionPool } from './pool.ts'
 import { proxyAuthorization, proxyRule, type ProxyRule } from './proxy-rules.ts'
 import { rootsOf, TlsSource, type Roots } from '../net/tls.ts'
-import { hostOf, wireRequest } from './wire.ts'
+import { hostAndPort, wireRequest } from './wire.ts'
 import { decompressZstd, isZstd } from './zstd.ts'
 
 export type NodeHttpOptions = Readonly<{
@@ -47,17 +47,21 @@ export type NodeHttpOptions = Readonly<{
   countsOf?: (name: string) => DialCounts
 }>
 
-/** What all clients share. */
-type Shared = Readonly<{ node: NodeHttpOptions; files: CredentialFiles; roots: Roots; lookup: HostLookup }>
+type SharedByClients = Readonly<{ node: NodeHttpOptions; files: CredentialFiles; roots: Roots; lookup: HostLookup }>
 
 export function nodeHttp(options: NodeHttpOptions): Http {
-  const lookup = options.lookup ?? machineNames
-  const shared: Shared = { node: options, files: new CredentialFiles(), roots: rootsOf(options.environment), lookup }
+  const lookup = options.lookup ?? machineLookup
+  const shared: SharedByClients = {
+    node: options,
+    files: new CredentialFiles(),
+    roots: rootsOf(options.environment),
+    lookup,
+  }
   return { client: (clientOptions, name = 'default') => new NodeHttpClient(clientOptions, shared, name) }
 }
 
 /** Rotates the addresses of a name, so that any of them may be the first. */
-function anyFirst(lookup: HostLookup): HostLookup {
+function withRandomFirstAddress(lookup: HostLookup): HostLookup {
   return async (host) => {
     const addresses = await lookup(host)
     const first = Math.floor(Math.random() * addresses.length)
@@ -65,10 +69,13 @@ function anyFirst(lookup: HostLookup): HostLookup {
   }
 }
 
-/** A request that is prepared once, for repeated use. `text` is its URL as the caller gave it. */
-type Prepared = Readonly<{
+/**
+ * A request with its route and bytes, ready for repeated use. A `Hop` is one request in a chain of redirects.
+ * `requestedUrl` is the URL as the caller gave it.
+ */
+type PreparedRequest = Readonly<{
   hop: Hop
-  text: string
+  requestedUrl: string
   compression: boolean | undefined
   unixSocket: string | undefined
   route: Route
@@ -80,7 +87,7 @@ class NodeHttpClient implements HttpClient {
   readonly #userAgent: string
   readonly #files: CredentialFiles
   readonly #tls: TlsSource
-  readonly #proxy: ProxyRule | null
+  readonly #proxyRule: ProxyRule | null
   readonly #tokens: TokenSource | null
   readonly #tokenClient: HttpClient | null
   readonly #pool: ConnectionPool
@@ -90,115 +97,120 @@ class NodeHttpClient implements HttpClient {
    * Prepared requests by their headers object, because callers pass the same object for repeated requests.
    * Not stored if files or tokens may change the headers.
    */
-  readonly #prepared = new WeakMap<object, Prepared>()
+  readonly #prepared = new WeakMap<object, PreparedRequest>()
   /** False if the headers or the route may differ between equal requests, so that none is kept in `#prepared`. */
-  readonly #preparable: boolean
-  #closed = false
+  readonly #canReusePrepared: boolean
+  #isClosed = false
 
-  constructor(options: HttpClientOptions, shared: Shared, name: string) {
+  constructor(options: HttpClientOptions, shared: SharedByClients, name: string) {
     const { node, files, roots, lookup } = shared
     this.#options = options
     this.#userAgent = node.userAgent
     this.#files = files
     this.#tls = new TlsSource(options.tls, files, roots)
-    this.#pool = new ConnectionPool(
-      countedDial(options.roundRobinDns === true ? anyFirst(lookup) : lookup, node.countsOf?.(name)),
-      options.connections,
-    )
-    this.#proxy = proxyRule(options, node.environment)
+    const clientLookup = options.roundRobinDns === true ? withRandomFirstAddress(lookup) : lookup
+    this.#pool = new ConnectionPool(countedDial(clientLookup, node.countsOf?.(name)), options.connections)
+    this.#proxyRule = proxyRule(options, node.environment)
+
+    const { oauth2 } = options
     this.#tokenClient =
-      options.oauth2 === undefined
-        ? null
-        : new NodeHttpClient(tokenClientOptions(options.oauth2, options), shared, name)
-    this.#tokens = options.oauth2 === undefined ? null : new TokenSource(options.oauth2, files, this.#tokenClient!)
-    this.#preparable = this.#proxy === null && this.#tokens === null && !this.#tls.usesFiles && !usesFiles(options)
+      oauth2 === undefined ? null : new NodeHttpClient(tokenClientOptions(oauth2, options), shared, name)
+    this.#tokens = oauth2 === undefined ? null : new TokenSource(oauth2, files, this.#tokenClient!)
+
+    const readsFiles = this.#tls.usesFiles || usesFiles(options)
+    this.#canReusePrepared = this.#proxyRule === null && this.#tokens === null && !readsFiles
   }
 
   async request(request: HttpRequest): Promise<HttpResponse> {
     const deadline = new Deadline(request.timeoutMs, request.signal)
     const prepared = this.#preparedFor(request)
     try {
-      // A prepared request is sent at once. If it is redirected, `follow` gets this response for its first hop
-      const first = prepared === undefined ? undefined : await this.#hop(request, prepared.hop, prepared, deadline)
-      const response =
-        first !== undefined && !isRedirect(first.status)
-          ? first
-          : await follow(
-              request,
-              this.#options.followRedirects,
-              (hop) =>
-                first !== undefined && hop.url === prepared?.hop.url
-                  ? Promise.resolve(first)
-                  : this.#hop(request, hop, undefined, deadline),
-              prepared?.hop.url,
-            )
-      return await this.#finish(request, response, deadline)
+      // A prepared request is sent at once
+      const firstResponse =
+        prepared === undefined ? undefined : await this.#sendHop(request, prepared.hop, prepared, deadline)
+      if (firstResponse !== undefined && !isRedirect(firstResponse.status))
+        return await this.#decompressResponse(request, firstResponse, deadline)
+
+      // `follow` begins at the first hop. A prepared request already has the response to that
+      const sendHop = (hop: Hop): Promise<RawResponse> =>
+        firstResponse !== undefined && hop.url === prepared?.hop.url
+          ? Promise.resolve(firstResponse)
+          : this.#sendHop(request, hop, undefined, deadline)
+      const response = await follow(request, this.#options.followRedirects, sendHop, prepared?.hop.url)
+      return await this.#decompressResponse(request, response, deadline)
     } finally {
-      deadline.done()
+      deadline.release()
     }
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     await Promise.all([this.#pool.close(), this.#tokenClient?.close()])
   }
 
-  #preparedFor(request: HttpRequest): Prepared | undefined {
+  #preparedFor(request: HttpRequest): PreparedRequest | undefined {
     if (request.headers === undefined) return undefined
-    const known = this.#prepared.get(request.headers)
-    const same =
-      known?.text === request.url &&
-      known.compression === request.compression &&
-      known.unixSocket === request.unixSocket &&
+    const prepared = this.#prepared.get(request.headers)
+    const isSameRequest =
+      prepared?.requestedUrl === request.url &&
+      prepared.compression === request.compression &&
+      prepared.unixSocket === request.unixSocket &&
       request.method === 'GET' &&
       request.body === undefined
-    return same ? known : undefined
+    return isSameRequest ? prepared : undefined
   }
 
   /** Sends one request of a chain of redirects. `hop.foreign` means that the chain has left the first host. */
-  async #hop(request: HttpRequest, hop: Hop, prepared: Prepared | undefined, deadline: Deadline): Promise<RawResponse> {
+  async #sendHop(
+    request: HttpRequest,
+    hop: Hop,
+    prepared: PreparedRequest | undefined,
+    deadline: Deadline,
+  ): Promise<RawResponse> {
     const { method, url } = hop
     try {
-      if (deadline.over !== null) throw deadline.over
-      if (this.#closed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
+      if (deadline.error !== null) throw deadline.error
+      if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
       this.#options.checkUrl?.(url)
       if (prepared !== undefined) return await this.#send(request, prepared, deadline)
+
       const headers = requestHeaders(request, hop, this.#options, this.#userAgent, this.#files)
       if (this.#tokens !== null && !hop.foreign && !headers.authorized)
         headers.list.push('authorization', await deadline.within(this.#tokens.authorization(request.timeoutMs)))
+
       const isDirect = request.isDirect === true || request.unixSocket !== undefined
-      const proxy = isDirect ? null : (this.#proxy?.(url) ?? null)
+      const proxy = isDirect ? null : (this.#proxyRule?.(url) ?? null)
       if (proxy !== null) this.#options.checkUrl?.(proxy)
       return await this.#send(request, this.#prepare(request, hop, headers, proxy), deadline)
     } catch (thrown) {
       if (!(thrown instanceof ExchangeError)) throw transportError(method, url, thrown)
       const { cause, status } = thrown
       // If time or size is exceeded in the middle of the body, Go's error has no URL
-      if (status > 0 && cause instanceof PromhiveError) throw withStatus(cause, status)
+      const hasResponseBegun = status > 0
+      if (hasResponseBegun && cause instanceof PromhiveError) throw withStatus(cause, status)
       throw withStatus(transportError(method, url, cause), status)
     }
   }
 
-  #prepare(request: HttpRequest, hop: Hop, { list }: RequestHeaders, proxy: URL | null): Prepared {
+  /** Finds the route and formats the request. Stores the result for the next time, if that is safe. */
+  #prepare(request: HttpRequest, hop: Hop, { list: headerList }: RequestHeaders, proxy: URL | null): PreparedRequest {
     const { method, url, body, foreign } = hop
+    const { url: requestedUrl, unixSocket, headers, compression } = request
     // Unreadable certificates are an error of the client, even for a request without TLS
     const tls = this.#options.tls === undefined && url.protocol === 'http:' ? null : this.#currentTls()
-    const { text, unixSocket, headers, compression } = { ...request, text: request.url }
-    const route = this.#route(url, unixSocket, proxy, tls)
+    const route = this.#routeTo(url, unixSocket, proxy, tls)
+
     // For plain HTTP through a proxy, the request line has the whole URL
-    const whole = route.layers?.proxy?.tunnel === false
-    const authorization = whole ? proxyAuthorization(proxy!) : null
-    if (authorization !== null) list.push('proxy-authorization', authorization)
-    const wire = wireRequest(method, url, whole, list, body)
-    const prepared = { hop, text, compression, unixSocket, route, wire }
-    if (
-      this.#preparable &&
-      !foreign &&
-      headers !== undefined &&
-      method === 'GET' &&
-      parseHttpUrl(text)?.href === url.href
-    )
-      this.#prepared.set(headers, prepared)
+    const isSentToProxy = route.layers?.proxy?.tunnel === false
+    const authorization = isSentToProxy ? proxyAuthorization(proxy!) : null
+    if (authorization !== null) headerList.push('proxy-authorization', authorization)
+    const wire = wireRequest(method, url, isSentToProxy, headerList, body)
+    const prepared = { hop, requestedUrl, compression, unixSocket, route, wire }
+
+    if (this.#canReusePrepared && headers !== undefined && method === 'GET') {
+      const isForRequestedUrl = !foreign && parseHttpUrl(requestedUrl)?.href === url.href
+      if (isForRequestedUrl) this.#prepared.set(headers, prepared)
+    }
     return prepared
   }
 
@@ -212,59 +224,60 @@ class NodeHttpClient implements HttpClient {
     return options
   }
 
-  #route(url: URL, unixSocket: string | undefined, proxy: URL | null, tls: TlsConnect | null): Route {
-    const target = hostOf(url)
-    const endpoint = unixSocket !== undefined ? { path: unixSocket } : proxy === null ? target : hostOf(proxy)
-    const secure = url.protocol === 'https:' ? tls : null
-    const isClear = this.#options.http2Clear === true && secure === null && proxy === null
-    if (isClear) return { key: `h2c ${url.host}`, endpoint, layers: { target, tls: null, http2: true, proxy: null } }
-    if (secure === null && proxy === null)
+  #routeTo(url: URL, unixSocket: string | undefined, proxyUrl: URL | null, tls: TlsConnect | null): Route {
+    const target = hostAndPort(url)
+    const endpoint = unixSocket === undefined ? hostAndPort(proxyUrl ?? url) : { path: unixSocket }
+    const targetTls = url.protocol === 'https:' ? tls : null
+
+    if (targetTls === null && proxyUrl === null) {
+      // h2c is HTTP/2 without TLS
+      if (this.#options.http2Clear === true)
+        return { key: `h2c ${url.host}`, endpoint, layers: { target, tls: null, http2: true, proxy: null } }
       return { key: unixSocket === undefined ? url.host : `unix:${unixSocket}`, endpoint, layers: null }
-    // HTTPS and SOCKS need a tunnel. Plain HTTP is sent to an HTTP proxy itself
-    const tunnel = proxy !== null && (secure !== null || !proxy.protocol.startsWith('http'))
-    // The client's TLS options also apply to the proxy, except for the name of the target
-    const { servername: _, ...proxyTls } =
-      proxy?.protocol === 'https:' ? (tls ?? this.#currentTls()) : { servername: '' }
-    const through: Proxy | null =
-      proxy === null
-        ? null
-        : {
-            url: proxy,
-            tunnel,
-            tls: 'secureContext' in proxyTls ? proxyTls : null,
-            headers: this.#options.proxyConnectHeader ?? {},
-          }
+    }
+
+    const proxy = proxyUrl === null ? null : this.#proxyLayer(proxyUrl, tls, { isTargetHttps: targetTls !== null })
+    // Without a tunnel, a connection to the proxy serves all targets
+    const origin = proxy?.tunnel === false ? '' : url.origin
     return {
-      key: `${tunnel || proxy === null ? url.origin : ''} ${unixSocket ?? proxy?.href ?? ''} ${this.#tlsVersion}`,
+      key: `${origin} ${unixSocket ?? proxyUrl?.href ?? ''} ${this.#tlsVersion}`,
       endpoint,
-      layers: { target, tls: secure, http2: this.#options.enableHttp2 && secure !== null, proxy: through },
+      layers: { target, tls: targetTls, http2: this.#options.enableHttp2 && targetTls !== null, proxy },
     }
   }
 
-  #send(request: HttpRequest, { route, wire }: Prepared, deadline: Deadline): Promise<RawResponse> {
+  #proxyLayer(url: URL, tls: TlsConnect | null, { isTargetHttps }: Readonly<{ isTargetHttps: boolean }>): Proxy {
+    // HTTPS and SOCKS need a tunnel. Plain HTTP is sent to an HTTP proxy itself
+    const tunnel = isTargetHttps || !url.protocol.startsWith('http')
+    const headers = this.#options.proxyConnectHeader ?? {}
+    if (url.protocol !== 'https:') return { url, tunnel, tls: null, headers }
+
+    // The client's TLS options also apply to the proxy, except for the name of the target
+    const { servername: _, ...proxyTls } = tls ?? this.#currentTls()
+    return { url, tunnel, tls: proxyTls, headers }
+  }
+
+  #send(request: HttpRequest, { route, wire }: PreparedRequest, deadline: Deadline): Promise<RawResponse> {
     return this.#pool.exchange(route, wire, bodyBytesMax(request), request.into, deadline, {
       repeatable: wire.method === 'GET' || request.repeatable === true,
       beforeSend: request.beforeSend,
     })
   }
 
-  /** Decompresses the body if it is compressed. `packed` is then the pooled buffer that holds it. */
-  async #finish(request: HttpRequest, response: RawResponse, deadline: Deadline): Promise<HttpResponse> {
-    const { status, headers, packed } = response
+  /** Decompresses the body if it is compressed, and frees the pooled buffer `compressed` that held it. */
+  async #decompressResponse(request: HttpRequest, response: RawResponse, deadline: Deadline): Promise<HttpResponse> {
+    const { status, headers, compressed } = response
     const wireBytes = response.body.length
-    if (packed === undefined) return { status, headers, body: response.body, wireBytes }
-    const unpack = isZstd(headers['content-encoding']) ? decompressZstd : decompress
+    if (compressed === undefined) return { status, headers, body: response.body, wireBytes }
+
+    const decompressBody = isZstd(headers['content-encoding']) ? decompressZstd : decompress
     try {
-      return {
-        status,
-        headers,
-        body: await unpack(response.body, bodyBytesMax(request), deadline, request.into),
-        wireBytes,
-      }
+      const body = await decompressBody(response.body, bodyBytesMax(request), deadline, request.into)
+      return { status, headers, body, wireBytes }
     } catch (thrown) {
       throw thrown instanceof PromhiveError ? withStatus(thrown, status) : thrown
     } finally {
-      packed.free()
+      compressed.free()
     }
   }
 }
@@ -279,6 +292,7 @@ function transportError(method: string, url: URL, cause: unknown): PromhiveError
   return isConnectFailure(cause) ? asUnsent(error) : error
 }
 
+/** A request whose limit is 0 has only the general limit. */
 function bodyBytesMax(request: HttpRequest): number {
   return request.bodyBytesMax > 0
     ? Math.min(request.bodyBytesMax, limits.scrapeBodyBytesMax)
@@ -291,15 +305,15 @@ function usesFiles({ basicAuth, authorization, httpHeaders }: HttpClientOptions)
   return Object.values(httpHeaders ?? {}).some(({ files }) => files.length > 0)
 }
 
-function tokenClientOptions(o: OAuth2Options, { checkUrl }: HttpClientOptions): HttpClientOptions {
+function tokenClientOptions(oauth2: OAuth2Options, { checkUrl }: HttpClientOptions): HttpClientOptions {
   return {
     checkUrl,
     followRedirects: true,
     enableHttp2: false,
-    ...(o.tls === undefined ? {} : { tls: o.tls }),
-    ...(o.proxyUrl === undefined ? {} : { proxyUrl: o.proxyUrl }),
-    ...(o.noProxy === undefined ? {} : { noProxy: o.noProxy }),
-    ...(o.proxyFromEnvironment === undefined ? {} : { proxyFromEnvironment: o.proxyFromEnvironment }),
-    ...(o.proxyConnectHeader === undefined ? {} : { proxyConnectHeader: o.proxyConnectHeader }),
+    ...(oauth2.tls === undefined ? {} : { tls: oauth2.tls }),
+    ...(oauth2.proxyUrl === undefined ? {} : { proxyUrl: oauth2.proxyUrl }),
+    ...(oauth2.noProxy === undefined ? {} : { noProxy: oauth2.noProxy }),
+    ...(oauth2.proxyFromEnvironment === undefined ? {} : { proxyFromEnvironment: oauth2.proxyFromEnvironment }),
+    ...(oauth2.proxyConnectHeader === undefined ? {} : { proxyConnectHeader: oauth2.proxyConnectHeader }),
   }
 }

@@ -6,16 +6,16 @@
 // If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data
 // arrives. Without pings, all requests would wait until the kernel gives up.
 //
-// An exchange is a request with its deadline and the callbacks for its result. `deadline.over` is the error that has
-// ended the wait, or null.
+// An exchange is a request with its deadline and the callbacks for its result. `deadline.error` is null until the time
+// is over or the caller cancels.
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
-import { contentLength, headerText, noHeaders } from './response-parser.ts'
+import { contentLength, firstReservationBytesMax, headerText, noHeaders } from './response-parser.ts'
 import type { Route } from './connect.ts'
 import { EofError, tooLarge } from '../net/errors.ts'
-import { ExchangeError, isConnectionClosed, packedMemory, type Exchange } from './exchange.ts'
-import { isPacked } from './zstd.ts'
+import { compressedBodyMemory, ExchangeError, isConnectionClosed, noStatus, type Exchange } from './exchange.ts'
+import { isCompressed } from './zstd.ts'
 
 /** After this time without data, a ping is sent. As in Prometheus: ReadIdleTimeout of Go's HTTP/2 client. */
 const silenceMsMax = 60_000
@@ -23,6 +23,9 @@ const silenceMsMax = 60_000
 const pingMsMax = 15_000
 /** How long a connection without requests is kept. */
 const idleMsMax = 300_000
+const idleCheckEveryMs = 5_000
+/** Applies until the server has announced its own limit of simultaneous requests. */
+const defaultStreamsMax = 100
 /** Number of bytes that the other side may send before they are processed. Larger than most bodies. */
 const windowBytes = 4 << 20
 /**
@@ -33,7 +36,7 @@ const sessionMegabytesMax = 1 << 16
 /** Stream ids are never reused. At a thousand requests a second, they last for 12 days. */
 const lastStreamId = 2 ** 31 - 1
 /** Error codes of RST_STREAM. `refused`: the server has not processed the request. */
-const resetCodes = { refused: 7, cancel: 8 } as const
+const resetCodes = { noError: 0, refused: 7, cancel: 8 } as const
 /** Headers of HTTP/1.1 that concern the connection. */
 const hopByHopHeaders: ReadonlySet<string> = new Set([
   'connection',
@@ -46,19 +49,19 @@ const hopByHopHeaders: ReadonlySet<string> = new Set([
 ])
 
 /** The pool of the connection; see pool.ts. */
-export interface SharedOwner {
-  /** Called when a shared connection begins its first request, finishes its last one, or is closed. */
-  onStateChange(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void
+export interface Http2Owner {
+  /** Called when a connection begins its first request, finishes its last one, or is closed. */
+  onStateChange(connection: Http2Connection, state: 'busy' | 'idle' | 'ended'): void
   /** Sends a request again on any connection. */
   retry(exchange: Exchange): void
 }
 
-export class SharedConnection {
+export class Http2Connection {
   readonly route: Route
-  readonly #pool: SharedOwner
+  readonly #pool: Http2Owner
   readonly #socket: TLSSocket
   readonly #session: ClientHttp2Session
-  readonly #watch: NodeJS.Timeout
+  readonly #idleCheckTimer: NodeJS.Timeout
   readonly #streams = new Set<RequestStream>()
   /** Number of bytes that the socket had read at the last check, and time of the last change. */
   #bytesRead = 0
@@ -66,10 +69,10 @@ export class SharedConnection {
   #idleSinceMs = performance.now()
   #pingTimer: NodeJS.Timeout | null = null
   /** Whether the connection takes no new requests. */
-  #draining = false
-  #ended = false
+  #isDraining = false
+  #hasEnded = false
 
-  constructor(pool: SharedOwner, route: Route, socket: TLSSocket) {
+  constructor(pool: Http2Owner, route: Route, socket: TLSSocket) {
     this.#pool = pool
     this.route = route
     this.#socket = socket
@@ -87,43 +90,45 @@ export class SharedConnection {
     session.on('connect', () => {
       if (!session.destroyed) session.setLocalWindowSize(windowBytes)
     })
-    session.on('goaway', () => (this.#draining = true))
+    session.on('goaway', () => (this.#isDraining = true))
     session.on('error', (error: Error) => this.#end(error))
     session.on('close', () => this.#end(new EofError()))
-    this.#watch = setInterval(() => this.#checkIdle(), 5_000).unref()
+    this.#idleCheckTimer = setInterval(() => this.#checkIdle(), idleCheckEveryMs).unref()
   }
 
   get usable(): boolean {
     const { closed, destroyed, remoteSettings } = this.#session
     return (
-      !this.#draining &&
+      !this.#isDraining &&
       this.#pingTimer === null &&
       !closed &&
       !destroyed &&
-      this.#streams.size < (remoteSettings.maxConcurrentStreams ?? 100)
+      this.#streams.size < (remoteSettings.maxConcurrentStreams ?? defaultStreamsMax)
     )
   }
 
   start(exchange: Exchange): void {
-    this.#checkReads()
+    this.#updateLastRead()
     let stream: ClientHttp2Stream
     try {
       stream = this.#open(exchange)
     } catch (thrown) {
-      exchange.deadline.onOver = null
+      exchange.deadline.onError = null
       if (this.#streams.size === 0) this.#pool.onStateChange(this, 'idle')
       return exchange.reject(thrown as Error)
     }
+
     if (this.#streams.size === 0) {
       this.#session.ref()
       this.#pool.onStateChange(this, 'busy')
     }
-    if (stream.id === lastStreamId) this.#draining = true
+    if (stream.id === lastStreamId) this.#isDraining = true
+
     const startedMs = performance.now()
     const request = new RequestStream(exchange, stream, (outcome) => {
       this.#streams.delete(request)
       this.#idleSinceMs = performance.now()
-      this.#checkReads()
+      this.#updateLastRead()
       if (outcome === 'expired' && this.#lastReadMs <= startedMs) this.#ping()
       if (this.#streams.size === 0 && !this.#session.destroyed) {
         this.#session.unref()
@@ -137,12 +142,12 @@ export class SharedConnection {
 
   /** Finishes running requests, and accepts no more. */
   close(): void {
-    this.#draining = true
+    this.#isDraining = true
     this.#session.close()
   }
 
   #open(exchange: Exchange): ClientHttp2Stream {
-    const headers = headersOf(exchange)
+    const headers = http2Headers(exchange)
     const options = { endStream: exchange.request.body === undefined }
     try {
       return this.#session.request(headers, options)
@@ -154,8 +159,8 @@ export class SharedConnection {
     }
   }
 
-  /** Checks whether data has arrived since the last time. */
-  #checkReads(): void {
+  /** Sets `#lastReadMs` to now if data has arrived since the last call. */
+  #updateLastRead(): void {
     const { bytesRead } = this.#socket
     if (bytesRead === this.#bytesRead) return
     this.#bytesRead = bytesRead
@@ -163,10 +168,10 @@ export class SharedConnection {
   }
 
   #checkIdle(): void {
-    this.#checkReads()
-    const now = performance.now()
-    if (this.#streams.size === 0 && now - this.#idleSinceMs >= idleMsMax) this.close()
-    else if (now - this.#lastReadMs >= silenceMsMax) this.#ping()
+    this.#updateLastRead()
+    const nowMs = performance.now()
+    if (this.#streams.size === 0 && nowMs - this.#idleSinceMs >= idleMsMax) this.close()
+    else if (nowMs - this.#lastReadMs >= silenceMsMax) this.#ping()
   }
 
   #ping(): void {
@@ -179,13 +184,13 @@ export class SharedConnection {
     })
   }
 
-  #end(why: Error): void {
-    if (this.#ended) return
-    this.#ended = true
-    clearInterval(this.#watch)
+  #end(reason: Error): void {
+    if (this.#hasEnded) return
+    this.#hasEnded = true
+    clearInterval(this.#idleCheckTimer)
     if (this.#pingTimer !== null) clearTimeout(this.#pingTimer)
-    this.#draining = true
-    for (const request of this.#streams) request.fail(why)
+    this.#isDraining = true
+    for (const request of this.#streams) request.fail(reason)
     this.#session.destroy()
     this.#socket.destroy()
     this.#pool.onStateChange(this, 'ended')
@@ -195,53 +200,55 @@ export class SharedConnection {
 /** `expired`: timed out or was cancelled. `refused`: got no response, and is sent again. */
 type Outcome = 'done' | 'failed' | 'expired' | 'refused'
 
-/** One request on a SharedConnection. */
+/** One request on an HTTP/2 connection. */
 class RequestStream {
   readonly #exchange: Exchange
   readonly #stream: ClientHttp2Stream
-  readonly #over: (outcome: Outcome) => void
-  /** 0 until the response's headers arrive. */
-  #status = 0
+  readonly #onOutcome: (outcome: Outcome) => void
+  #status = noStatus
   readonly #headers = noHeaders()
   #body: BodyBuffer
   /** Set if the body is compressed. It is then the same pooled buffer as `#body`, and must be freed. */
-  #packed: BodyBuffer | undefined
-  #settled = false
-  /** Whether the server has sent END_STREAM. */
-  #complete = false
+  #compressed: BodyBuffer | undefined
+  #isSettled = false
+  #hasSeenEndStream = false
 
-  constructor(exchange: Exchange, stream: ClientHttp2Stream, over: (outcome: Outcome) => void) {
+  constructor(exchange: Exchange, stream: ClientHttp2Stream, onOutcome: (outcome: Outcome) => void) {
     this.#exchange = exchange
     this.#stream = stream
-    this.#over = over
+    this.#onOutcome = onOutcome
     this.#body = exchange.into ?? new BodyBuffer()
     exchange.connection = this
-    onEndStream(stream, () => (this.#complete = true))
-    stream.on('response', (headers, _, raw?: unknown) => this.#guarded(() => this.#readHeaders(headers, raw)))
-    stream.on('data', (bytes: Buffer) => this.#guarded(() => this.#take(bytes)))
+    onEndStream(stream, () => (this.#hasSeenEndStream = true))
+    stream.on('response', (headers, _, rawHeaders?: unknown) =>
+      this.#guarded(() => this.#readHeaders(headers, rawHeaders)),
+    )
+    stream.on('data', (bytes: Buffer) => this.#guarded(() => this.#appendToBody(bytes)))
     stream.on('trailers', (headers) => this.#addTrailers(headers))
     stream.on('end', () => this.#finish())
     stream.on('error', (error) => this.fail(error))
-    stream.on('close', () => this.fail(this.#status === 0 ? new EofError() : new Error('unexpected EOF')))
+    stream.on('close', () => this.fail(this.#status === noStatus ? new EofError() : new Error('unexpected EOF')))
   }
 
-  fail(why: Error): void {
-    if (this.#settled) return
+  fail(reason: Error): void {
+    if (this.#isSettled) return
     const { deadline, reject, repeatable } = this.#exchange
-    const started = this.#status !== 0
-    const refused = this.#stream.rstCode === resetCodes.refused || (repeatable && isConnectionClosed(why))
-    const again = refused && !started && deadline.over === null && !this.#exchange.repeated
+    const hasResponseBegun = this.#status !== noStatus
+    const isRefused = this.#stream.rstCode === resetCodes.refused || (repeatable && isConnectionClosed(reason))
+    const mayRetry = !hasResponseBegun && deadline.error === null && !this.#exchange.wasRetried
+
     this.#settle()
-    this.#packed?.free()
+    this.#compressed?.free()
     this.#body.clear()
     this.#stream.close(resetCodes.cancel)
-    if (again) {
-      this.#exchange.repeated = true
-      return this.#over('refused')
+
+    if (isRefused && mayRetry) {
+      this.#exchange.wasRetried = true
+      return this.#onOutcome('refused')
     }
-    deadline.onOver = null
-    this.#over(deadline.over === why ? 'expired' : 'failed')
-    reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
+    deadline.onError = null
+    this.#onOutcome(deadline.error === reason ? 'expired' : 'failed')
+    reject(deadline.error === reason && !hasResponseBegun ? reason : new ExchangeError(reason, this.#status))
   }
 
   /**
@@ -249,7 +256,7 @@ class RequestStream {
    * process.
    */
   #guarded(handle: () => void): void {
-    if (this.#settled) return
+    if (this.#isSettled) return
     try {
       handle()
     } catch (thrown) {
@@ -257,24 +264,28 @@ class RequestStream {
     }
   }
 
-  #readHeaders(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
+  #readHeaders(headers: Readonly<Record<string, unknown>>, rawHeaders: unknown): void {
     this.#status = Number(headers[':status'])
     // Uses the raw headers, to find the first value of a repeated one
-    const list = Array.isArray(raw)
-      ? (raw as string[])
+    const namesAndValues = Array.isArray(rawHeaders)
+      ? (rawHeaders as string[])
       : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
-    for (let i = 0; i < list.length; i += 2) {
-      const name = list[i]!
+    for (let i = 0; i < namesAndValues.length; i += 2) {
+      const name = namesAndValues[i]!
       if (!name.startsWith(':') && this.#headers[name] === undefined)
-        this.#headers[name] = headerText(String(list[i + 1]))
+        this.#headers[name] = headerText(String(namesAndValues[i + 1]))
     }
+
     const { bytesMax } = this.#exchange
-    const announced = this.#headers['content-length']
-    const length = announced === undefined ? -1 : contentLength([announced])
-    if (length > bytesMax) return this.fail(tooLarge(bytesMax))
-    if (isPacked(this.#headers['content-encoding']) && !this.#body.takesCompressed)
-      this.#packed = this.#body = packedMemory.buffer()
-    if (length > 0) this.#body.reserve(Math.min(length, 4 << 20))
+    const lengthHeader = this.#headers['content-length']
+    const announcedBytes = lengthHeader === undefined ? null : contentLength([lengthHeader])
+    if (announcedBytes !== null && announcedBytes > bytesMax) return this.fail(tooLarge(bytesMax))
+    if (isCompressed(this.#headers['content-encoding']) && !this.#body.takesCompressed) {
+      this.#body = compressedBodyMemory.buffer()
+      this.#compressed = this.#body
+    }
+    if (announcedBytes !== null && announcedBytes > 0)
+      this.#body.reserve(Math.min(announcedBytes, firstReservationBytesMax))
   }
 
   /** Headers after the body are added to those before it. */
@@ -282,7 +293,7 @@ class RequestStream {
     for (const name in headers) if (!name.startsWith(':')) this.#headers[name] ??= headerText(String(headers[name]))
   }
 
-  #take(bytes: Buffer): void {
+  #appendToBody(bytes: Buffer): void {
     const { bytesMax } = this.#exchange
     if (this.#body.length + bytes.length > bytesMax) return this.fail(tooLarge(bytesMax))
     this.#body.append(bytes, 0, bytes.length)
@@ -290,24 +301,25 @@ class RequestStream {
   }
 
   #finish(): void {
-    if (this.#settled || this.#status === 0) return
-    if (!this.#complete) {
+    if (this.#isSettled || this.#status === noStatus) return
+    if (!this.#hasSeenEndStream) {
       // With another code, an error or close event follows
-      if (this.#stream.rstCode === 0) this.fail(new Error('unexpected EOF'))
+      if (this.#stream.rstCode === resetCodes.noError) this.fail(new Error('unexpected EOF'))
       return
     }
+
     const { deadline, resolve } = this.#exchange
     this.#settle()
     // A server that responds early may never read the rest of the request, which would occupy the stream forever
     if (this.#stream.writableLength > 0) this.#stream.close(resetCodes.cancel)
-    deadline.onOver = null
-    this.#over('done')
+    deadline.onError = null
+    this.#onOutcome('done')
     const response = { status: this.#status, headers: this.#headers, body: this.#body.view() }
-    resolve(this.#packed === undefined ? response : { ...response, packed: this.#packed })
+    resolve(this.#compressed === undefined ? response : { ...response, compressed: this.#compressed })
   }
 
   #settle(): void {
-    this.#settled = true
+    this.#isSettled = true
     this.#exchange.connection = null
   }
 }
@@ -325,7 +337,7 @@ function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
   }
 }
 
-function headersOf(exchange: Exchange): OutgoingHttpHeaders {
+function http2Headers(exchange: Exchange): OutgoingHttpHeaders {
   const { request } = exchange
   const headers: Record<string, string | string[]> = {
     ':method': request.method,
@@ -337,9 +349,10 @@ function headersOf(exchange: Exchange): OutgoingHttpHeaders {
     const name = request.headers[i]!.toLowerCase()
     const value = request.headers[i + 1]!
     // gRPC requires this header, which announces support for trailers
-    if (hopByHopHeaders.has(name) && !(name === 'te' && value === 'trailers')) continue
-    const before = headers[name]
-    headers[name] = before === undefined ? value : [before, value].flat()
+    const announcesTrailers = name === 'te' && value === 'trailers'
+    if (hopByHopHeaders.has(name) && !announcesTrailers) continue
+    const earlierValue = headers[name]
+    headers[name] = earlierValue === undefined ? value : [earlierValue, value].flat()
   }
   if (request.body !== undefined) headers['content-length'] = String(request.body.length)
   return headers

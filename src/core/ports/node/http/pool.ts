@@ -1,8 +1,8 @@
 // The connections of one client. An exchange is a request with its deadline and the callbacks for its result. A route
 // is the way to a target, with proxy and TLS; connections are reused only for the same route.
 //
-//   exchange ─▶ a shared connection (HTTP/2) | an idle one (HTTP/1.1) | a new one, which turns out to be either ─▶ response
-//                                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
+//   exchange ─▶ an HTTP/2 connection | an idle HTTP/1.1 one | a new one, which turns out to be either ─▶ response
+//                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
 import type { TLSSocket } from 'node:tls'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
@@ -10,8 +10,8 @@ import type { BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
 import type { Dial } from './counts.ts'
 import type { Deadline, Exchange, RawResponse, WireRequest } from './exchange.ts'
-import { Connection, type ConnectionOwner } from './http1.ts'
-import { SharedConnection, type SharedOwner } from './http2.ts'
+import { Http1Connection, type Http1Owner } from './http1.ts'
+import { Http2Connection, type Http2Owner } from './http2.ts'
 
 /** How often idle connections that have expired are closed. */
 const sweepEveryMs = 15_000
@@ -25,17 +25,18 @@ const noLimits: ConnectionLimits = {
   handshakeTimeoutMs: Infinity,
 }
 
-export class ConnectionPool implements ConnectionOwner, SharedOwner {
+export class ConnectionPool implements Http1Owner, Http2Owner {
   readonly dial: Dial
   readonly limits: ConnectionLimits
-  /** Idle connections by the key of their route. The one that was used last is at the end. */
-  readonly #idle = new Map<string, Connection[]>()
+  /** Idle HTTP/1.1 connections by the key of their route. The one that was used last is at the end. */
+  readonly #idle = new Map<string, Http1Connection[]>()
   #idleCount = 0
-  readonly #shared = new Map<string, SharedConnection[]>()
-  readonly #busy = new Set<Connection | SharedConnection>()
-  #sweeper: NodeJS.Timeout | null = null
+  /** By the key of their route. Each serves many requests at once, so it stays here while it is busy. */
+  readonly #http2Connections = new Map<string, Http2Connection[]>()
+  readonly #busy = new Set<Http1Connection | Http2Connection>()
+  #sweepTimer: NodeJS.Timeout | null = null
   /** Null until `close` is called. Resolves when no connection is busy any more. */
-  #closed: PromiseWithResolvers<void> | null = null
+  #closing: PromiseWithResolvers<void> | null = null
 
   constructor(dial: Dial, limits = noLimits) {
     this.dial = dial
@@ -45,7 +46,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   /**
    * Sends a request and returns its response.
    * @param into memory for the body; undefined: new memory. A compressed body is returned compressed, in memory that
-   *   the caller frees with `response.packed`.
+   *   the caller frees with `response.compressed`.
    * @throws PromhiveError TOO_LARGE or that of the deadline, an error of the socket, or ExchangeError with one of them.
    */
   exchange(
@@ -57,8 +58,8 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     { repeatable, beforeSend }: Pick<Exchange, 'repeatable' | 'beforeSend'>,
   ): Promise<RawResponse> {
     return new Promise((resolve, reject) => {
-      if (this.#closed !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
-      if (deadline.over !== null) return reject(deadline.over)
+      if (this.#closing !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
+      if (deadline.error !== null) return reject(deadline.error)
       into?.clear()
       const exchange: Exchange = {
         route,
@@ -71,52 +72,52 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
         resolve,
         reject,
         connection: null,
-        repeated: false,
+        wasRetried: false,
       }
-      deadline.onOver = (why) => exchange.connection?.fail(why)
+      deadline.onError = (reason) => exchange.connection?.fail(reason)
       if (beforeSend === undefined) this.#start(exchange, { mayUseIdle: true })
-      else this.#startOn(new Connection(this, exchange), exchange)
+      else this.#startOn(new Http1Connection(this, exchange), exchange)
     })
   }
 
   /** Closes idle connections at once, and the others after their responses. */
   close(): Promise<void> {
-    this.#closed ??= Promise.withResolvers()
+    this.#closing ??= Promise.withResolvers()
     this.retire(() => true)
     this.#completeClose()
-    return this.#closed.promise
+    return this.#closing.promise
   }
 
   /** Stops using connections of these routes. Running requests are finished on them. */
-  retire(which: (route: Route) => boolean): void {
+  retire(shouldRetire: (route: Route) => boolean): void {
     for (const [key, connections] of this.#idle) {
-      if (!which(connections[0]!.route)) continue
+      if (!shouldRetire(connections[0]!.route)) continue
       this.#idle.delete(key)
       this.#idleCount -= connections.length
       for (const connection of connections) connection.destroy()
     }
     if (this.#idleCount === 0) this.#stopSweeping()
-    for (const [key, connections] of this.#shared) {
-      if (!which(connections[0]!.route)) continue
-      this.#shared.delete(key)
+    for (const [key, connections] of this.#http2Connections) {
+      if (!shouldRetire(connections[0]!.route)) continue
+      this.#http2Connections.delete(key)
       for (const connection of connections) connection.close()
     }
   }
 
-  release(connection: Connection, state: 'usable' | 'unusable'): void {
+  release(connection: Http1Connection, state: 'usable' | 'unusable'): void {
     this.#busy.delete(connection)
-    if (this.#closed !== null || state === 'unusable' || this.#idleCount >= idleMax) connection.destroy()
-    else this.#keep(connection)
+    if (this.#closing !== null || state === 'unusable' || this.#idleCount >= idleMax) connection.destroy()
+    else this.#addIdle(connection)
     this.#completeClose()
   }
 
   /** Removes a connection from the idle ones, without closing it. */
-  forget(connection: Connection): void {
+  forget(connection: Http1Connection): void {
     const { key } = connection.route
     const connections = this.#idle.get(key)
-    const at = connections?.indexOf(connection) ?? -1
-    if (at < 0) return
-    connections!.splice(at, 1)
+    const index = connections?.indexOf(connection) ?? -1
+    if (index < 0) return
+    connections!.splice(index, 1)
     if (connections!.length === 0) this.#idle.delete(key)
     this.#idleCount--
     if (this.#idleCount === 0) this.#stopSweeping()
@@ -126,75 +127,78 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     this.#start(exchange, { mayUseIdle: false })
   }
 
-  /** Takes over the socket of the new connection `first`, which has turned out to speak HTTP/2. */
-  share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
-    this.#busy.delete(first)
+  /** Takes over the socket of the new connection `replaced`, which has turned out to speak HTTP/2. */
+  adoptHttp2Socket(replaced: Http1Connection, socket: TLSSocket, exchange: Exchange): void {
+    this.#busy.delete(replaced)
     const { route } = exchange
-    let shared = this.#sharedFor(route)
-    if (shared !== null) socket.destroy()
+    let http2 = this.#usableHttp2Connection(route)
+    if (http2 !== null) socket.destroy()
     else {
-      shared = new SharedConnection(this, route, socket)
-      const others = this.#shared.get(route.key)
-      if (others === undefined) this.#shared.set(route.key, [shared])
-      else others.push(shared)
+      http2 = new Http2Connection(this, route, socket)
+      const others = this.#http2Connections.get(route.key)
+      if (others === undefined) this.#http2Connections.set(route.key, [http2])
+      else others.push(http2)
     }
-    shared.start(exchange)
+    http2.start(exchange)
   }
 
-  onStateChange(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void {
+  onStateChange(connection: Http2Connection, state: 'busy' | 'idle' | 'ended'): void {
     if (state === 'busy') return void this.#busy.add(connection)
     this.#busy.delete(connection)
     if (state === 'ended') {
       const { key } = connection.route
-      const others = this.#shared.get(key)?.filter((each) => each !== connection) ?? []
-      if (others.length === 0) this.#shared.delete(key)
-      else this.#shared.set(key, others)
-    } else if (this.#closed !== null) connection.close()
+      const others = this.#http2Connections.get(key)?.filter((other) => other !== connection) ?? []
+      if (others.length === 0) this.#http2Connections.delete(key)
+      else this.#http2Connections.set(key, others)
+    } else if (this.#closing !== null) connection.close()
     this.#completeClose()
   }
 
   /** Completes a pending `close` if no connection is busy. */
   #completeClose(): void {
-    if (this.#busy.size === 0) this.#closed?.resolve()
+    if (this.#busy.size === 0) this.#closing?.resolve()
   }
 
   #start(exchange: Exchange, { mayUseIdle }: Readonly<{ mayUseIdle: boolean }>): void {
-    const shared = exchange.route.layers?.http2 === true ? this.#sharedFor(exchange.route) : null
-    if (shared !== null) return shared.start(exchange)
-    const connection = (mayUseIdle ? this.#takeIdle(exchange.route) : null) ?? new Connection(this, exchange)
-    this.#startOn(connection, exchange)
+    const http2 = exchange.route.layers?.http2 === true ? this.#usableHttp2Connection(exchange.route) : null
+    if (http2 !== null) return http2.start(exchange)
+    const idleConnection = mayUseIdle ? this.#takeIdle(exchange.route) : null
+    this.#startOn(idleConnection ?? new Http1Connection(this, exchange), exchange)
   }
 
-  #startOn(connection: Connection, exchange: Exchange): void {
+  #startOn(connection: Http1Connection, exchange: Exchange): void {
     this.#busy.add(connection)
     connection.start(exchange)
   }
 
-  #sharedFor({ key }: Route): SharedConnection | null {
-    return this.#shared.get(key)?.find((connection) => connection.usable) ?? null
+  #usableHttp2Connection({ key }: Route): Http2Connection | null {
+    return this.#http2Connections.get(key)?.find((connection) => connection.usable) ?? null
   }
 
-  #keep(connection: Connection): void {
+  #addIdle(connection: Http1Connection): void {
     const { key } = connection.route
     const connections = this.#idle.get(key)
-    if ((connections?.length ?? 0) >= Math.min(idlePerRouteMax, this.limits.idlePerHostMax)) return connection.destroy()
+    const connectionsMax = Math.min(idlePerRouteMax, this.limits.idlePerHostMax)
+    if ((connections?.length ?? 0) >= connectionsMax) return connection.destroy()
+
     if (connections === undefined) this.#idle.set(key, [connection])
     else connections.push(connection)
     this.#idleCount++
     connection.unref()
-    this.#sweeper ??= setInterval(() => this.#sweep(), sweepEveryMs).unref()
+    this.#sweepTimer ??= setInterval(() => this.#sweep(), sweepEveryMs).unref()
   }
 
-  #takeIdle({ key }: Route): Connection | null {
+  /** Takes the idle connection that was used last, and closes expired ones on the way. */
+  #takeIdle({ key }: Route): Http1Connection | null {
     const connections = this.#idle.get(key)
     if (connections === undefined) return null
-    const now = performance.now()
-    let found: Connection | null = null
+    const nowMs = performance.now()
+    let found: Http1Connection | null = null
     while (found === null) {
       const connection = connections.pop()
       if (connection === undefined) break
       this.#idleCount--
-      if (connection.idleUntilMs > now) found = connection
+      if (connection.idleUntilMs > nowMs) found = connection
       else connection.destroy()
     }
     if (connections.length === 0) this.#idle.delete(key)
@@ -202,10 +206,11 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     return found
   }
 
+  /** Closes the idle connections that have expired. */
   #sweep(): void {
-    const now = performance.now()
+    const nowMs = performance.now()
     for (const connections of this.#idle.values()) {
-      for (const connection of connections.filter(({ idleUntilMs }) => idleUntilMs <= now)) {
+      for (const connection of connections.filter(({ idleUntilMs }) => idleUntilMs <= nowMs)) {
         this.forget(connection)
         connection.destroy()
       }
@@ -213,7 +218,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   #stopSweeping(): void {
-    if (this.#sweeper !== null) clearInterval(this.#sweeper)
-    this.#sweeper = null
+    if (this.#sweepTimer !== null) clearInterval(this.#sweepTimer)
+    this.#sweepTimer = null
   }
 }

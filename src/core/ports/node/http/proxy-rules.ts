@@ -19,85 +19,89 @@ export function proxyRule(
   environment: Readonly<Record<string, string | undefined>>,
 ): ProxyRule | null {
   if (options.proxyFromEnvironment === true) {
-    const value = (name: string): string => environment[name] || environment[name.toLowerCase()] || ''
+    const variable = (name: string): string => environment[name] || environment[name.toLowerCase()] || ''
     // In a CGI program, HTTP_PROXY comes from a header of the request, so it must be ignored
-    const http = environment['REQUEST_METHOD'] ? null : parseProxy(value('HTTP_PROXY'))
-    return byScheme(http, parseProxy(value('HTTPS_PROXY')), [value('NO_PROXY'), options.noProxy ?? ''].join())
+    const httpProxy = environment['REQUEST_METHOD'] ? null : parseProxy(variable('HTTP_PROXY'))
+    const noProxy = [variable('NO_PROXY'), options.noProxy ?? ''].join()
+    return ruleByScheme(httpProxy, parseProxy(variable('HTTPS_PROXY')), noProxy)
   }
   const proxy = parseProxy(options.proxyUrl ?? '')
   if (proxy === null) return null
-  return options.noProxy ? byScheme(proxy, proxy, options.noProxy) : () => proxy
+  return options.noProxy ? ruleByScheme(proxy, proxy, options.noProxy) : () => proxy
 }
 
-function byScheme(http: URL | null, https: URL | null, noProxy: string): ProxyRule | null {
-  if (http === null && https === null) return null
-  const exempt = exemption(noProxy)
+function ruleByScheme(httpProxy: URL | null, httpsProxy: URL | null, noProxy: string): ProxyRule | null {
+  if (httpProxy === null && httpsProxy === null) return null
+  const isExempt = exemptionTest(noProxy)
   return (url) => {
-    const proxy = url.protocol === 'https:' ? https : http
-    return proxy === null || exempt(url) ? null : proxy
+    const proxy = url.protocol === 'https:' ? httpsProxy : httpProxy
+    return proxy === null || isExempt(url) ? null : proxy
   }
 }
 
 /** Parses the address of a proxy. `host:port` alone means http. */
 function parseProxy(text: string): URL | null {
   if (text === '') return null
-  for (const candidate of /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? [text] : [`http://${text}`]) {
-    const url = parseHttpUrl(candidate)
-    if (url !== null) return url
-  }
-  return null
+  const hasScheme = /^[a-z][a-z0-9+.-]*:\/\//i.test(text)
+  return parseHttpUrl(hasScheme ? text : `http://${text}`)
 }
 
-/** `suffix` begins with a dot, and matches subdomains. With `itself`, the domain matches too. `port` '' is any port. */
-type DomainRule = Readonly<{ suffix: string; port: string; itself: boolean }>
+/** The port of a rule whose entry in NO_PROXY has none. */
+const anyPort = ''
+type AddressRule = Readonly<{ address: string; port: string }>
+/** `suffix` begins with a dot, and matches subdomains. */
+type DomainRule = Readonly<{ suffix: string; port: string; matchesDomainItself: boolean }>
 
 /** Returns a function that tells whether a host is reached without a proxy: local hosts, and those in NO_PROXY. */
-function exemption(noProxy: string): (url: URL) => boolean {
+function exemptionTest(noProxy: string): (url: URL) => boolean {
   const networks = new BlockList()
-  const addresses: { address: string; port: string }[] = []
+  const addresses: AddressRule[] = []
   const domains: DomainRule[] = []
-  for (const entry of noProxy.split(',')) {
-    const item = entry.trim().toLowerCase()
-    if (item === '') continue
-    if (item === '*') return () => true
-    const network = /^([0-9a-f.:]+)\/(\d+)$/.exec(item)
-    if (network !== null && isIP(network[1]!) !== 0) {
-      const kind = isIP(network[1]!) === 4 ? 'ipv4' : 'ipv6'
-      if (Number(network[2]) <= (kind === 'ipv4' ? 32 : 128)) networks.addSubnet(network[1]!, Number(network[2]), kind)
+  for (const text of noProxy.split(',')) {
+    const entry = text.trim().toLowerCase()
+    if (entry === '') continue
+    if (entry === '*') return () => true
+
+    const [, network, prefixBits] = /^([0-9a-f.:]+)\/(\d+)$/.exec(entry) ?? []
+    if (network !== undefined && isIP(network) !== 0) {
+      const family = ipFamily(network)
+      const addressBits = family === 'ipv4' ? 32 : 128
+      if (Number(prefixBits) <= addressBits) networks.addSubnet(network, Number(prefixBits), family)
       continue
     }
-    const { host, port } = splitHostPort(item)
+
+    const { host, port } = splitHostPort(entry)
     if (host === '') continue
-    if (isIP(host) !== 0) {
-      addresses.push({ address: host, port })
-      continue
-    }
-    const bare = host.startsWith('*.') ? host.slice(1) : host
-    domains.push(
-      bare.startsWith('.') ? { suffix: bare, port, itself: false } : { suffix: `.${bare}`, port, itself: true },
-    )
+    if (isIP(host) !== 0) addresses.push({ address: host, port })
+    else domains.push(domainRule(host, port))
   }
+
   return (url) => {
-    const host = url.hostname
-      .toLowerCase()
-      .replace(/^\[|\]$/g, '')
-      .replace(/\.$/, '')
+    const hostWithoutBrackets = url.hostname.toLowerCase().replace(/^\[|\]$/g, '')
+    const host = hostWithoutBrackets.replace(/\.$/, '')
     const port = url.port || (url.protocol === 'https:' ? '443' : '80')
+    const matchesPort = (rule: AddressRule | DomainRule): boolean => rule.port === anyPort || rule.port === port
+
     if (host === 'localhost') return true
-    const version = isIP(host)
-    if (version !== 0) {
-      if (
-        loopback.check(host, version === 4 ? 'ipv4' : 'ipv6') ||
-        networks.check(host, version === 4 ? 'ipv4' : 'ipv6')
-      )
-        return true
-      return addresses.some((a) => a.address === host && (a.port === '' || a.port === port))
-    }
-    return domains.some(
-      (d) =>
-        (host.endsWith(d.suffix) || (d.itself && host === d.suffix.slice(1))) && (d.port === '' || d.port === port),
-    )
+    if (isIP(host) === 0) return domains.some((rule) => matchesDomain(rule, host) && matchesPort(rule))
+    if (loopback.check(host, ipFamily(host)) || networks.check(host, ipFamily(host))) return true
+    return addresses.some((rule) => rule.address === host && matchesPort(rule))
   }
+}
+
+/** `*.a.org` and `.a.org` match only subdomains. `a.org` also matches itself. */
+function domainRule(pattern: string, port: string): DomainRule {
+  if (pattern.startsWith('*.')) return { suffix: pattern.slice(1), port, matchesDomainItself: false }
+  if (pattern.startsWith('.')) return { suffix: pattern, port, matchesDomainItself: false }
+  return { suffix: `.${pattern}`, port, matchesDomainItself: true }
+}
+
+function matchesDomain({ suffix, matchesDomainItself }: DomainRule, host: string): boolean {
+  return host.endsWith(suffix) || (matchesDomainItself && `.${host}` === suffix)
+}
+
+function ipFamily(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 4 ? 'ipv4' : 'ipv6'
 }
 
 const loopback = new BlockList()
@@ -107,5 +111,6 @@ loopback.addAddress('::1', 'ipv6')
 /** `Basic …` for the user in the proxy's URL; null if there is none. */
 export function proxyAuthorization(proxy: URL): string | null {
   if (proxy.username === '' && proxy.password === '') return null
-  return `Basic ${Buffer.from(`${unescaped(proxy.username)}:${unescaped(proxy.password)}`, 'latin1').toString('base64')}`
+  const credentials = `${unescaped(proxy.username)}:${unescaped(proxy.password)}`
+  return `Basic ${Buffer.from(credentials, 'latin1').toString('base64')}`
 }

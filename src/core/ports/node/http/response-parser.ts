@@ -8,7 +8,7 @@
 // Only lines and the body are copied. Error messages are those of Go's net/http, which Prometheus' users know.
 import type { BodyBuffer } from '../../body-buffer.ts'
 import { EofError, tooLarge } from '../net/errors.ts'
-import { isPacked } from './zstd.ts'
+import { isCompressed } from './zstd.ts'
 
 /**
  * Limit for status lines and headers together, including 1xx responses, as in Go.
@@ -19,10 +19,14 @@ const headBytesMax = 10 << 20
 const headersMax = 10_000
 const trailerBytesMax = 64 << 10
 const chunkLineBytesMax = 4096
-/**
- * Limit for overhead of chunk lines beyond 16 bytes and twice the data of each chunk. Ordinary servers never reach it.
- */
-const chunkWasteBytesMax = 16 << 10
+/** A chunk may have this many bytes of framing, plus twice its data. Only framing beyond that counts as overhead. */
+const freeFramingBytes = 16
+/** Limit of the overhead of chunks. Ordinary servers never reach it. */
+const chunkOverheadBytesMax = 16 << 10
+/** A longer Content-Length than that of usual scrapes is not allocated at once, but as the data arrives. */
+export const firstReservationBytesMax = 4 << 20
+/** How much of a malformed line an error message quotes. */
+const quotedCharactersMax = 100
 
 const state = {
   status: 0,
@@ -37,19 +41,20 @@ const state = {
 } as const
 
 const LF = 10
+const TAB = 9
+const SPACE = 32
 /**
  * A header line: name, colon, value. Control characters except the tab are not allowed. A name with spaces is accepted,
  * which is harmless because no caller looks one up.
  */
-const header = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
+const headerPattern = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
 const notAscii = /[\x80-\xff]/
 
 export class ResponseReader {
   status = 0
   /** Names in lower case. If a header is repeated, the first value counts, as in Go's `Header.Get`. */
   headers: Record<string, string> = noHeaders()
-  /** Whether any byte of a response has arrived. */
-  touched = false
+  hasReceivedBytes = false
   /** Status and headers are known. */
   hasHead = false
   done = false
@@ -58,36 +63,35 @@ export class ResponseReader {
   readonly #bytesMax: number
   readonly #plain: BodyBuffer
   /** Memory for a compressed body. */
-  readonly packed: BodyBuffer
-  /** Memory that the body is read into: `#plain` or `packed`. */
+  readonly compressed: BodyBuffer
+  /** Memory that the body is read into: `#plain` or `compressed`. */
   body: BodyBuffer
   #state: number = state.status
   /** Remaining bytes of the body or of the present chunk. */
-  #left = 0
-  /** 10 for HTTP/1.0, and 11 for HTTP/1.1. */
-  #version = 0
+  #remainingBytes = 0
+  #isHttp11OrLater = false
   #headBytes = 0
   #headerCount = 0
-  /** The header that a folded line would continue; '' if there is none. */
-  #lastHeader = ''
-  /** Repeated headers. Some of them determine how the response is read. */
-  #repeated: { key: string; text: string }[] = none
-  /** The overhead of chunk lines so far; see `chunkWasteBytesMax`. */
-  #chunkWaste = 0
+  /** The name of the header that a folded line would continue. */
+  #lastHeader: string | null = null
+  /** The second and later values of repeated headers. Some of them determine how the response is read. */
+  #repeated: { key: string; text: string }[] = emptyList
+  #chunkOverheadBytes = 0
   #trailerBytes = 0
-  /** The beginning of an incomplete line. */
-  #carry: Buffer = noBytes
-  #carryLength = 0
+  /** The beginning of a line whose end has not arrived. */
+  #partialLine: Buffer = noBytes
+  #partialLineLength = 0
 
   /**
    * @param bytesMax limit of the body before decompression.
    * @param plain memory for an uncompressed body.
-   * @param packed memory for a body in gzip or zstd.
+   * @param compressed memory for a body in gzip or zstd.
    */
-  constructor(bytesMax: number, plain: BodyBuffer, packed: BodyBuffer) {
+  constructor(bytesMax: number, plain: BodyBuffer, compressed: BodyBuffer) {
     this.#bytesMax = bytesMax
-    this.packed = packed
-    this.body = this.#plain = plain
+    this.compressed = compressed
+    this.#plain = plain
+    this.body = plain
   }
 
   /**
@@ -96,236 +100,262 @@ export class ResponseReader {
    * @throws PromhiveError TOO_LARGE, or an Error with the reason. Afterwards, `feed` must not be called again.
    */
   feed(bytes: Buffer, end: number): number {
-    if (end > 0) this.touched = true
-    let at = 0
-    while (at < end && this.#state !== state.done) {
+    if (end > 0) this.hasReceivedBytes = true
+    let offset = 0
+    while (offset < end && this.#state !== state.done) {
       switch (this.#state) {
         case state.body:
         case state.chunkData:
         case state.untilEnd:
-          at = this.#data(bytes, at, end)
+          offset = this.#readBody(bytes, offset, end)
           break
         default:
-          at = this.#line(bytes, at, end)
+          offset = this.#readLine(bytes, offset, end)
       }
     }
-    return at
+    return offset
   }
 
   /** To be called when the other side has closed the connection. Throws if the response is incomplete. */
   end(): void {
     if (this.#state === state.untilEnd) this.#finish()
-    else if (this.#state !== state.done) throw this.touched ? new Error('unexpected EOF') : new EofError()
+    else if (this.#state !== state.done) throw this.hasReceivedBytes ? new Error('unexpected EOF') : new EofError()
   }
 
   #finish(): void {
     this.#state = state.done
     this.done = true
-    this.#carry = noBytes
+    this.#partialLine = noBytes
   }
 
-  #data(bytes: Buffer, at: number, end: number): number {
-    const to = Math.min(end, at + this.#left)
+  /** Appends data from bytes[offset, end) to the body. Returns the offset after it. */
+  #readBody(bytes: Buffer, offset: number, end: number): number {
+    const dataEnd = Math.min(end, offset + this.#remainingBytes)
     const { body } = this
-    if (body.length + to - at > this.#bytesMax) throw tooLarge(this.#bytesMax)
-    body.append(bytes, at, to)
-    // The caller's buffer may refuse the size so far, even if the body goes to `packed`
+    if (body.length + dataEnd - offset > this.#bytesMax) throw tooLarge(this.#bytesMax)
+    body.append(bytes, offset, dataEnd)
+    // The caller's buffer may refuse the size so far, even if the body goes to `compressed`
     if (!this.#plain.accepts(body.length)) throw tooLarge(body.length)
-    this.#left -= to - at
-    if (this.#left === 0) {
+    this.#remainingBytes -= dataEnd - offset
+    if (this.#remainingBytes === 0) {
       if (this.#state === state.body) this.#finish()
       else this.#state = state.chunkEnd
     }
-    return to
+    return dataEnd
   }
 
-  #line(bytes: Buffer, at: number, end: number): number {
+  /** Reads one line, or its beginning, from bytes[offset, end). Returns the offset after it. */
+  #readLine(bytes: Buffer, offset: number, end: number): number {
     // Bytes behind `end` are left from earlier reads, so a line feed there does not count
-    const found = bytes.indexOf(LF, at)
-    const lf = found < 0 || found > end ? end : found
-    const length = this.#carryLength + lf - at
-    const inHead = this.#state <= state.headers
-    if (inHead) {
-      if (this.#headBytes + length > headBytesMax)
-        throw new Error('net/http: server response headers exceeded the limit')
-    } else if (length > (this.#state === state.trailers ? trailerBytesMax : chunkLineBytesMax)) {
-      throw broken(
-        this.#state === state.trailers ? 'http: suspiciously long trailer after chunked body' : 'header line too long',
-      )
-    }
-    if (lf === end) {
-      this.#appendToCarry(bytes, at, end)
+    const lineFeedOffset = bytes.indexOf(LF, offset)
+    const lineEnd = lineFeedOffset < 0 || lineFeedOffset > end ? end : lineFeedOffset
+    const length = this.#partialLineLength + lineEnd - offset
+    this.#checkLineLength(length)
+
+    if (lineEnd === end) {
+      this.#appendToPartialLine(bytes, offset, end)
       // If the other side does not speak HTTP, its first line may never end
-      if (this.#state === state.status && !startsLikeHttp(this.#carry, this.#carryLength))
-        throw malformedResponse(this.#carry.toString('latin1', 0, this.#carryLength))
+      if (this.#state === state.status && !startsLikeHttp(this.#partialLine, this.#partialLineLength))
+        throw malformedResponse(this.#partialLine.toString('latin1', 0, this.#partialLineLength))
       return end
     }
+
     let line: string
-    if (this.#carryLength === 0) line = bytes.toString('latin1', at, lf)
+    if (this.#partialLineLength === 0) line = bytes.toString('latin1', offset, lineEnd)
     else {
-      this.#appendToCarry(bytes, at, lf)
-      line = this.#carry.toString('latin1', 0, this.#carryLength)
-      this.#carryLength = 0
+      this.#appendToPartialLine(bytes, offset, lineEnd)
+      line = this.#partialLine.toString('latin1', 0, this.#partialLineLength)
+      this.#partialLineLength = 0
     }
-    if (inHead) this.#headBytes += length + 1
-    const ended = line.endsWith('\r')
-    if (ended) line = line.slice(0, -1)
+    if (this.#isInHead) this.#headBytes += length + 1
+    const endsWithCrLf = line.endsWith('\r')
+    if (endsWithCrLf) line = line.slice(0, -1)
+
     switch (this.#state) {
       case state.status:
-        this.#statusLine(line)
+        this.#parseStatusLine(line)
         break
       case state.headers:
-        if (line === '') this.#headDone()
-        else this.#headerLine(line)
+        if (line === '') this.#endHead()
+        else this.#parseHeaderLine(line)
         break
       case state.chunkSize:
-        if (!ended) throw broken('chunked line ends with bare LF')
-        this.#chunkLine(line)
+        if (!endsWithCrLf) throw protocolError('chunked line ends with bare LF')
+        this.#parseChunkSize(line)
         break
       case state.chunkEnd:
-        if (!ended || line !== '') throw broken('malformed chunked encoding')
+        if (!endsWithCrLf || line !== '') throw protocolError('malformed chunked encoding')
         this.#state = state.chunkSize
         break
-      default:
+      default: // a line of the trailers, whose content is ignored
         this.#trailerBytes += length + 1
-        if (this.#trailerBytes > trailerBytesMax) throw broken('http: suspiciously long trailer after chunked body')
+        if (this.#trailerBytes > trailerBytesMax)
+          throw protocolError('http: suspiciously long trailer after chunked body')
         if (line === '') this.#finish()
     }
-    return lf + 1
+    return lineEnd + 1
   }
 
-  /** Appends bytes[at, end) to the incomplete line in `#carry`. */
-  #appendToCarry(bytes: Buffer, at: number, end: number): void {
-    const length = this.#carryLength + end - at
-    if (length > this.#carry.length) {
+  get #isInHead(): boolean {
+    return this.#state === state.status || this.#state === state.headers
+  }
+
+  #checkLineLength(length: number): void {
+    if (this.#isInHead) {
+      if (this.#headBytes + length > headBytesMax)
+        throw new Error('net/http: server response headers exceeded the limit')
+    } else if (this.#state === state.trailers) {
+      if (length > trailerBytesMax) throw protocolError('http: suspiciously long trailer after chunked body')
+    } else if (length > chunkLineBytesMax) throw protocolError('header line too long')
+  }
+
+  /** Appends bytes[offset, end). */
+  #appendToPartialLine(bytes: Buffer, offset: number, end: number): void {
+    const length = this.#partialLineLength + end - offset
+    if (length > this.#partialLine.length) {
       const grown = Buffer.allocUnsafeSlow(Math.max(256, length * 2))
-      this.#carry.copy(grown, 0, 0, this.#carryLength)
-      this.#carry = grown
+      this.#partialLine.copy(grown, 0, 0, this.#partialLineLength)
+      this.#partialLine = grown
     }
-    bytes.copy(this.#carry, this.#carryLength, at, end)
-    this.#carryLength = length
+    bytes.copy(this.#partialLine, this.#partialLineLength, offset, end)
+    this.#partialLineLength = length
   }
 
-  #statusLine(line: string): void {
+  #parseStatusLine(line: string): void {
     // HTTP/1.1 200, and possibly a reason
     const match = /^HTTP\/([01])\.(\d) +(\d{3})(?: .*)?$/s.exec(line)
     if (match === null) throw malformedResponse(line)
-    this.#version = Number(match[1]) * 10 + Number(match[2])
-    this.status = Number(match[3])
+    const [, major, minor, status] = match
+    this.#isHttp11OrLater = major === '1' && minor !== '0'
+    this.status = Number(status)
     if (this.status < 100) throw malformedResponse(line)
     this.#state = state.headers
   }
 
-  #headerLine(line: string): void {
-    const first = line.charCodeAt(0)
-    if (first === 32 || first === 9) {
+  #parseHeaderLine(line: string): void {
+    const firstCharacter = line.charCodeAt(0)
+    if (firstCharacter === SPACE || firstCharacter === TAB) {
       // A folded header, which continues the previous line
-      if (this.#lastHeader === '') throw malformedHeader(line)
+      if (this.#lastHeader === null) throw malformedHeader(line)
       const repeated = this.#repeated.at(-1)
-      if (repeated?.key === this.#lastHeader) repeated.text = folded(repeated.text, line)
-      else this.headers[this.#lastHeader] = folded(this.headers[this.#lastHeader]!, line)
+      if (repeated?.key === this.#lastHeader) repeated.text = joinFolded(repeated.text, line)
+      else this.headers[this.#lastHeader] = joinFolded(this.headers[this.#lastHeader]!, line)
       return
     }
-    if (++this.#headerCount > headersMax) throw new Error('net/http: server response headers exceeded the limit')
-    const { key, text } = knownHeaders.get(line) ?? readHeader(line)
+
+    this.#headerCount++
+    if (this.#headerCount > headersMax) throw new Error('net/http: server response headers exceeded the limit')
+    const { key, text } = headerCache.get(line) ?? readHeader(line)
     this.#lastHeader = key
     if (this.headers[key] === undefined) this.headers[key] = text
-    else if (this.#repeated === none) this.#repeated = [{ key, text }]
+    else if (this.#repeated === emptyList) this.#repeated = [{ key, text }]
     else this.#repeated.push({ key, text })
   }
 
-  #headDone(): void {
+  /** Decides from the status and headers how the body is read. */
+  #endHead(): void {
     const { status, headers } = this
-    this.#lastHeader = ''
+    this.#lastHeader = null
     if (status < 200) {
-      if (status === 101) throw broken('unexpected status 101 Switching Protocols')
+      // An informational response, which the real one follows
+      if (status === 101) throw protocolError('unexpected status 101 Switching Protocols')
       this.headers = noHeaders()
-      this.#repeated = none
+      this.#repeated = emptyList
       this.#state = state.status
       return
     }
+
     this.hasHead = true
-    const connection = this.#all('connection')
+    const connectionOptions = this.#headerValues('connection')
       .join()
       .toLowerCase()
       .split(/[ \t]*,[ \t]*/)
-    this.keepAlive = this.#version >= 11 ? !connection.includes('close') : connection.includes('keep-alive')
-    const length = contentLength(this.#all('content-length'))
-    if (status === 204 || status === 304) return this.#finish()
-    if (isPacked(headers['content-encoding']) && !this.#plain.takesCompressed) this.body = this.packed
-    const encodings = this.#version >= 11 ? this.#all('transfer-encoding') : none
+    this.keepAlive = this.#isHttp11OrLater
+      ? !connectionOptions.includes('close')
+      : connectionOptions.includes('keep-alive')
+
+    const length = contentLength(this.#headerValues('content-length'))
+    if (status === 204 || status === 304) return this.#finish() // these never have a body
+    if (isCompressed(headers['content-encoding']) && !this.#plain.takesCompressed) this.body = this.compressed
+
+    const encodings = this.#isHttp11OrLater ? this.#headerValues('transfer-encoding') : emptyList
     if (encodings.length > 0) {
       // Like Go, accepts only one encoding, which wins over Content-Length
-      if (encodings.length > 1) throw broken(`too many transfer encodings: ${JSON.stringify(encodings)}`)
+      if (encodings.length > 1) throw protocolError(`too many transfer encodings: ${JSON.stringify(encodings)}`)
       if (encodings[0]!.toLowerCase() !== 'chunked')
-        throw broken(`unsupported transfer encoding: ${JSON.stringify(encodings[0])}`)
+        throw protocolError(`unsupported transfer encoding: ${JSON.stringify(encodings[0])}`)
       this.#state = state.chunkSize
       return
     }
-    if (length < 0) {
+
+    if (length === null) {
       this.keepAlive = false
-      this.#left = Infinity
+      this.#remainingBytes = Infinity
       this.#state = state.untilEnd
       return
     }
+
     if (length > this.#bytesMax) throw tooLarge(this.#bytesMax)
-    this.#left = length
+    this.#remainingBytes = length
     this.#state = state.body
     if (length === 0) this.#finish()
-    // Does not allocate the whole announced length at once if it is larger than that of usual scrapes
-    else this.body.reserve(Math.min(length, 4 << 20))
+    else this.body.reserve(Math.min(length, firstReservationBytesMax))
   }
 
   /** All values of a header in their order. */
-  #all(key: string): readonly string[] {
+  #headerValues(key: string): readonly string[] {
     const first = this.headers[key]
-    if (first === undefined) return none
+    if (first === undefined) return emptyList
     return this.#repeated.length === 0
       ? [first]
-      : [first, ...this.#repeated.filter((one) => one.key === key).map(({ text }) => text)]
+      : [first, ...this.#repeated.filter((header) => header.key === key).map(({ text }) => text)]
   }
 
-  #chunkLine(line: string): void {
+  #parseChunkSize(line: string): void {
     const semicolon = line.indexOf(';')
     const digits = (semicolon < 0 ? line : line.slice(0, semicolon)).replace(/[ \t]+$/, '')
-    if (digits === '') throw broken('empty hex number for chunk length')
-    if (!/^[0-9a-fA-F]+$/.test(digits)) throw broken('invalid byte in chunk length')
-    if (digits.length > 16) throw broken('http chunk length too large')
+    if (digits === '') throw protocolError('empty hex number for chunk length')
+    if (!/^[0-9a-fA-F]+$/.test(digits)) throw protocolError('invalid byte in chunk length')
+    if (digits.length > 16) throw protocolError('http chunk length too large')
     const size = parseInt(digits, 16)
     if (size === 0) {
       this.#state = state.trailers
       return
     }
     if (this.body.length + size > this.#bytesMax) throw tooLarge(this.#bytesMax)
-    this.#chunkWaste = Math.max(0, this.#chunkWaste + line.length + 4 - 16 - 2 * size)
-    if (this.#chunkWaste > chunkWasteBytesMax) throw broken('chunked encoding contains too much non-data')
-    this.#left = size
+
+    const framingBytes = line.length + 4 // one CRLF follows the line, and one the data
+    this.#chunkOverheadBytes = Math.max(0, this.#chunkOverheadBytes + framingBytes - freeFramingBytes - 2 * size)
+    if (this.#chunkOverheadBytes > chunkOverheadBytesMax)
+      throw protocolError('chunked encoding contains too much non-data')
+    this.#remainingBytes = size
     this.#state = state.chunkData
   }
 }
 
 const noBytes = Buffer.alloc(0)
 /** A shared empty list, which must not be changed. */
-const none: never[] = []
+const emptyList: never[] = []
 
 type Header = Readonly<{ key: string; text: string }>
 
 /** Cache of header lines, because the responses of a server mostly repeat them. */
-const knownHeaders = new Map<string, Header>()
-const knownHeadersMax = 64
-const knownLineMax = 256
+const headerCache = new Map<string, Header>()
+const cachedHeadersMax = 64
+const cachedLineBytesMax = 256
 /** Headers that are not cached, because they differ between responses. */
-const changing: ReadonlySet<string> = new Set(['content-length', 'date'])
+const uncachedHeaders: ReadonlySet<string> = new Set(['content-length', 'date'])
 
 function readHeader(line: string): Header {
-  const match = header.exec(line)
+  const match = headerPattern.exec(line)
   if (match === null) throw malformedHeader(line)
-  const read = { key: match[1]!.toLowerCase(), text: headerText(match[2]!) }
-  if (line.length <= knownLineMax && !changing.has(read.key)) {
-    if (knownHeaders.size >= knownHeadersMax) knownHeaders.clear()
-    knownHeaders.set(line, read)
+  const [, name, value] = match
+  const header = { key: name!.toLowerCase(), text: headerText(value!) }
+  if (line.length <= cachedLineBytesMax && !uncachedHeaders.has(header.key)) {
+    if (headerCache.size >= cachedHeadersMax) headerCache.clear()
+    headerCache.set(line, header)
   }
-  return read
+  return header
 }
 
 /** An object without a prototype, because a server may send a header named `constructor`. */
@@ -349,28 +379,28 @@ export function headerText(text: string): string {
 }
 
 /** Joins a folded value with its next line. */
-function folded(before: string, line: string): string {
+function joinFolded(before: string, line: string): string {
   return before === '' ? headerText(line) : `${before} ${headerText(line)}`
 }
 
-/** The value of Content-Length; −1 if there is none. The same number may be repeated. */
-export function contentLength(given: readonly string[]): number {
-  const [first, ...others] = given
-  if (first === undefined) return -1
+/** The value of Content-Length; null if there is none. The same number may be repeated. */
+export function contentLength(values: readonly string[]): number | null {
+  const [first, ...others] = values
+  if (first === undefined) return null
   if (others.some((other) => other !== first))
-    throw broken(`http: message cannot contain multiple Content-Length headers; got ${JSON.stringify(given)}`)
-  if (!/^0*\d{1,19}$/.test(first)) throw broken(`bad Content-Length ${JSON.stringify(first)}`)
+    throw protocolError(`http: message cannot contain multiple Content-Length headers; got ${JSON.stringify(values)}`)
+  if (!/^0*\d{1,19}$/.test(first)) throw protocolError(`bad Content-Length ${JSON.stringify(first)}`)
   return Number(first)
 }
 
-function broken(why: string): Error {
-  return new Error(`net/http: HTTP/1.x transport connection broken: ${why}`)
+function protocolError(reason: string): Error {
+  return new Error(`net/http: HTTP/1.x transport connection broken: ${reason}`)
 }
 
 function malformedResponse(line: string): Error {
-  return broken(`malformed HTTP response ${JSON.stringify(line.slice(0, 100))}`)
+  return protocolError(`malformed HTTP response ${JSON.stringify(line.slice(0, quotedCharactersMax))}`)
 }
 
 function malformedHeader(line: string): Error {
-  return broken(`malformed MIME header line: ${line.slice(0, 100)}`)
+  return protocolError(`malformed MIME header line: ${line.slice(0, quotedCharactersMax)}`)
 }

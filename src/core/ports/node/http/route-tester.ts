@@ -10,7 +10,7 @@ import type { RouteTester } from '../../route-tester.ts'
 import { openSocket } from '../net/dial.ts'
 import { openTunnel } from './connect.ts'
 import { proxyRule } from './proxy-rules.ts'
-import { hostOf } from './wire.ts'
+import { hostAndPort } from './wire.ts'
 
 const timeoutMs = 3_000
 
@@ -18,18 +18,17 @@ const timeoutMs = 3_000
 export function nodeRouteTester(environment: Readonly<Record<string, string | undefined>>): RouteTester {
   function proxyUrlOf({ server, isHttps, proxy }: ServerRoute): URL | null {
     const url = URL.parse(`${isHttps ? 'https' : 'http'}://${printAddress(server)}`)
-    return url && (proxyRule(proxy, environment)?.(url) ?? null)
+    if (url === null) return null
+    const proxyFor = proxyRule(proxy, environment)
+    return proxyFor?.(url) ?? null
   }
 
   async function connect(route: ServerRoute): Promise<void> {
     const proxy = proxyUrlOf(route)
     // The signal also ends a tunnel that is being opened
-    const socket = await openSocket(
-      proxy === null ? route.server : hostOf(proxy),
-      timeoutMs,
-      AbortSignal.timeout(timeoutMs),
-    )
-    socket.on('error', () => {})
+    const address = proxy === null ? route.server : hostAndPort(proxy)
+    const socket = await openSocket(address, timeoutMs, AbortSignal.timeout(timeoutMs))
+    socket.on('error', () => {}) // prevents an unhandled error
     try {
       if (proxy !== null && canTestTunnel(proxy, route))
         await openTunnel(socket, proxy, route.server, route.proxy.proxyConnectHeader ?? {})
@@ -41,7 +40,7 @@ export function nodeRouteTester(environment: Readonly<Record<string, string | un
   return {
     proxyOf(route) {
       const proxy = proxyUrlOf(route)
-      return proxy && hostOf(proxy)
+      return proxy && hostAndPort(proxy)
     },
     isOpen: (route) =>
       connect(route).then(

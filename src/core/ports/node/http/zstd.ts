@@ -7,12 +7,12 @@ import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
 import { tooLarge } from '../net/errors.ts'
 
-/** Limit of the window that a sender may require: 8 MiB, as in Prometheus. */
+/** The base-2 logarithm of the largest window that a sender may require: 8 MiB, as in Prometheus. */
 const windowLogMax = 23
 const pieceBytes = 64 << 10
 
 /** Whether a Content-Encoding is one of the supported compressions: gzip or zstd. */
-export function isPacked(encoding: string | undefined): boolean {
+export function isCompressed(encoding: string | undefined): boolean {
   return encoding !== undefined && (encoding.toLowerCase() === 'gzip' || isZstd(encoding))
 }
 
@@ -22,26 +22,26 @@ export function isZstd(encoding: string | undefined): boolean {
 
 /**
  * Decompresses all frames of a body into `into`, and returns a view of it. Throws TOO_LARGE if the result exceeds
- * `bytesMax`, UNAVAILABLE for invalid data, and `deadline.over`, which is the error of a request whose time is up.
+ * `bytesMax`, UNAVAILABLE for invalid data, and `deadline.error` once the request has timed out or was cancelled.
  */
 export async function decompressZstd(
   body: Uint8Array<ArrayBuffer>,
   bytesMax: number,
-  deadline: Pick<Deadline, 'over'>,
+  deadline: Pick<Deadline, 'error'>,
   into: BodyBuffer = new BodyBuffer(),
 ): Promise<Uint8Array<ArrayBuffer>> {
   into.clear()
   try {
     const reader = new ByteReader(body)
     while (reader.remaining() > 0) {
-      if (deadline.over !== null) throw deadline.over
+      if (deadline.error !== null) throw deadline.error
       const frame = readZstdFrame(reader)
       const decompressor = createZstdDecompress({
         chunkSize: pieceBytes,
         params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
       })
       for await (const piece of decompressor.end(frame) as AsyncIterable<Buffer>) {
-        if (deadline.over !== null) throw deadline.over
+        if (deadline.error !== null) throw deadline.error
         if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)
         into.append(piece, 0, piece.length)
         if (!into.accepts(into.length)) throw tooLarge(bytesMax)

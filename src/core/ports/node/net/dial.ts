@@ -6,73 +6,81 @@ import { networkInterfaces } from 'node:os'
 import type { Cancellation } from '../../../base/cancel.ts'
 import type { Address } from '../../../model/net/address.ts'
 import { canceledError, DialTimeout } from './errors.ts'
-import { machineNames, type HostLookup } from './lookup.ts'
+import { machineLookup, type HostLookup } from './lookup.ts'
 
 /** A host and port, or the path of a Unix socket. */
 export type Endpoint = Address | Readonly<{ path: string }>
-export type Dialed = (error: Error | null, socket: net.Socket | null) => void
+/** Gets either an error or a connected socket. */
+export type DialCallback = (error: Error | null, socket: net.Socket | null) => void
 
 const otherFamilyAfterMs = 300
 /** Minimum time for each address. */
 const attemptMsMin = 2_000
 /** As in Go, the kernel detects idle connections whose other side has disappeared. */
-const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const
+const tcpOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const
 
 /**
  * @param onread option of the socket, see net.connect.
- * @param dueMs performance.now() at which the attempt times out.
+ * @param expiresAtMs performance.now() at which the attempt times out.
  * @param done called once, never before this function returns.
  * @returns a function that cancels the connection. `done` is then not called.
  */
 export function dial(
-  to: Endpoint,
+  endpoint: Endpoint,
   lookup: HostLookup,
   onread: net.OnReadOpts | undefined,
-  dueMs: number,
-  done: Dialed,
+  expiresAtMs: number,
+  done: DialCallback,
 ): () => void {
-  const read = onread === undefined ? {} : { onread }
-  if ('path' in to) return attempt(() => net.connect({ path: to.path, ...read }), dueMs, done)
-  const { port } = to
-  const host = to.host || 'localhost'
-  const connect = (address: string): net.Socket => net.connect({ host: address, port, ...options, ...read })
-  if (net.isIP(host) !== 0) return attempt(() => connect(host), dueMs, done)
+  const readOption = onread === undefined ? {} : { onread }
+  if ('path' in endpoint)
+    return connectOnce(() => net.connect({ path: endpoint.path, ...readOption }), expiresAtMs, done)
+
+  const { port } = endpoint
+  const host = endpoint.host || 'localhost'
+  const connect = (address: string): net.Socket => net.connect({ host: address, port, ...tcpOptions, ...readOption })
+  if (net.isIP(host) !== 0) return connectOnce(() => connect(host), expiresAtMs, done)
+
   let cancel = (): void => {}
-  let cancelled = false
+  let isCancelled = false
   const timer = setTimeout(() => {
-    cancelled = true
+    isCancelled = true
     done(new DialTimeout(`dial tcp: lookup ${host}: i/o timeout`), null)
-  }, dueMs - performance.now())
+  }, expiresAtMs - performance.now())
   lookup(host).then(
     (addresses) => {
       clearTimeout(timer)
-      if (!cancelled) cancel = race(addresses, connect, dueMs, done)
+      if (!isCancelled) cancel = race(addresses, connect, expiresAtMs, done)
     },
     (thrown: unknown) => {
       clearTimeout(timer)
-      if (!cancelled) done(thrown as Error, null)
+      if (!isCancelled) done(thrown as Error, null)
     },
   )
   return () => {
     clearTimeout(timer)
-    cancelled = true
+    isCancelled = true
     cancel()
   }
 }
 
 /** `dial` for protocols other than HTTP. The signal also destroys the socket after it has connected. */
-export function openSocket(to: Address, timeoutMs: number, signal: Cancellation): Promise<net.Socket> {
+export function openSocket(endpoint: Address, timeoutMs: number, signal: Cancellation): Promise<net.Socket> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(canceledError())
-    let opened: net.Socket | undefined
+    let openedSocket: net.Socket | undefined
     const abort = (): void => {
       cancel()
-      opened?.destroy()
+      openedSocket?.destroy()
       reject(canceledError())
     }
     const release = (): void => signal.removeEventListener('abort', abort)
-    const cancel = dial(to, machineNames, undefined, performance.now() + timeoutMs, (error, socket) => {
-      if (socket !== null) return resolve((opened = socket.once('close', release)))
+    const cancel = dial(endpoint, machineLookup, undefined, performance.now() + timeoutMs, (error, socket) => {
+      if (socket !== null) {
+        openedSocket = socket
+        socket.once('close', release)
+        return resolve(socket)
+      }
       release()
       reject(error)
     })
@@ -80,8 +88,8 @@ export function openSocket(to: Address, timeoutMs: number, signal: Cancellation)
   })
 }
 
-/** Connects to one address. `dueMs`, `done` and the result are as for `dial`. */
-function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => void {
+/** Connects to one address. `expiresAtMs`, `done` and the result are as for `dial`. */
+function connectOnce(connect: () => net.Socket, expiresAtMs: number, done: DialCallback): () => void {
   let socket: net.Socket
   try {
     socket = connect()
@@ -90,12 +98,14 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
     socket = new net.Socket().destroy(thrown as Error)
   }
   socket.on('error', ignore) // prevents unhandled errors before and after others listen
-  const timer = setTimeout(() => fail(new DialTimeout('dial tcp: i/o timeout')), Math.max(1, dueMs - performance.now()))
+
+  const timeoutMs = Math.max(1, expiresAtMs - performance.now())
+  const timer = setTimeout(() => fail(new DialTimeout('dial tcp: i/o timeout')), timeoutMs)
   const settle = (): void => {
     clearTimeout(timer)
-    socket.off('connect', connected).off('error', fail)
+    socket.off('connect', onConnect).off('error', fail)
   }
-  const connected = (): void => {
+  const onConnect = (): void => {
     settle()
     done(null, socket)
   }
@@ -104,7 +114,7 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
     socket.destroy()
     done(error, null)
   }
-  socket.on('connect', connected).on('error', fail)
+  socket.on('connect', onConnect).on('error', fail)
   return () => {
     settle()
     socket.destroy()
@@ -113,6 +123,10 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
 
 const ignore = (): void => {}
 
+/** Indexes into the list of address families, in the order in which they are tried. */
+const firstFamily = 0
+const secondFamily = 1
+
 /**
  * Tries the addresses of both families, as described at the head of this file. Exported for tests, because a single
  * machine has no addresses that do not respond.
@@ -120,54 +134,65 @@ const ignore = (): void => {}
 export function race(
   addresses: readonly string[],
   connect: (address: string) => net.Socket,
-  dueMs: number,
-  done: Dialed,
+  expiresAtMs: number,
+  done: DialCallback,
 ): () => void {
-  const preferred = prefersVersion6(addresses) ? 6 : 4
-  const first = addresses.filter((address) => net.isIP(address) === preferred)
-  const second = addresses.filter((address) => net.isIP(address) !== preferred)
-  const families = first.length === 0 ? [second] : second.length === 0 ? [first] : [first, second]
-  /** By index into `families`, where 0 is tried first: the function that cancels that family's current attempt. */
-  const cancels: (() => void)[] = []
-  let failure: Error | null = null
-  /** The number of families that have not failed yet. */
-  let open = families.length
-  let timer: NodeJS.Timeout | undefined
-  const cancel = (): void => {
-    clearTimeout(timer)
-    for (const each of cancels) each()
+  const families = groupByFamily(addresses)
+  /** For each family that has started, the function that cancels its current attempt. */
+  const cancelByFamily: (() => void)[] = []
+  let reportedError: Error | null = null
+  let remainingFamilies = families.length
+  let secondFamilyTimer: NodeJS.Timeout | undefined
+
+  function cancel(): void {
+    clearTimeout(secondFamilyTimer)
+    for (const cancelAttempt of cancelByFamily) cancelAttempt()
   }
-  const start = (family: number): void => {
-    if (family >= families.length || cancels[family] !== undefined) return
-    const left = families[family]!
-    const next = (i: number): void => {
-      const share = Math.max(attemptMsMin, (dueMs - performance.now()) / (left.length - i))
-      cancels[family] = attempt(
-        () => connect(left[i]!),
-        Math.min(dueMs, performance.now() + share),
-        (error, socket) => {
-          if (socket !== null) {
-            // Cancels the other family's attempt, but not this socket
-            cancels[family] = () => {}
-            cancel()
-            return done(null, socket)
-          }
-          // Reports the first failure of the preferred family
-          if (failure === null || (family === 0 && i === 0)) failure = error
-          if (i + 1 < left.length && performance.now() < dueMs) return next(i + 1)
-          if (--open === 0) {
-            clearTimeout(timer)
-            return done(failure, null)
-          }
-          return start(1)
-        },
-      )
+
+  function startFamily(family: number): void {
+    const hasStarted = cancelByFamily[family] !== undefined
+    if (family < families.length && !hasStarted) tryAddress(family, 0)
+  }
+
+  function tryAddress(family: number, index: number): void {
+    const familyAddresses = families[family]!
+    const remainingAddresses = familyAddresses.length - index
+    const attemptMs = Math.max(attemptMsMin, (expiresAtMs - performance.now()) / remainingAddresses)
+    const attemptExpiresAtMs = Math.min(expiresAtMs, performance.now() + attemptMs)
+
+    const onResult: DialCallback = (error, socket) => {
+      if (socket !== null) {
+        // Cancels the other family's attempt, but not this socket
+        cancelByFamily[family] = () => {}
+        cancel()
+        return done(null, socket)
+      }
+
+      // The error of the very first address is reported, even if that of another address came earlier
+      const isFirstAddress = family === firstFamily && index === 0
+      if (reportedError === null || isFirstAddress) reportedError = error
+      if (remainingAddresses > 1 && performance.now() < expiresAtMs) return tryAddress(family, index + 1)
+
+      remainingFamilies--
+      if (remainingFamilies > 0) return startFamily(secondFamily)
+      clearTimeout(secondFamilyTimer)
+      return done(reportedError, null)
     }
-    next(0)
+    cancelByFamily[family] = connectOnce(() => connect(familyAddresses[index]!), attemptExpiresAtMs, onResult)
   }
-  start(0)
-  if (families.length > 1) timer = setTimeout(() => start(1), otherFamilyAfterMs)
+
+  startFamily(firstFamily)
+  if (families.length > 1) secondFamilyTimer = setTimeout(() => startFamily(secondFamily), otherFamilyAfterMs)
   return cancel
+}
+
+/** One or two lists of addresses, the preferred family first. */
+function groupByFamily(addresses: readonly string[]): string[][] {
+  const preferredVersion = prefersVersion6(addresses) ? 6 : 4
+  const preferred = addresses.filter((address) => net.isIP(address) === preferredVersion)
+  const others = addresses.filter((address) => net.isIP(address) !== preferredVersion)
+  if (preferred.length === 0) return [others]
+  return others.length === 0 ? [preferred] : [preferred, others]
 }
 
 /**
@@ -175,14 +200,16 @@ export function race(
  * itself.
  */
 function prefersVersion6(addresses: readonly string[]): boolean {
-  const found = addresses.filter((address) => net.isIP(address) === 6)
-  if (found.length === 0 || found.length === addresses.length) return found.length > 0
-  if (found.includes('::1')) return true
-  const isGlobal = (address: string): boolean => /^[23]/.test(address)
-  if (!found.some(isGlobal)) return false
+  const ipv6Addresses = addresses.filter((address) => net.isIP(address) === 6)
+  if (ipv6Addresses.length === 0) return false
+  if (ipv6Addresses.length === addresses.length || ipv6Addresses.includes('::1')) return true
+
+  const isGlobal = (address: string): boolean => /^[23]/.test(address) // 2000::/3
+  if (!ipv6Addresses.some(isGlobal)) return false
   try {
     return Object.values(networkInterfaces()).some(
-      (all) => all?.some(({ address, internal }) => !internal && isGlobal(address)) === true,
+      (interfaceAddresses) =>
+        interfaceAddresses?.some(({ address, internal }) => !internal && isGlobal(address)) === true,
     )
   } catch {
     // Listing the interfaces needs a free file descriptor and a netlink socket, which a sandbox may forbid

@@ -78,25 +78,27 @@ const certificateReasons: Readonly<Record<string, string>> = {
  * Certificates that Go may accept and OpenSSL does not. They are recognized by OpenSSL's message, because libraries
  * replace the code.
  */
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [
-    /self.signed certificate(?! in)/,
-    "its subject equals its issuer, so add the server's certificate itself to the CA file",
-  ],
-  [
-    /certificate signature failure/,
-    "if the CA file has several authorities of one name, put the server's first, or issue its certificate with an authorityKeyIdentifier",
-  ],
-  [
-    /(unsuitable|unsupported) certificate purpose/,
-    'issue it with keyUsage=digitalSignature and extendedKeyUsage=serverAuth',
-  ],
+const remedies: readonly Readonly<{ pattern: RegExp; advice: string }>[] = [
+  {
+    pattern: /self.signed certificate(?! in)/,
+    advice: "its subject equals its issuer, so add the server's certificate itself to the CA file",
+  },
+  {
+    pattern: /certificate signature failure/,
+    advice:
+      "if the CA file has several authorities of one name, put the server's first, " +
+      'or issue its certificate with an authorityKeyIdentifier',
+  },
+  {
+    pattern: /(unsuitable|unsupported) certificate purpose/,
+    advice: 'issue it with keyUsage=digitalSignature and extendedKeyUsage=serverAuth',
+  },
 ]
 
 /** What to append to a message about a refused certificate; '' for other messages. */
 export function certificateRemedy(message: string): string {
-  const remedy = remedies.find(([pattern]) => pattern.test(message))?.[1]
-  return remedy === undefined ? '' : `; ${remedy}`
+  const remedy = remedies.find(({ pattern }) => pattern.test(message))
+  return remedy === undefined ? '' : `; ${remedy.advice}`
 }
 
 /** Whether OpenSSL has found plain HTTP where it expected TLS. */
@@ -116,24 +118,27 @@ export function isConnectFailure(thrown: unknown): boolean {
   return code.startsWith('ERR_SSL_') || (code === 'EPROTO' && message.includes('unsupported protocol'))
 }
 
-/** The part of the message after the URL. */
+/** The part of a request's error message after the URL, in Go's words. */
 export function failureReason(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown)
   if (thrown instanceof PromhiveError) return thrown.message
   if (thrown instanceof ProxyConnectError) return `proxyconnect tcp: ${failureReason(thrown.cause)}`
+
   const error = thrown as SystemError
   const code = error.code ?? ''
   if (error.syscall === 'connect') {
-    const why = connectReasons[code] ?? code
-    if (error.port === undefined) return `dial unix ${error.address ?? ''}: connect: ${why}`
-    return `dial tcp ${printAddress({ host: error.address ?? '', port: error.port })}: connect: ${why}`
+    const reason = connectReasons[code] ?? code
+    if (error.port === undefined) return `dial unix ${error.address ?? ''}: connect: ${reason}`
+    return `dial tcp ${printAddress({ host: error.address ?? '', port: error.port })}: connect: ${reason}`
   }
   if (error.syscall === 'getaddrinfo') return `dial tcp: lookup ${error.hostname}: ${lookupReasons[code] ?? code}`
-  const certificate = certificateReasons[code]
-  if (certificate !== undefined)
-    return `tls: failed to verify certificate: x509: ${certificate}${certificateRemedy(error.message)}`
+
+  const certificateReason = certificateReasons[code]
+  if (certificateReason !== undefined)
+    return `tls: failed to verify certificate: x509: ${certificateReason}${certificateRemedy(error.message)}`
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
+
   if (isPlainHttp(error)) return 'http: server gave HTTP response to HTTPS client'
   if (code === 'ERR_HTTP2_STREAM_ERROR')
     return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')

@@ -6,48 +6,53 @@ import { decodeText } from '../../../base/text-file.ts'
 import { byteText, type Secrets } from '../../http-request.ts'
 
 /** A byte-order mark (UTF-8, UTF-16), which editors and shells on Windows add. It does not belong to the secret. */
-const marked = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/
+const byteOrderMark = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/
 const blanksAround = /^[\t-\r ]+|[\t-\r ]+$/g
+const missingFileStamp = ''
 
 export class CredentialFiles implements Secrets {
-  readonly #known = new Map<string, { stamp: string; text: string }>()
+  readonly #cache = new Map<string, { stamp: string; text: string }>()
 
   /**
-   * The bytes of a file as characters, without surrounding white space and byte-order mark.
+   * The content of a file with one character for each byte, without surrounding white space and byte-order mark.
    * @param purpose name of the secret, such as `authorization credentials`. The error is
    *   `unable to read <purpose>: unable to read file <path>: <why>`.
    * @throws PromhiveError CONFIG_INVALID
    */
   read(path: string, purpose: string): string {
     const stamp = this.stamp(path)
-    const known = this.#known.get(path)
-    if (stamp !== '' && known?.stamp === stamp) return known.text
+    const cached = this.#cache.get(path)
+    if (stamp !== missingFileStamp && cached?.stamp === stamp) return cached.text
+
     try {
       const bytes = fs.readFileSync(path)
-      const raw = bytes.toString('latin1')
-      const text = (marked.test(raw) ? byteText(decodeText(bytes)) : raw).replace(blanksAround, '')
-      this.#known.set(path, { stamp, text })
+      const rawText = bytes.toString('latin1')
+      // A file with a byte-order mark is converted to UTF-8
+      const content = byteOrderMark.test(rawText) ? byteText(decodeText(bytes)) : rawText
+      const text = content.replace(blanksAround, '')
+      this.#cache.set(path, { stamp, text })
       return text
     } catch (thrown) {
-      this.#known.delete(path)
-      const why = /^E[A-Z0-9]+: ([^,]+)/.exec((thrown as Error).message)?.[1] ?? String(thrown)
+      this.#cache.delete(path)
+      // Node's message is like `ENOENT: no such file or directory, open …`
+      const [, reason = String(thrown)] = /^E[A-Z0-9]+: ([^,]+)/.exec((thrown as Error).message) ?? []
       throw new PromhiveError(
         'CONFIG_INVALID',
-        `unable to read ${purpose}: unable to read file ${path}: ${why}`,
+        `unable to read ${purpose}: unable to read file ${path}: ${reason}`,
         { path },
         thrown,
       )
     }
   }
 
-  /** The text if it is given, otherwise the content of the file, or ''. Always as bytes. */
+  /** The text if it is given, otherwise the content of the file, or ''. The result has one character for each byte. */
   secret(text: string, path: string, purpose: string): string {
     return text !== '' || path === '' ? byteText(text) : this.read(path, purpose)
   }
 
-  /** A text that changes whenever the file does; '' if the file is missing. */
+  /** A text that changes whenever the file does. */
   stamp(path: string): string {
     const stat = fs.statSync(path, { throwIfNoEntry: false })
-    return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
+    return stat === undefined ? missingFileStamp : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
   }
 }

@@ -3,10 +3,12 @@
 import { createServer } from 'node:net'
 
 /** The ports that were handed out, the oldest first. */
-const given = new Set<number>()
+const handedOut = new Set<number>()
+
+const defaultRange = { start: 12_000, end: 32_000 }
 
 export function freePort(): Promise<number> {
-  return freePortBetween(12_000, 32_000)
+  return freePortBetween(defaultRange.start, defaultRange.end)
 }
 
 /**
@@ -16,11 +18,14 @@ export function freePort(): Promise<number> {
 export async function freePortBetween(start: number, end: number): Promise<number> {
   for (;;) {
     const port = start + Math.floor(Math.random() * (end - start))
-    if (given.has(port) || !(await isFree(port))) continue
-    // another caller may have taken it during the wait
-    if (given.has(port)) continue
-    given.add(port)
-    if (given.size > (end - start) / 2) given.delete(given.values().next().value!)
+    if (handedOut.has(port) || !(await isFree(port))) continue
+    // Another caller may have taken the port during the wait
+    if (handedOut.has(port)) continue
+    handedOut.add(port)
+    if (handedOut.size > (end - start) / 2) {
+      const [oldest] = handedOut
+      handedOut.delete(oldest!)
+    }
     return port
   }
 }

@@ -13,12 +13,13 @@ import {
 import { unmapped } from '../../../model/net/address.ts'
 import { EofError } from './errors.ts'
 
-/** `servername` replaces the host's name. `known` is the fingerprint of a certificate that needs no authority. */
 export type TlsConnect = Readonly<{
   secureContext: SecureContext
   rejectUnauthorized: boolean
+  /** Replaces the host's name. */
   servername?: string
-  known?: string
+  /** The SHA-256 fingerprint of a certificate that is accepted without an authority. */
+  trustedFingerprint?: string
 }>
 
 /**
@@ -37,9 +38,10 @@ export function handshakeOptions(
     servername: isIP(names[0]!) === 0 ? names[0]! : '',
     checkServerIdentity(_: string, certificate: PeerCertificate): Error | undefined {
       const errors = names.map((name) =>
-        isValidFor(name, certificate) ? undefined : checkServerIdentity(name, certificate),
+        matchesShortWildcard(name, certificate) ? undefined : checkServerIdentity(name, certificate),
       )
-      return errors.includes(undefined) ? undefined : errors[0]
+      const isValidForAnyName = errors.includes(undefined)
+      return isValidForAnyName ? undefined : errors[0]
     },
   } satisfies ConnectionOptions
 }
@@ -50,47 +52,53 @@ export function handshakeOptions(
  */
 function certifiedName(host: string): string {
   const name = host.replace(/^\[|\]$|%.*$|\.$/g, '')
-  return isIP(name) === 6 ? unmapped(new SocketAddress({ address: name, family: 'ipv6' }).address) : name
+  if (isIP(name) !== 6) return name
+  // Uses the shortest form of an IPv6 address, and a.b.c.d for ::ffff:a.b.c.d
+  return unmapped(new SocketAddress({ address: name, family: 'ipv6' }).address)
 }
 
 /**
  * Whether a wildcard with a single further label, such as `*.lan`, covers the name. Go accepts these, Node does not.
  */
-function isValidFor(name: string, { subjectaltname = '' }: PeerCertificate): boolean {
-  const domain = /^[\w-]+(\.[a-z][\w-]*)$/.exec(name.toLowerCase())?.[1]
+function matchesShortWildcard(name: string, { subjectaltname = '' }: PeerCertificate): boolean {
+  const [, dottedDomain] = /^[\w-]+(\.[a-z][\w-]*)$/.exec(name.toLowerCase()) ?? []
   // Splitting is safe: Node escapes commas inside of names, so one name cannot pose as two
-  return domain !== undefined && subjectaltname.toLowerCase().split(', ').includes(`dns:*${domain}`)
+  return dottedDomain !== undefined && subjectaltname.toLowerCase().split(', ').includes(`dns:*${dottedDomain}`)
 }
 
-/** Switches a connected socket to TLS. To cancel, destroy the socket. @param protocols offered by ALPN. */
+/**
+ * Switches a connected socket to TLS. To cancel, destroy the socket.
+ * @param protocols offered by ALPN.
+ */
 export function handshake(
   socket: Socket,
   settings: TlsConnect,
   hosts: readonly string[],
   protocols?: string[],
 ): Promise<TLSSocket> {
-  // With a known fingerprint, Node must not refuse the certificate. It is checked below instead
-  const { known } = settings
+  const { trustedFingerprint } = settings
   return new Promise((resolve, reject) => {
-    const secured = connect({
+    const tlsSocket = connect({
       ...handshakeOptions(settings, hosts),
-      ...(known !== undefined && { rejectUnauthorized: false }),
+      // With a trusted fingerprint, Node must not refuse the certificate. It is checked below instead
+      ...(trustedFingerprint !== undefined && { rejectUnauthorized: false }),
       ...(protocols !== undefined && { ALPNProtocols: protocols }),
       socket,
     })
     const fail = (error: Error): void => {
-      secured.destroy()
+      tlsSocket.destroy()
       reject(error)
     }
-    const closed = (): void => fail(new EofError())
-    secured.on('error', () => {}) // prevents unhandled errors until the caller listens
-    secured.once('error', fail).once('close', closed)
-    secured.once('secureConnect', () => {
-      if (known !== undefined && !secured.authorized && secured.getPeerCertificate().fingerprint256 !== known)
+    const onClose = (): void => fail(new EofError())
+    tlsSocket.on('error', () => {}) // prevents unhandled errors until the caller listens
+    tlsSocket.once('error', fail).once('close', onClose)
+    tlsSocket.once('secureConnect', () => {
+      const mustMatchFingerprint = trustedFingerprint !== undefined && !tlsSocket.authorized
+      if (mustMatchFingerprint && tlsSocket.getPeerCertificate().fingerprint256 !== trustedFingerprint)
         return fail(
-          new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`),
+          new Error(`the certificate is not the one that was expected, and ${String(tlsSocket.authorizationError)}`),
         )
-      resolve(secured.off('error', fail).off('close', closed))
+      resolve(tlsSocket.off('error', fail).off('close', onClose))
     })
   })
 }

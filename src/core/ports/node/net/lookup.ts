@@ -20,57 +20,68 @@ export type HostLookup = (host: string) => Promise<readonly string[]>
 
 /** Once one of the queries for A and AAAA records has a response, the other is awaited for this long. */
 const secondResponseMs = 300
+const threadPoolSize = Number(process.env['UV_THREADPOOL_SIZE'] ?? 4)
 /** Limit of lookups by the system, which leaves some threads for files. */
-const systemLookupsMax = Math.max(2, Number(process.env['UV_THREADPOOL_SIZE'] ?? 4) - 2)
+const systemLookupsMax = Math.max(2, threadPoolSize - 2)
 
 export function hostLookup(resolver: Resolver = nodeResolver(), hostsFile = '/etc/hosts'): HostLookup {
   const hosts = new HostsFile(hostsFile)
   /** The running lookups, which callers for the same name share. */
-  const asking = new Map<string, Promise<readonly string[]>>()
+  const runningLookups = new Map<string, Promise<readonly string[]>>()
   const find = async (host: string): Promise<readonly string[]> => {
-    const known = hosts.addresses(host)
-    if (known.length > 0) return known
-    const found = await askBoth(resolver, host)
-    return found.length > 0 ? found : askSystem(host)
+    const fromHostsFile = hosts.addresses(host)
+    if (fromHostsFile.length > 0) return fromHostsFile
+    const fromDns = await queryBothFamilies(resolver, host)
+    return fromDns.length > 0 ? fromDns : lookUpBySystem(host)
   }
   return (host) => {
-    const known = asking.get(host)
-    if (known !== undefined) return known
-    const asked = find(host).finally(() => asking.delete(host))
-    asking.set(host, asked)
-    return asked
+    const running = runningLookups.get(host)
+    if (running !== undefined) return running
+    const started = find(host).finally(() => runningLookups.delete(host))
+    runningLookups.set(host, started)
+    return started
   }
 }
 
-let machine: HostLookup | null = null
+let cachedMachineLookup: HostLookup | null = null
 /** Looks up names with the settings of this machine. */
-export const machineNames: HostLookup = (host) => (machine ??= hostLookup())(host)
+export const machineLookup: HostLookup = (host) => {
+  cachedMachineLookup ??= hostLookup()
+  return cachedMachineLookup(host)
+}
 
 /** The addresses of a name or an IP address, those of IPv4 first. */
 export async function addressesOf(host: string): Promise<string[]> {
-  return isIP(host) !== 0 ? [host] : (await machineNames(host)).toSorted((a, b) => isIP(a) - isIP(b))
+  return isIP(host) !== 0 ? [host] : (await machineLookup(host)).toSorted((a, b) => isIP(a) - isIP(b))
 }
 
 /** Asks for addresses of both families. Returns [] if the name does not exist. */
-async function askBoth(resolver: Resolver, host: string): Promise<readonly string[]> {
+async function queryBothFamilies(resolver: Resolver, host: string): Promise<readonly string[]> {
   const query = async (type: 'A' | 'AAAA'): Promise<readonly string[]> =>
     (await resolver.resolve(host, type)).map(({ address }) => address)
   const responses: (readonly string[])[] = []
-  const asked = [query('A'), query('AAAA')].map(async (one) => void responses.push(await one))
+  const queries = [query('A'), query('AAAA')].map(async (response) => {
+    responses.push(await response)
+  })
+
   let timer: NodeJS.Timeout | undefined
-  const first = Promise.any(asked).then(
-    () => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondResponseMs).unref())),
+  const shortlyAfterFirstResponse = Promise.any(queries).then(
+    () =>
+      new Promise<void>((resolve) => {
+        timer = setTimeout(resolve, secondResponseMs).unref()
+      }),
   )
-  const all = Promise.allSettled(asked)
-  await Promise.race([all, first]).catch(() => {})
+  const bothSettled = Promise.allSettled(queries)
+  await Promise.race([bothSettled, shortlyAfterFirstResponse]).catch(() => {})
+
   // After an answer without addresses, continues to wait for the other one
   if (responses.flat().length === 0) {
-    const failed = (await all).find((one) => one.status === 'rejected')
+    const failed = (await bothSettled).find((result) => result.status === 'rejected')
     if (failed !== undefined && responses.flat().length === 0) {
       const { code } = ((failed.reason as Error).cause ?? {}) as { code?: string }
       // Without a name server, and for names that are not in DNS, the system may know the name
-      if (code !== 'ECONNREFUSED' && code !== 'EBADNAME' && !/\.local\.?$/i.test(host))
-        throw lookupError(host, code ?? 'EAI_AGAIN', failed.reason)
+      const maySystemKnowName = code === 'ECONNREFUSED' || code === 'EBADNAME' || /\.local\.?$/i.test(host)
+      if (!maySystemKnowName) throw lookupError(host, code ?? 'EAI_AGAIN', failed.reason)
     }
   }
   clearTimeout(timer)
@@ -81,10 +92,10 @@ function lookupError(hostname: string, code: string, cause: unknown): Error {
   return Object.assign(new Error(`lookup ${hostname}: ${code}`, { cause }), { syscall: 'getaddrinfo', hostname, code })
 }
 
-const lookups = new Semaphore(systemLookupsMax)
+const systemLookups = new Semaphore(systemLookupsMax)
 
-function askSystem(host: string): Promise<readonly string[]> {
-  return lookups.run(
+function lookUpBySystem(host: string): Promise<readonly string[]> {
+  return systemLookups.run(
     () =>
       new Promise((resolve, reject) =>
         getAddresses(nameToResolve(host), { all: true }, (error, found) =>
@@ -101,7 +112,7 @@ class HostsFile {
   readonly #path: string
   /** Identifies the version of the file that was read; '' if it is missing. */
   #stamp = ''
-  #names = new Map<string, string[]>()
+  #addressesByName = new Map<string, string[]>()
 
   constructor(path: string) {
     this.#path = path
@@ -111,25 +122,25 @@ class HostsFile {
     const stat = statSync(this.#path, { throwIfNoEntry: false })
     const stamp = stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
     if (stamp !== this.#stamp) {
-      this.#names = stamp === '' ? new Map() : this.#read()
+      this.#addressesByName = stamp === '' ? new Map() : this.#read()
       this.#stamp = stamp
     }
-    return this.#names.get(host.toLowerCase().replace(/\.$/, '')) ?? []
+    return this.#addressesByName.get(host.toLowerCase().replace(/\.$/, '')) ?? []
   }
 
   #read(): Map<string, string[]> {
-    const names = new Map<string, string[]>()
+    const addressesByName = new Map<string, string[]>()
     const text = ifUsable(() => readFileSync(this.#path, 'latin1')) ?? ''
     for (const line of text.split('\n')) {
-      const [address, ...all] = line.replace(/#.*/, '').trim().split(/\s+/)
+      const [address, ...hostNames] = line.replace(/#.*/, '').trim().split(/\s+/)
       if (isIP(address!) === 0) continue
-      for (const name of all) {
+      for (const name of hostNames) {
         const key = name.toLowerCase().replace(/\.$/, '')
-        const known = names.get(key)
-        if (known === undefined) names.set(key, [address!])
-        else if (!known.includes(address!)) known.push(address!)
+        const addresses = addressesByName.get(key)
+        if (addresses === undefined) addressesByName.set(key, [address!])
+        else if (!addresses.includes(address!)) addresses.push(address!)
       }
     }
-    return names
+    return addressesByName
   }
 }

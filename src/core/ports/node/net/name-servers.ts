@@ -14,12 +14,16 @@ import {
   type DnsResponse,
 } from './dns-message.ts'
 
-/** After a server has timed out, it is queried last for this long. */
-const asideMs = 10_000
+/** After a server has timed out, it is demoted for this long: other servers are queried before it. */
+const demotionMs = 10_000
 const codes = { success: 0, formatError: 1, noSuchName: 3, notImplemented: 4, refused: 5 }
 
-/** Until performance.now() reaches `silentUntilMs`, the server is queried last; 0 if it responds. */
-type Server = { readonly address: Address; silentUntilMs: number }
+const queryIdCount = 1 << 16
+/** Over TCP, each message has its length in this many bytes before it. */
+const lengthPrefixBytes = 2
+
+/** `demotedUntilMs` is a time of performance.now(); 0 if the server responds. */
+type Server = { readonly address: Address; demotedUntilMs: number }
 
 export class NameServers {
   readonly #servers: readonly Server[]
@@ -28,7 +32,7 @@ export class NameServers {
 
   /** @param timeoutMs limit for the first attempt with each server. The second and last attempt has twice as long. */
   constructor(addresses: readonly Address[], timeoutMs: number, isTcpOnly: boolean) {
-    this.#servers = addresses.map((address) => ({ address, silentUntilMs: 0 }))
+    this.#servers = addresses.map((address) => ({ address, demotedUntilMs: 0 }))
     this.#timeoutMs = timeoutMs
     this.#transport = isTcpOnly ? overTcp : overUdp
   }
@@ -40,28 +44,34 @@ export class NameServers {
   async query(text: string, type: RecordType): Promise<readonly DnsRecord[] | null> {
     const name = dnsName(text)
     if (name === null) throw dnsError('EBADNAME', 'invalid name')
-    let left = this.#servers.toSorted((a, b) => Number(isAside(a)) - Number(isAside(b)))
-    let failure: unknown = null
+
+    // The sort is stable, and only moves demoted servers to the end
+    let serversToAsk = this.#servers.toSorted((a, b) => Number(isDemoted(a)) - Number(isDemoted(b)))
+    let reportedError: unknown = null
     for (const timeoutMs of [this.#timeoutMs, 2 * this.#timeoutMs]) {
-      const silent: Server[] = []
-      for (const server of left) {
+      const timedOutServers: Server[] = []
+      for (const server of serversToAsk) {
         try {
-          const records = await this.#askOne(server.address, { id: randomInt(1 << 16), name, type }, timeoutMs)
-          server.silentUntilMs = 0
+          const records = await this.#queryServer(
+            server.address,
+            { id: randomInt(queryIdCount), name, type },
+            timeoutMs,
+          )
+          server.demotedUntilMs = 0
           return records
         } catch (thrown) {
-          if (failure === null || codeOf(failure) === 'ECONNREFUSED') failure = thrown
+          if (reportedError === null || codeOf(reportedError) === 'ECONNREFUSED') reportedError = thrown
           if (codeOf(thrown) !== 'ETIMEOUT') continue
-          server.silentUntilMs = performance.now() + asideMs
-          silent.push(server)
+          server.demotedUntilMs = performance.now() + demotionMs
+          timedOutServers.push(server)
         }
       }
-      left = silent
+      serversToAsk = timedOutServers
     }
-    throw failure ?? dnsError('ECONNREFUSED', 'no name servers')
+    throw reportedError ?? dnsError('ECONNREFUSED', 'no name servers')
   }
 
-  async #askOne(server: Address, question: DnsQuestion, timeoutMs: number): Promise<readonly DnsRecord[] | null> {
+  async #queryServer(server: Address, question: DnsQuestion, timeoutMs: number): Promise<readonly DnsRecord[] | null> {
     const send = (transport: Transport, { withEdns }: Readonly<{ withEdns: boolean }>): Promise<DnsResponse> => {
       const { promise, resolve, reject } = Promise.withResolvers<DnsResponse>()
       const receive = (message: Buffer): void => {
@@ -80,24 +90,28 @@ export class NameServers {
         close()
       })
     }
-    const sent = [send(this.#transport, { withEdns: true })]
+
+    const attempts = [send(this.#transport, { withEdns: true })]
     // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a
     // complete response
-    if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, { withEdns: false }))
+    const isSecondAttempt = timeoutMs > this.#timeoutMs
+    if (isSecondAttempt) attempts.push(send(overTcp, { withEdns: false }))
     // If all fail, throws the error of the first
-    let response = await Promise.any(sent).catch(() => sent[0]!)
-    const knowsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
-    if (!knowsEdns) response = await send(this.#transport, { withEdns: false })
-    if (response.isTruncated) response = await send(overTcp, { withEdns: knowsEdns })
+    let response = await Promise.any(attempts).catch(() => attempts[0]!)
+
+    const supportsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
+    if (!supportsEdns) response = await send(this.#transport, { withEdns: false })
+    if (response.isTruncated) response = await send(overTcp, { withEdns: supportsEdns })
+
     if (response.code === codes.noSuchName) return null
     if (response.code === codes.success && !response.isTruncated) return response.records
-    const why = response.isTruncated
-      ? 'has more records than fit into a response'
-      : response.code === codes.refused
-        ? 'refuses the query'
-        : `fails with code ${response.code}`
-    throw dnsError('ESERVFAIL', `${printAddress(server)} ${why}`)
+    throw dnsError('ESERVFAIL', `${printAddress(server)} ${describeFailure(response)}`)
   }
+}
+
+function describeFailure({ code, isTruncated }: DnsResponse): string {
+  if (isTruncated) return 'has more records than fit into a response'
+  return code === codes.refused ? 'refuses the query' : `fails with code ${code}`
 }
 
 /** Sends a query. Returns a function that closes the socket. */
@@ -114,20 +128,22 @@ const overUdp: Transport = ({ host, port }, query, receive, fail) => {
   return () => socket.close()
 }
 
-/** Over TCP, each message has its length in two bytes before it. */
-const overTcp: Transport = (to, query, receive, fail) => {
-  const socket = connect(to).on('error', fail)
+const overTcp: Transport = (server, query, receive, fail) => {
+  const socket = connect(server).on('error', fail)
   let bytes = Buffer.alloc(0)
   socket.on('data', (chunk: Buffer) => {
     bytes = Buffer.concat([bytes, chunk])
-    if (bytes.length < 2 || bytes.length < 2 + bytes.readUInt16BE()) return
-    receive(bytes.subarray(2))
+    if (bytes.length < lengthPrefixBytes) return
+    const messageBytes = bytes.readUInt16BE()
+    if (bytes.length < lengthPrefixBytes + messageBytes) return
+    receive(bytes.subarray(lengthPrefixBytes))
     socket.destroy()
   })
-  socket.write(Buffer.from([query.length >> 8, query.length & 255, ...query]))
+  const lengthPrefix = [query.length >> 8, query.length & 0xff]
+  socket.write(Buffer.from([...lengthPrefix, ...query]))
   return () => socket.destroy()
 }
 
 const dnsError = (code: string, message: string): Error => Object.assign(new Error(message), { code })
-const isAside = ({ silentUntilMs }: Server): boolean => silentUntilMs > performance.now()
+const isDemoted = ({ demotedUntilMs }: Server): boolean => demotedUntilMs > performance.now()
 const codeOf = (thrown: unknown): string | undefined => (thrown as { code?: string }).code

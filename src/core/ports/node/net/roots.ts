@@ -15,11 +15,15 @@ const bundles = [
   '/etc/ssl/cert.pem', // macOS, Alpine
 ]
 const directories = ['/etc/ssl/certs', '/etc/pki/tls/certs']
+const pemCertificates = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+/** Also matches `TRUSTED CERTIFICATE` and the like. A block must begin a line, or follow a byte-order mark there. */
+const pemCertificatesOfAnyKind =
+  /(?<=^(?:\xef\xbb\xbf)?)-----BEGIN [\w ]*CERTIFICATE-----[^-]+-----END [\w ]*CERTIFICATE-----/gm
 
 export type SystemRoots = Readonly<{
   /** As PEM; [] if the system has none. */
   certificates: readonly string[]
-  /** Bundles and directories without permission. As in Go, the other authorities are used. */
+  /** Bundles and directories that could not be read for lack of permission. As in Go, they are skipped. */
   denied: readonly string[]
 }>
 
@@ -28,19 +32,17 @@ export type SystemRoots = Readonly<{
  * caller would cache the incomplete list.
  */
 export function systemRoots(environment: Readonly<Record<string, string | undefined>>): SystemRoots {
-  const found = new Set<string>()
+  const certificates = new Set<string>()
   const denied: string[] = []
-  const add = (path: string): void => {
-    for (const one of readFileSync(path, 'latin1').match(
-      /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
-    ) ?? [])
-      found.add(one.replaceAll('\r', ''))
+  const addFile = (path: string): void => {
+    const pems = readFileSync(path, 'latin1').match(pemCertificates) ?? []
+    for (const pem of pems) certificates.add(pem.replaceAll('\r', ''))
   }
-  const addAll = (directory: string): void => {
-    for (const name of namesIn(directory)) ifUsable(() => add(join(directory, name)))
+  const addDirectory = (directory: string): void => {
+    for (const name of namesIn(directory)) ifUsable(() => addFile(join(directory, name)))
   }
   /** Returns whether the path could be read, and notes it if permission was lacking. */
-  const attempt = (read: (path: string) => void, path: string): boolean => {
+  const tryReading = (read: (path: string) => void, path: string): boolean => {
     try {
       read(path)
       return true
@@ -56,20 +58,24 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
       return false
     }
   }
-  const { SSL_CERT_FILE: file, SSL_CERT_DIR: given, NODE_EXTRA_CA_CERTS: extra } = environment
-  for (const bundle of file ? [file] : bundles) if (attempt(add, bundle)) break
-  for (const directory of given ? given.split(':') : directories) attempt(addAll, directory)
-  // Node adds these to its own authorities, which are used if the system has none
-  if (extra && found.size > 0) attempt(add, extra)
-  return { certificates: [...found], denied }
+
+  const { SSL_CERT_FILE: certFile, SSL_CERT_DIR: certDirectories, NODE_EXTRA_CA_CERTS: extraFile } = environment
+  for (const bundle of certFile ? [certFile] : bundles) {
+    const wasRead = tryReading(addFile, bundle)
+    if (wasRead) break
+  }
+  for (const directory of certDirectories ? certDirectories.split(':') : directories)
+    tryReading(addDirectory, directory)
+  // If the system has no authorities, Node's own are used, to which Node itself adds the extra file
+  if (extraFile && certificates.size > 0) tryReading(addFile, extraFile)
+  return { certificates: [...certificates], denied }
 }
 
 /** The files in a directory. Omits links within the directory, which only name the same files by their hashes. */
 function namesIn(directory: string): string[] {
+  const linksElsewhere = (name: string): boolean => readlinkSync(join(directory, name)).includes('/')
   return readdirSync(directory, { withFileTypes: true })
-    .filter(
-      (entry) => entry.isFile() || (entry.isSymbolicLink() && readlinkSync(join(directory, entry.name)).includes('/')),
-    )
+    .filter((entry) => entry.isFile() || (entry.isSymbolicLink() && linksElsewhere(entry.name)))
     .map(({ name }) => name)
 }
 
@@ -81,13 +87,14 @@ const trustedForServers = Buffer.from('300c300a06082b06010505070301', 'hex')
  * follow it.
  */
 export function authoritiesIn(text: string): string[] {
-  return (
-    text.match(/(?<=^(?:\xef\xbb\xbf)?)-----BEGIN [\w ]*CERTIFICATE-----[^-]+-----END [\w ]*CERTIFICATE-----/gm) ?? []
-  ).flatMap((pem) => {
+  const pems = text.match(pemCertificatesOfAnyKind) ?? []
+  return pems.flatMap((pem) => {
     try {
-      const { ca, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
-      if (!ca || subjectAltName === undefined || extendedUsage !== undefined || pem.includes('BEGIN TRUSTED'))
-        return pem
+      const { ca: isAuthority, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
+      const mayBeServer = isAuthority && subjectAltName !== undefined
+      const statesItsPurpose = extendedUsage !== undefined || pem.includes('BEGIN TRUSTED')
+      if (!mayBeServer || statesItsPurpose) return pem
+
       // An authority with subject alternative names may be the server itself. If its key is marked only for signing
       // certificates, OpenSSL accepts it for a server only with explicit trust, so that is appended
       const lines = Buffer.concat([raw, trustedForServers])
@@ -95,7 +102,7 @@ export function authoritiesIn(text: string): string[] {
         .replace(/.{1,64}/g, '$&\n')
       return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`
     } catch {
-      return []
+      return [] // a damaged certificate
     }
   })
 }

@@ -46,40 +46,50 @@ export class Roots {
   /** The bundles and directories of authorities that could not be read for lack of permission. */
   #denied: readonly string[] = []
   #version = 0
+
   constructor(environment: Readonly<Record<string, string | undefined>>) {
     this.#environment = environment
   }
+
   /** Increases when a file that was denied has become readable. The authorities are then loaded again. */
   version(): number {
-    if (this.#denied.some((path) => ifUsable(() => accessSync(path, fileConstants.R_OK)) !== null)) {
+    const isReadable = (path: string): boolean => ifUsable(() => accessSync(path, fileConstants.R_OK)) !== null
+    if (this.#denied.some(isReadable)) {
       this.#denied = []
-      this.#options = this.#context = null
+      this.#options = null
+      this.#context = null
       this.#version++
     }
     return this.#version
   }
+
   options(): SecureContextOptions {
     if (this.#options !== null) return this.#options
     const { certificates, denied } = systemRoots(this.#environment)
     this.#denied = denied
-    const ciphers = ciphersAsInGo(DEFAULT_CIPHERS, '')
-    return (this.#options =
-      certificates.length === 0 ? { ciphers } : { ciphers, ca: [...certificates], allowPartialTrustChain: true })
+    const defaultMinVersion = ''
+    const ciphers = ciphersAsInGo(DEFAULT_CIPHERS, defaultMinVersion)
+    this.#options =
+      certificates.length === 0 ? { ciphers } : { ciphers, ca: [...certificates], allowPartialTrustChain: true }
+    return this.#options
   }
+
   /** The context for all clients without TLS options. */
   context(): SecureContext {
-    return (this.#context ??= createSecureContext({ ...this.options(), secureOptions: secureOptions() }))
+    this.#context ??= createSecureContext({ ...this.options(), secureOptions: secureOptions() })
+    return this.#context
   }
 }
 
-const known = new WeakMap<object, Roots>()
+const rootsByEnvironment = new WeakMap<object, Roots>()
 /** Returns the same object for the same environment. */
 export function rootsOf(environment: Readonly<Record<string, string | undefined>>): Roots {
-  const roots = known.get(environment) ?? new Roots(environment)
-  known.set(environment, roots)
+  const roots = rootsByEnvironment.get(environment) ?? new Roots(environment)
+  rootsByEnvironment.set(environment, roots)
   return roots
 }
 
+/** The TLS settings of one client. */
 export class TlsSource {
   readonly #options: TlsOptions | undefined
   readonly #files: CredentialFiles
@@ -116,46 +126,59 @@ export class TlsSource {
   }
 
   #build(): TlsConnect {
-    const o = this.#options
-    if (o === undefined) return { secureContext: this.#roots.context(), rejectUnauthorized: true }
+    const options = this.#options
+    if (options === undefined) return { secureContext: this.#roots.context(), rejectUnauthorized: true }
+    const { caFile, certFile, keyFile, minVersion, maxVersion, insecureSkipVerify } = options
+
     // Each is the inline text, or else the content of the file; '' if neither is set
-    const ca = this.#files.secret(o.ca, o.caFile, 'CA cert')
-    const cert = this.#files.secret(o.cert, o.certFile, 'specified client cert')
-    const key = this.#files.secret(o.key, o.keyFile, 'specified client key')
-    const where = (path: string): string => (path === '' ? 'inline' : `file ${path}`)
-    const context: SecureContextOptions = { ciphers: ciphersAsInGo(DEFAULT_CIPHERS, o.minVersion) }
-    if (o.minVersion !== '') context.minVersion = versions[o.minVersion]
-    if (o.maxVersion !== '') context.maxVersion = versions[o.maxVersion]
+    const ca = this.#files.secret(options.ca, caFile, 'CA cert')
+    const cert = this.#files.secret(options.cert, certFile, 'specified client cert')
+    const key = this.#files.secret(options.key, keyFile, 'specified client key')
+    const describeSource = (path: string): string => (path === '' ? 'inline' : `file ${path}`)
+
+    const context: SecureContextOptions = { ciphers: ciphersAsInGo(DEFAULT_CIPHERS, minVersion) }
+    if (minVersion !== '') context.minVersion = versions[minVersion]
+    if (maxVersion !== '') context.maxVersion = versions[maxVersion]
+
     // An empty file, such as one that is being replaced, must not make the system's authorities trusted
-    if (ca !== '' || (o.caFile !== '' && !o.insecureSkipVerify)) {
+    const usesOwnAuthorities = ca !== '' || (caFile !== '' && !insecureSkipVerify)
+    if (usesOwnAuthorities) {
       context.ca = authoritiesIn(ca)
-      if (context.ca.length === 0 && !(o.insecureSkipVerify && ca.includes('-----BEGIN ')))
-        throw invalid(`unable to use specified CA cert ${where(o.caFile)}: it has no certificate in PEM format`)
+      const mayLackAuthorities = insecureSkipVerify && ca.includes('-----BEGIN ')
+      if (context.ca.length === 0 && !mayLackAuthorities)
+        throw configError(
+          `unable to use specified CA cert ${describeSource(caFile)}: it has no certificate in PEM format`,
+        )
       // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server
       // itself
       context.allowPartialTrustChain = true
+    } else if (!insecureSkipVerify) {
+      // The system's authorities are loaded only if certificates are verified
+      Object.assign(context, this.#roots.options(), { ciphers: context.ciphers })
     }
-    // Authorities are not needed if certificates are not verified
-    else if (!o.insecureSkipVerify) Object.assign(context, this.#roots.options(), { ciphers: context.ciphers })
+
     if (cert !== '') Object.assign(context, { cert, key })
-    const secureContext = make(
+    const secureContext = createContext(
       context,
-      `unable to use specified client cert (${where(o.certFile)}) & key (${where(o.keyFile)})`,
+      `unable to use specified client cert (${describeSource(certFile)}) & key (${describeSource(keyFile)})`,
     )
-    const known = o.knownCertificate === undefined ? {} : { known: o.knownCertificate }
-    const options = { secureContext, rejectUnauthorized: !o.insecureSkipVerify, ...known }
-    return o.serverName === '' ? options : { ...options, servername: o.serverName }
+    return {
+      secureContext,
+      rejectUnauthorized: !insecureSkipVerify,
+      ...(options.knownCertificate !== undefined && { trustedFingerprint: options.knownCertificate }),
+      ...(options.serverName !== '' && { servername: options.serverName }),
+    }
   }
 }
 
-function make(options: SecureContextOptions, failure: string): SecureContext {
+function createContext(options: SecureContextOptions, errorPrefix: string): SecureContext {
   try {
     return createSecureContext({ ...options, secureOptions: secureOptions() })
   } catch (thrown) {
-    throw invalid(`${failure}: ${messageOf(thrown)}`, thrown)
+    throw configError(`${errorPrefix}: ${messageOf(thrown)}`, thrown)
   }
 }
 
-function invalid(message: string, cause?: unknown): PromhiveError {
+function configError(message: string, cause?: unknown): PromhiveError {
   return new PromhiveError('CONFIG_INVALID', message, {}, cause)
 }

@@ -8,11 +8,11 @@
 // One check adds at most one interval of sleep, so the time for which a machine was suspended does not count either.
 
 /**
- * `held`: the thread waits for the disk or for swap, or is stopped. `unknown`: the system does not show the states of
- * threads, so all time counts like sleep. `unreadable`: the state cannot be read now.
+ * `blocked`: the thread waits for the disk or for swap, or is stopped. `unknown`: the system does not show the states
+ * of threads, so all time counts like sleep. `unreadable`: the state cannot be read now.
  */
 export type ThreadState =
-  | Readonly<{ kind: 'running' | 'sleeping' | 'held'; cpuMs: number }>
+  | Readonly<{ kind: 'running' | 'sleeping' | 'blocked'; cpuMs: number }>
   | Readonly<{ kind: 'unknown' }>
   | Readonly<{ kind: 'unreadable' }>
 
@@ -26,9 +26,9 @@ export type ThreadView = Readonly<{
 export class StallMeter {
   readonly #thread: ThreadView
   readonly #intervalMs: number
-  #progress: number | null = null
-  /** The CPU time at the previous check, if that has found no progress. */
-  #cpuMs: number | null = null
+  #lastProgress: number | null = null
+  /** The CPU time at the previous check. Null if that check has found progress. */
+  #lastCpuMs: number | null = null
   #stuckMs = 0
 
   constructor(thread: ThreadView, intervalMs: number) {
@@ -39,19 +39,24 @@ export class StallMeter {
   /** To be called at most once per interval. Returns the time for which the thread has been stuck. */
   check(): number {
     const progress = this.#thread.progress()
-    if (progress !== this.#progress || this.#thread.isInDiskCall()) {
-      this.#progress = progress
-      this.#cpuMs = null
+    if (progress !== this.#lastProgress || this.#thread.isInDiskCall()) {
+      this.#lastProgress = progress
+      this.#lastCpuMs = null
       this.#stuckMs = 0
       return 0
     }
 
     const state = this.#thread.state()
     if (state.kind === 'unreadable') return this.#stuckMs
-    if (state.kind === 'unknown') return (this.#stuckMs += this.#intervalMs)
+    if (state.kind === 'unknown') {
+      this.#stuckMs += this.#intervalMs
+      return this.#stuckMs
+    }
 
-    const computedMs = state.cpuMs - (this.#cpuMs ?? state.cpuMs)
-    this.#cpuMs = state.cpuMs
-    return (this.#stuckMs += Math.max(computedMs, state.kind === 'sleeping' ? this.#intervalMs : 0))
+    const computedMs = this.#lastCpuMs === null ? 0 : state.cpuMs - this.#lastCpuMs
+    const sleptMs = state.kind === 'sleeping' ? this.#intervalMs : 0
+    this.#lastCpuMs = state.cpuMs
+    this.#stuckMs += Math.max(computedMs, sleptMs)
+    return this.#stuckMs
   }
 }

@@ -8,7 +8,7 @@ import { cell, lastWorkOf } from '../../../base/thread/progress.ts'
 import { printDuration } from '../../../model/duration.ts'
 import type { StallRecord } from '../../stall-record.ts'
 import { nodeLogger, type LogFormat } from '../logger.ts'
-import { stackOf } from './thread-stack.ts'
+import { captureStack } from './thread-stack.ts'
 
 /**
  * `workerId` is Node's `threadId`; null for the main thread. `cells` is the shared memory in which the thread shows its
@@ -17,42 +17,44 @@ import { stackOf } from './thread-stack.ts'
 export type WatchedThread = Readonly<{ name: string; workerId: number | null; cells: Int32Array }>
 type Options = Readonly<{ timeoutMs: number; recordPath: string; logFormat: LogFormat; mainCells: Int32Array }>
 
-const stepMsMax = 2_000
+const stepTimeoutMs = 2_000
+const standardErrorFd = 2
 
 export async function endStuckProcess(stuck: WatchedThread, options: Options): Promise<void> {
   const { timeoutMs, recordPath, logFormat, mainCells } = options
   // Several workers may notice a stuck main thread at once. Only the first to set this flag goes on
-  if (Atomics.exchange(mainCells, cell.isEnding, 1) === 1) return
+  const wasAlreadyEnding = Atomics.exchange(mainCells, cell.isEnding, 1) === 1
+  if (wasAlreadyEnding) return
 
   try {
     const { name: thread } = stuck
     const lastWork = lastWorkOf(stuck.cells)
     const record: StallRecord = { atMs: Date.now(), thread, timeoutMs, lastWork }
     const fields = { thread, timeout: printDuration(timeoutMs), last_work: lastWork ?? undefined }
-    await inTime(
+    await orNullAfterTimeout(
       Promise.all([
         logError(logFormat, fields, 'A thread is stuck, so the process ends (--process.stall-timeout)'),
         new Promise((done) => writeFile(recordPath, JSON.stringify(record), done)),
       ]),
     )
 
-    const stack = await inTime(stackOf(stuck.workerId))
+    const stack = await orNullAfterTimeout(captureStack(stuck.workerId))
     // A loop of promises is interrupted between two callbacks, and then has no frames
     if (stack !== null && stack !== '')
-      await inTime(logError(logFormat, { thread, stack }, 'Stack of the stuck thread'))
+      await orNullAfterTimeout(logError(logFormat, { thread, stack }, 'Stack of the stuck thread'))
   } finally {
     kill()
   }
 }
 
-function inTime<T>(step: Promise<T>): Promise<T | null> {
-  return Promise.race([step, new Promise<null>((resolve) => setTimeout(resolve, stepMsMax, null))])
+function orNullAfterTimeout<T>(step: Promise<T>): Promise<T | null> {
+  return Promise.race([step, new Promise<null>((resolve) => setTimeout(() => resolve(null), stepTimeoutMs))])
 }
 
 /** Writes to standard error itself, because the log of a worker goes through the main thread. */
 function logError(format: LogFormat, fields: Readonly<Record<string, unknown>>, message: string): Promise<unknown> {
   return new Promise((done) => {
-    const destination = { write: (lines: string) => write(2, lines, done) }
+    const destination = { write: (lines: string) => write(standardErrorFd, lines, done) }
     nodeLogger({ level: 'error', format, destination }).error(fields, message)
   })
 }
@@ -60,9 +62,10 @@ function logError(format: LogFormat, fields: Readonly<Record<string, unknown>>, 
 function kill(): void {
   process.kill(process.pid, 'SIGKILL')
 
-  // Process 1 of a container is still alive, because the kernel discards even this signal if it comes from inside. Only
-  // a fault ends it. Workers lack `process.abort`, so V8 is told to abort
+  // Only process 1 of a container gets here: the kernel discards even SIGKILL if it comes from inside the container.
+  // So the process has to crash. Workers lack `process.abort`, so V8 is told to abort.
   try {
+    // Leaves the process's memory out of a core file
     writeFileSync('/proc/self/coredump_filter', '0')
   } catch {
     // A core file, if the system writes one, then has all memory

@@ -8,7 +8,7 @@ import { noteIdle } from '../../../base/thread/progress.ts'
 import type { LogFormat } from '../logger.ts'
 import { StallMeter } from './stall-meter.ts'
 import { endStuckProcess, type WatchedThread } from './stall-report.ts'
-import { exposeThread, newProgressCells, viewOf } from './thread-state.ts'
+import { exposeThread, newProgressCells, threadView } from './thread-state.ts'
 
 /** `recordPath` is the file in which a stall is recorded for the next start. */
 export type StallOptions = Readonly<{ timeoutMs: number; recordPath: string; logFormat: LogFormat }>
@@ -45,14 +45,16 @@ export class StallWatch {
 
   /** Returns a function that stops watching the thread. */
   watch(thread: WatchedThread): () => void {
-    this.#meters.set(thread, new StallMeter(viewOf(thread.cells), this.#intervalMs))
+    this.#meters.set(thread, new StallMeter(threadView(thread.cells), this.#intervalMs))
     return () => void this.#meters.delete(thread)
   }
 
   #check(): void {
     // This timer has run, which shows the other threads that this one is not stuck
     noteIdle()
-    for (const [thread, meter] of this.#meters)
-      if (meter.check() >= this.setup.timeoutMs) void endStuckProcess(thread, this.setup)
+    for (const [thread, meter] of this.#meters) {
+      const stuckMs = meter.check()
+      if (stuckMs >= this.setup.timeoutMs) void endStuckProcess(thread, this.setup)
+    }
   }
 }

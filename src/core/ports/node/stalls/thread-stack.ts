@@ -9,12 +9,15 @@ const evaluation = { expression: 'Error.stackTraceLimit = 30, new Error().stack'
  * Never resolves while the thread is in a system call. Rejects if Node has no inspector.
  * @param workerId the worker to inspect from the main thread; null to inspect the main thread from a worker.
  */
-export function stackOf(workerId: number | null): Promise<string> {
+export function captureStack(workerId: number | null): Promise<string> {
   return new Promise((resolve) => {
-    const session = new (process.getBuiltinModule('node:inspector').Session)()
-    // The first two lines are `Error` and the frame of the expression itself
-    const finish = (evaluated: Evaluated | undefined): void =>
-      resolve(String(evaluated?.result?.value).split('\n').slice(2).join('\n'))
+    const inspector = process.getBuiltinModule('node:inspector')
+    const session = new inspector.Session()
+    const finish = (evaluated: Evaluated | undefined): void => {
+      // The first two lines are `Error` and the frame of the expression itself
+      const frames = String(evaluated?.result?.value).split('\n').slice(2)
+      resolve(frames.join('\n'))
+    }
 
     if (workerId === null) {
       session.connectToMainThread()
@@ -22,6 +25,8 @@ export function stackOf(workerId: number | null): Promise<string> {
       return
     }
 
+    // A worker is reached through the main thread's session. `enable` attaches to all workers, and the right one is
+    // then sent the expression
     session.connect()
     session.on('NodeWorker.attachedToWorker', ({ params: { sessionId, workerInfo } }) => {
       if (!workerInfo.title.startsWith(`[worker ${workerId}]`)) return
