@@ -4,7 +4,8 @@
 // make the file invalid: a grant may name a token that no longer exists, and its lists may be empty.
 //
 // A grant gives rights (`may`) to some callers. Its `scope` restricts them to some tenants: the values of the label
-// `scope_label`. Texts such as 'access.Proxy' and '[]string' are the names of types in error messages.
+// `scope_label`. Texts such as 'access.Proxy' and '[]string' are the names of types in error messages. The third
+// argument of `list` is the message about a null item.
 import { rights, type Right } from '../../protocols/http/caller.ts'
 import { isLegacyLabelName, quote } from '../core/model/labels.ts'
 import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../core/schema/schema.ts'
@@ -12,6 +13,7 @@ import { isNull } from '../core/yaml/scalar.ts'
 import { parseYaml } from '../core/yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
 import { jwtConfig, oidcConfig } from './provider-config.ts'
+import { rootPath, wholeSection } from './places.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
 const names = list(name, '[]string', 'a name must not be empty')
@@ -21,7 +23,7 @@ const headerName = text({
 
 const subnet = text({
   check: (value) =>
-    subnetOf(value) === null ? `${quote(value)} is neither an IP address nor a subnet such as 10.0.0.0/8` : null,
+    parseSubnet(value) === null ? `${quote(value)} is neither an IP address nor a subnet such as 10.0.0.0/8` : null,
 })
 
 const proxy = struct(
@@ -31,7 +33,11 @@ const proxy = struct(
     user_header: field(headerName),
     groups_header: field(headerName),
   },
-  { check: (value, report) => (value.user_header === '' ? report(null, 'user_header is missing') : undefined) },
+  {
+    check(value, report) {
+      if (value.user_header === '') report(wholeSection, 'user_header is missing')
+    },
+  },
 )
 
 const token = struct(
@@ -39,7 +45,7 @@ const token = struct(
   { name: field(name), sha256: field(text()) },
   {
     check(value, report) {
-      if (value.name === '') report(null, 'name is missing')
+      if (value.name === '') report(wholeSection, 'name is missing')
       // The message does not repeat the value, which may be the token itself.
       if (!/^[0-9a-f]{64}$/i.test(value.sha256))
         report('sha256', 'expected 64 hex digits, as `promhive tool token` prints them')
@@ -88,32 +94,34 @@ const accessConfig = struct('access.Config', {
 export function parseAccessConfig(source: string, path: string, replicaLabels: readonly string[] = []) {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
+
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
-  const value = isNull(tree.root) ? accessConfig.defaults() : accessConfig.read(tree.root, reader, '')
-  if (value !== undefined && reader.problems.length === 0) check(value, reader, replicaLabels)
+  const value = isNull(tree.root) ? accessConfig.defaults() : accessConfig.read(tree.root, reader, rootPath)
+  if (value !== undefined && reader.problems.length === 0) checkAcrossKeys(value, reader, replicaLabels)
   if (value === undefined || reader.problems.length > 0) return { config: null, problems: reader.problems }
+
   const config = Object.freeze({
     scopeLabel: value.scope_label,
     proxy: value.proxy && {
-      from: value.proxy.from.map((one) => subnetOf(one)!),
+      from: value.proxy.from.map((subnetText) => parseSubnet(subnetText)!),
       userHeader: value.proxy.user_header.toLowerCase(),
       groupsHeader: value.proxy.groups_header.toLowerCase(),
     },
     oidc: value.oidc,
     jwt: value.jwt,
-    tokens: new Map(value.tokens.map((one) => [one.sha256.toLowerCase(), one.name])),
-    grants: value.grants.map((one) => {
-      const { may, scope, ...callers } = one
+    tokens: new Map(value.tokens.map((tokenEntry) => [tokenEntry.sha256.toLowerCase(), tokenEntry.name])),
+    grants: value.grants.map((grantEntry) => {
+      const { may, scope, ...callers } = grantEntry
       // Only a grant without the key `scope` gets null, which means all tenants. So a scope whose last tenant was
       // deleted grants nothing, not everything.
-      return { ...callers, rights: may as readonly Right[], tenants: reader.hasKey(one, 'scope') ? scope : null }
+      return { ...callers, rights: may as readonly Right[], tenants: reader.hasKey(grantEntry, 'scope') ? scope : null }
     }),
   })
   return { config, problems: [] }
 }
 
 /** Checks what depends on several values, or on whether a key is present. */
-function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabels: readonly string[]): void {
+function checkAcrossKeys(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabels: readonly string[]): void {
   if (config.scope_label !== '' && replicaLabels.includes(config.scope_label)) {
     reader.problemIn(
       config,
@@ -121,39 +129,46 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
       `${quote(config.scope_label)} is a replica label, so the series of all tenants would be merged`,
     )
   }
+
   // `grants` is required so that an empty file is invalid: usually an editor is in the middle of writing it.
   if (!reader.hasKey(config, 'grants'))
-    reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
+    reader.problemIn(config, wholeSection, 'grants is missing; `grants: []` denies everything')
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
-    reader.problemIn(config.proxy, null, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
+    reader.problemIn(config.proxy, wholeSection, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
   }
-  for (const one of config.jwt) {
-    if (!reader.hasKey(one, 'audiences'))
-      reader.problemIn(one, null, 'audiences is missing: the values of aud that are meant for this server')
+  for (const issuer of config.jwt) {
+    if (!reader.hasKey(issuer, 'audiences'))
+      reader.problemIn(issuer, wholeSection, 'audiences is missing: the values of aud that are meant for this server')
   }
-  const owners = new Map<string, string>()
-  for (const one of config.tokens) {
-    const other = owners.get(one.sha256.toLowerCase())
-    if (other !== undefined) reader.problemIn(one, 'sha256', `the token ${quote(other)} has the same hash`)
-    owners.set(one.sha256.toLowerCase(), one.name)
+
+  const tokenNamesByHash = new Map<string, string>()
+  for (const tokenEntry of config.tokens) {
+    const otherName = tokenNamesByHash.get(tokenEntry.sha256.toLowerCase())
+    if (otherName !== undefined)
+      reader.problemIn(tokenEntry, 'sha256', `the token ${quote(otherName)} has the same hash`)
+    tokenNamesByHash.set(tokenEntry.sha256.toLowerCase(), tokenEntry.name)
   }
-  for (const one of config.grants) {
-    if (!['users', 'groups', 'tokens', 'everyone'].some((key) => reader.hasKey(one, key))) {
-      reader.problemIn(one, null, 'a grant needs one of: users, groups, tokens, everyone')
+
+  for (const grantEntry of config.grants) {
+    const namesCallers = ['users', 'groups', 'tokens', 'everyone'].some((key) => reader.hasKey(grantEntry, key))
+    if (!namesCallers) {
+      reader.problemIn(grantEntry, wholeSection, 'a grant needs one of: users, groups, tokens, everyone')
     }
-    if (!reader.hasKey(one, 'may')) reader.problemIn(one, null, `may is missing: a list of ${rights.join(', ')}`)
-    if (!reader.hasKey(one, 'scope')) continue
+    if (!reader.hasKey(grantEntry, 'may'))
+      reader.problemIn(grantEntry, wholeSection, `may is missing: a list of ${rights.join(', ')}`)
+    if (!reader.hasKey(grantEntry, 'scope')) continue
     if (config.scope_label === '')
-      reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
-    if (one.may.includes('admin'))
-      reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
+      reader.problemIn(grantEntry, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
+    if (grantEntry.may.includes('admin'))
+      reader.problemIn(grantEntry, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
   }
 }
 
 /** Parses `10.0.0.0/8`, `fd00::/8` or a single address. Null if the text is invalid. */
-function subnetOf(value: string): Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }> | null {
+function parseSubnet(value: string): Readonly<{ address: string; prefixBits: number; family: 'ipv4' | 'ipv6' }> | null {
   const [, address, bits] = /^([0-9a-f.:]+)(?:\/(\d{1,3}))?$/i.exec(value) ?? []
   if (address === undefined) return null
+
   const isV6 = address.includes(':')
   // The URL parser expands abbreviations such as 10.1. Comparing its result with the input rejects them.
   const isValid = isV6

@@ -1,5 +1,6 @@
 // The `alerting` section. Source: prometheus config.AlertingConfig. Names such as 'config.plain' are its Go types,
-// which appear in error messages. `alwaysPrinted` keys are in /api/v1/status/config even if they are not set.
+// which appear in error messages. `field(type, default)` declares a key; durations are in ms. `alwaysPrinted` does the
+// same for keys that /api/v1/status/config shows even if they are not set.
 import type { AlertingOptions, AlertmanagerOptions } from '../alerting/notifier/options.ts'
 import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
 import type { Labels } from '../core/model/labels.ts'
@@ -34,10 +35,8 @@ const alertmanagerConfig = struct(
       const value = checkHttpClient(written, report)
       if (value.scheme !== 'http' && value.scheme !== 'https')
         report('scheme', `unsupported scheme ${quote(value.scheme)}, must be http or https`)
-      if (
-        value.sigv4 !== null &&
-        (value.basic_auth !== null || value.authorization !== null || value.oauth2 !== null)
-      ) {
+      const hasOtherLogin = value.basic_auth !== null || value.authorization !== null || value.oauth2 !== null
+      if (value.sigv4 !== null && hasOtherLogin) {
         report('sigv4', 'at most one of basic_auth, authorization, oauth2, & sigv4 must be configured')
       }
       checkStaticTargets(value, report)

@@ -3,13 +3,14 @@ import { messageOf, PromhiveError } from '../core/base/errors.ts'
 import { decodeText } from '../core/base/text-file.ts'
 import type { ConfigProblem } from '../core/schema/problem.ts'
 import type { Environment } from '../core/yaml/environment.ts'
+import { rootPath } from './places.ts'
 
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */
   readFile: (path: string) => Uint8Array
   /**
-   * The matching files, sorted. As in Prometheus, a directory that may not be read is skipped. `warn` then gets the
-   * absolute path at and below which the matches are unknown.
+   * The matching files, sorted. As in Prometheus, a directory that may not be read is skipped. `warn` then gets a
+   * message, and the absolute path that was skipped, at and below which the matches are unknown.
    */
   glob: (pattern: string, warn?: (warning: string, path: string) => void) => readonly string[]
 }>
@@ -26,12 +27,10 @@ export function readText(
   try {
     return decodeText(readFile(path))
   } catch (thrown) {
-    // An error about the encoding has a position. 0 means that there is none, and the path '' means the whole file.
-    const { line = 0, column = 0 } = (thrown instanceof PromhiveError ? thrown.detail : {}) as {
-      line?: number
-      column?: number
-    }
-    problems.push({ file: path, line, column, path: '', message: messageOf(thrown) })
+    // Only an error about the encoding has a position. Line and column 0 mean that there is none
+    const detail = thrown instanceof PromhiveError ? thrown.detail : {}
+    const { line = 0, column = 0 } = detail as { line?: number; column?: number }
+    problems.push({ file: path, line, column, path: rootPath, message: messageOf(thrown) })
     return null
   }
 }
@@ -41,6 +40,7 @@ export function readText(
  * stay unchanged.
  */
 export function baseDirectoryOf(path: string): string {
-  const slash = path.lastIndexOf('/')
-  return slash < 0 ? '' : slash === 0 ? '/' : path.slice(0, slash)
+  const lastSlash = path.lastIndexOf('/')
+  if (lastSlash < 0) return ''
+  return lastSlash === 0 ? '/' : path.slice(0, lastSlash)
 }

@@ -62,10 +62,10 @@ export function configFeatures(features: ReadonlySet<FeatureName>): ConfigFeatur
  * Parses the values of --enable-feature: names, separated by commas. The warnings concern names that are unknown or
  * have no effect.
  */
-export function readFeatures(given: readonly string[]): { features: Set<FeatureName>; warnings: string[] } {
+export function readFeatures(flagValues: readonly string[]): { features: Set<FeatureName>; warnings: string[] } {
   const features = new Set<FeatureName>()
   const warnings: string[] = []
-  for (const name of given.flatMap((part) => part.split(','))) {
+  for (const name of flagValues.flatMap((part) => part.split(','))) {
     if (!(featureNames as readonly string[]).includes(name))
       warnings.push(`Unknown option for --enable-feature option=${name}`)
     else if (noopFeatures.has(name)) warnings.push(`This option for --enable-feature is now a no-op option=${name}`)

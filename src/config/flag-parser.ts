@@ -67,46 +67,52 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
     const word = argv[i]!
     if (word === '-h') return { kind: 'help' }
     // There are no positional arguments, so nothing may follow `--`
-    if (!word.startsWith('--') || word === '--') {
-      if (word === '--') return i + 1 < argv.length ? fail(`unexpected ${argv[i + 1]}`) : finish(table, given)
-      return fail(/^-./.test(word) ? `unknown short flag '${word.slice(0, 2)}'` : `unexpected ${word}`)
+    if (word === '--') return i + 1 < argv.length ? fail(`unexpected ${argv[i + 1]}`) : convertValues(table, given)
+    if (!word.startsWith('--')) {
+      const isShortFlag = /^-./.test(word)
+      return fail(isShortFlag ? `unknown short flag '${word.slice(0, 2)}'` : `unexpected ${word}`)
     }
 
-    const equals = word.indexOf('=')
-    const written = equals < 0 ? word.slice(2) : word.slice(2, equals)
-    if (written === 'help' || written === 'help-long' || written === 'help-man') return { kind: 'help' }
-    if (written === 'version') return { kind: 'version' }
+    const equalsIndex = word.indexOf('=')
+    const writtenName = equalsIndex < 0 ? word.slice(2) : word.slice(2, equalsIndex)
+    if (writtenName === 'help' || writtenName === 'help-long' || writtenName === 'help-man') return { kind: 'help' }
+    if (writtenName === 'version') return { kind: 'version' }
 
-    const negated = !byName.has(written) && written.startsWith('no-') && byName.get(written.slice(3))?.kind === 'bool'
-    const spec = byName.get(negated ? written.slice(3) : written)
+    const positiveName = writtenName.replace(/^no-/, '')
+    const isNegated = !byName.has(writtenName) && byName.get(positiveName)?.kind === 'bool'
+    const spec = byName.get(isNegated ? positiveName : writtenName)
     if (spec === undefined) {
       // The embedded Alertmanager and Pushgateway have their programs' flags with a prefix, so suggest that first
-      const prefixed = [`alertmanager.${written}`, `pushgateway.${written}`].find((name) => byName.has(name))
-      const near = prefixed ?? nearestName(written, byName.keys())
-      return fail(`unknown long flag '--${written}'${near === null ? '' : `, did you mean '--${near}'?`}`)
+      const prefixed = [`alertmanager.${writtenName}`, `pushgateway.${writtenName}`].find((name) => byName.has(name))
+      const suggestion = prefixed ?? nearestName(writtenName, byName.keys())
+      const hint = suggestion === null ? '' : `, did you mean '--${suggestion}'?`
+      return fail(`unknown long flag '--${writtenName}'${hint}`)
     }
 
     let value: string
     if (spec.kind === 'bool') {
-      if (equals >= 0) return fail(`unexpected ${word.slice(equals + 1)}`)
-      value = negated ? 'false' : 'true'
-    } else if (equals >= 0) {
-      value = word.slice(equals + 1)
+      if (equalsIndex >= 0) return fail(`unexpected ${word.slice(equalsIndex + 1)}`)
+      value = isNegated ? 'false' : 'true'
+    } else if (equalsIndex >= 0) {
+      value = word.slice(equalsIndex + 1)
     } else {
       const next = argv[++i]
-      // A word that begins with a dash is the next flag, unless it is a lone dash or a negative number
-      if (next === undefined || (next.startsWith('-') && next.length > 1 && !/^-\.?\d/.test(next))) {
-        return fail(`expected argument for flag '--${spec.name}'`)
-      }
+      if (next === undefined || looksLikeFlag(next)) return fail(`expected argument for flag '--${spec.name}'`)
       value = next
     }
 
-    const before = given.get(spec.name)
-    if (before === undefined) given.set(spec.name, [value])
-    else if (spec.kind === 'texts' || spec.kind === 'words') before.push(value)
+    const earlierValues = given.get(spec.name)
+    if (earlierValues === undefined) given.set(spec.name, [value])
+    else if (spec.kind === 'texts' || spec.kind === 'words') earlierValues.push(value)
     else return fail(`flag '${spec.name}' cannot be repeated`)
   }
-  return finish(table, given)
+  return convertValues(table, given)
+}
+
+/** A word that begins with a dash is a flag, unless it is a lone dash or a negative number. */
+function looksLikeFlag(word: string): boolean {
+  const isNegativeNumber = /^-\.?\d/.test(word)
+  return word.startsWith('-') && word !== '-' && !isNegativeNumber
 }
 
 /**
@@ -122,7 +128,7 @@ export function findFlagValue(argv: readonly string[], name: string): string | u
 }
 
 /** Converts the given texts to values, and fills in the defaults. */
-function finish<const T extends readonly FlagSpec[]>(
+function convertValues<const T extends readonly FlagSpec[]>(
   table: T,
   given: ReadonlyMap<string, readonly string[]>,
 ): ParsedFlags<T> {
@@ -130,7 +136,7 @@ function finish<const T extends readonly FlagSpec[]>(
   for (const spec of table) {
     const initial = typeof spec.initial === 'string' ? [spec.initial] : spec.initial
     const written = given.get(spec.name) ?? initial
-    const value = written === undefined ? zero(spec.kind) : readValue(spec, written)
+    const value = written === undefined ? emptyValue(spec.kind) : readValue(spec, written)
     if (typeof value === 'object' && 'problem' in value)
       return { kind: 'problem', message: `${value.problem} (${adviceFor(spec, written![0]!)})` }
     flags[spec.name] = value
@@ -150,15 +156,19 @@ function adviceFor({ name, kind }: FlagSpec, text: string): string {
 }
 
 /** The value of a flag that is not given and has no default. */
-function zero(kind: FlagKind): Value {
+function emptyValue(kind: FlagKind): Value {
   if (kind === 'bool') return false
   if (kind === 'texts' || kind === 'words') return Object.freeze([])
   return kind === 'text' || kind === 'choice' ? '' : 0
 }
 
+/** Such as `12`, `-.5` or `1e6`. */
+const decimalNumber = /^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$/
+
+/** `written` has one text for each occurrence of the flag. Only `texts` and `words` can have several. */
 function readValue(spec: FlagSpec, written: readonly string[]): Value | { problem: string } {
   const text = written[0]!
-  const refused = (value: string): { problem: string } => ({
+  const refuse = (value: string): { problem: string } => ({
     problem: spec.refusal?.(value) ?? `enum value must be one of ${(spec.values ?? []).join(',')}, got '${value}'`,
   })
   switch (spec.kind) {
@@ -169,15 +179,15 @@ function readValue(spec: FlagSpec, written: readonly string[]): Value | { proble
     case 'words': {
       const words = written.flatMap((part) => part.split(','))
       const unknownWord = spec.values === undefined ? undefined : words.find((word) => !spec.values!.includes(word))
-      return unknownWord === undefined ? Object.freeze(words) : refused(unknownWord)
+      return unknownWord === undefined ? Object.freeze(words) : refuse(unknownWord)
     }
     case 'bool':
       return text === 'true'
     case 'choice':
-      return spec.values!.includes(text) ? text : refused(text)
+      return spec.values!.includes(text) ? text : refuse(text)
     case 'int':
     case 'float': {
-      const value = /^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$/.test(text) ? Number(text) : NaN
+      const value = decimalNumber.test(text) ? Number(text) : NaN
       if (Number.isNaN(value)) return { problem: `strconv.ParseFloat: parsing ${quote(text)}: invalid syntax` }
       return spec.kind === 'int' ? Math.trunc(value) : value
     }

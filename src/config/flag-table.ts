@@ -4,6 +4,7 @@ import type { FlagKind, FlagSpec } from './flag-parser.ts'
 type Details = Omit<FlagSpec, 'name' | 'kind' | 'help'>
 type Flag<K extends FlagKind> = Details & Readonly<{ kind: K; help: string }>
 type Table = Readonly<Record<string, Flag<FlagKind>>>
+/** The union of a table's flags, each with its key as `name`. */
 type Named<T extends Table> = { [N in keyof T & string]: T[N] & Readonly<{ name: N }> }[keyof T & string]
 
 /**
@@ -12,9 +13,15 @@ type Named<T extends Table> = { [N in keyof T & string]: T[N] & Readonly<{ name:
  */
 const flagOf =
   <K extends FlagKind>(kind: K) =>
-  (...given: readonly [help: string] | readonly [details: string | Details, help: string]): Flag<K> => {
-    const details = given.length === 1 ? {} : typeof given[0] === 'string' ? { initial: given[0] } : given[0]
-    return { kind, ...details, help: given.length === 1 ? given[0] : given[1] }
+  (...args: readonly [help: string] | readonly [defaultOrDetails: string | Details, help: string]): Flag<K> => {
+    if (args.length === 1) {
+      const [help] = args
+      return { kind, help }
+    }
+
+    const [defaultOrDetails, help] = args
+    const details = typeof defaultOrDetails === 'string' ? { initial: defaultOrDetails } : defaultOrDetails
+    return { kind, ...details, help }
   }
 
 export const text = flagOf('text')
@@ -28,7 +35,7 @@ export const goDuration = flagOf('goDuration')
 export const size = flagOf('size')
 export const choice = flagOf('choice')
 
-/** The flags of a table, in its order. */
+/** Converts a table to the list of flags that `parseFlags` takes, in the same order. */
 export function flagTable<T extends Table>(table: T): readonly Named<T>[] {
   return Object.entries(table).map(([name, flag]) => ({ name, ...flag })) as unknown as readonly Named<T>[]
 }

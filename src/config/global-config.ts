@@ -24,7 +24,11 @@ import {
 } from '../core/schema/schema.ts'
 import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
 
-/** '' if not set. */
+const scrapeIntervalMsDefault = 60_000
+const scrapeTimeoutMsDefault = 10_000
+const evaluationIntervalMsDefault = 60_000
+
+/** The schema of `metric_name_validation_scheme`. Its value is '' if the key is not set. */
 export const nameValidation: Schema<NameValidation | ''> = {
   ...text({
     check: (name) => (['', 'legacy', 'utf8'].includes(name) ? null : `unrecognized ValidationScheme: ${quote(name)}`),
@@ -108,36 +112,37 @@ export function finishGlobal(
   const report: Report = (where, message) => reader.problemIn(written, where, message)
   const validation: NameValidation =
     written.metric_name_validation_scheme === '' ? 'utf8' : written.metric_name_validation_scheme
-  const scrape_interval = written.scrape_interval === 0 ? 60_000 : written.scrape_interval
+  const scrape_interval = written.scrape_interval === 0 ? scrapeIntervalMsDefault : written.scrape_interval
   if (written.scrape_timeout > scrape_interval)
     report('scrape_timeout', 'global scrape timeout greater than scrape interval')
 
   for (const [name, value] of Object.entries(written.external_labels)) {
-    const valid = validation === 'legacy' ? isLegacyLabelName(name) : isValidName(name)
-    if (!valid) report(['external_labels', name], `${quote(name)} is not a valid label name`)
+    const isValid = validation === 'legacy' ? isLegacyLabelName(name) : isValidName(name)
+    if (!isValid) report(['external_labels', name], `${quote(name)} is not a valid label name`)
     if (!value.isWellFormed()) report(['external_labels', name], `${quote(value)} is not a valid label value`)
   }
 
   const protocols =
     written.scrape_protocols ?? (options.features.protoFirst === true ? protoFirstScrapeProtocols : null)
   if (protocols !== null) {
-    const why = protocolsProblem(protocols)
-    if (why !== null) report('scrape_protocols', `${why} for global config`)
+    const problem = protocolsProblem(protocols)
+    if (problem !== null) report('scrape_protocols', `${problem} for global config`)
   }
 
-  const external = Object.entries(written.external_labels).map(
+  const expandedLabels = Object.entries(written.external_labels).map(
     ([name, value]) => [name, expandVariables(value, options)] as const,
   )
   const value: GlobalValue = {
     ...written,
     scrape_interval,
-    scrape_timeout: written.scrape_timeout === 0 ? Math.min(10_000, scrape_interval) : written.scrape_timeout,
+    scrape_timeout:
+      written.scrape_timeout === 0 ? Math.min(scrapeTimeoutMsDefault, scrape_interval) : written.scrape_timeout,
     scrape_protocols: protocols,
-    evaluation_interval: written.evaluation_interval === 0 ? 60_000 : written.evaluation_interval,
+    evaluation_interval: written.evaluation_interval === 0 ? evaluationIntervalMsDefault : written.evaluation_interval,
     metric_name_validation_scheme: validation,
     scrape_native_histograms: written.scrape_native_histograms ?? false,
     extra_scrape_metrics: written.extra_scrape_metrics ?? options.features.extraScrapeMetrics ?? false,
-    external_labels: Object.freeze(Object.fromEntries(external)),
+    external_labels: Object.freeze(Object.fromEntries(expandedLabels)),
   }
   return Object.freeze({
     // `moved` gives the copy the position of the original in the file, for later error messages
@@ -153,23 +158,29 @@ export function protocolsProblem(protocols: readonly string[]): string | null {
   const seen = new Set<string>()
   for (const protocol of protocols) {
     if (seen.has(protocol.toLowerCase())) return `duplicated protocol in scrape_protocols, got [${protocols.join(' ')}]`
-    const why = protocolProblem(protocol)
-    if (why !== null) return `scrape_protocols: ${why}`
+    const problem = protocolProblem(protocol)
+    if (problem !== null) return `scrape_protocols: ${problem}`
     seen.add(protocol.toLowerCase())
   }
   return null
 }
 
 export function protocolProblem(protocol: string): string | null {
-  return (scrapeProtocols as readonly string[]).includes(protocol)
-    ? null
-    : `unknown scrape protocol ${protocol}, supported: [${[...scrapeProtocols].sort().join(' ')}]`
+  if ((scrapeProtocols as readonly string[]).includes(protocol)) return null
+  const supported = [...scrapeProtocols].sort().join(' ')
+  return `unknown scrape protocol ${protocol}, supported: [${supported}]`
 }
 
 /** Keeps `expandVariables` from interpreting the dollar signs in text that --config.expand-env has inserted. */
 export function escapeInExternalLabels(text: string, path: string): string {
   return path.startsWith('global.external_labels.') ? text.replaceAll('$', () => '$$') : text
 }
+
+/**
+ * `$` followed by a name in braces, one digit or special character of a shell, a plain name, or an unclosed brace. The
+ * first three are captured.
+ */
+const variableReference = /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|\{)/g
 
 /**
  * Replaces `${name}`, `$name` and `$$`. For missing or empty variables, inserts nothing and warns.
@@ -182,16 +193,14 @@ function expandVariables(
   const lookUp = (name: string): string => {
     // `$$` is an escaped dollar sign
     if (name === '$') return '$'
-    const found = options.env(name) ?? ''
-    if (found === '') options.warn(`Empty environment variable name=${name}`)
-    return found
+    const replacement = options.env(name) ?? ''
+    if (replacement === '') options.warn(`Empty environment variable name=${name}`)
+    return replacement
   }
-  // As in Go, a digit or a shell's special character is a whole name, and `${}` or an unclosed `${` is dropped
-  return value.replace(
-    /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|\{)/g,
-    (_, braced?: string, sign?: string, word?: string) => {
-      const name = braced ?? sign ?? word
-      return name === undefined || name === '' ? '' : lookUp(name)
-    },
-  )
+
+  return value.replace(variableReference, (_, bracedName?: string, oneCharacterName?: string, plainName?: string) => {
+    const name = bracedName ?? oneCharacterName ?? plainName
+    // As in Go, `${}` and an unclosed `${` are dropped
+    return name === undefined || name === '' ? '' : lookUp(name)
+  })
 }

@@ -13,5 +13,5 @@ export const targetDirectories = { machines: 'targets/machines', sites: 'targets
 export const sharedMarker = '.shared'
 /** A file beside `sharedMarker` with the node's former names, one on each line. Older target files still use them. */
 export const formerNamesMarker = '.former-names'
-/** In a shared directory, `promhive remove` appends this to a file's name, so that other nodes learn of it. */
+/** In a shared directory, `promhive remove` appends this to a file's name, so that other nodes remove it too. */
 export const removedSuffix = '.removed'

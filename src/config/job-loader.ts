@@ -1,6 +1,8 @@
 // Collects the scrape jobs of prometheus.yml and of its scrape_config_files, for one load. To make reloads fast, a job
 // that had the same text in the same file at the previous load is reused instead of parsed. This is only correct if the
 // `global` section and the environment variables are unchanged too, which the caller must check.
+//
+// `Steps` are generators that `yield` between pieces of work, so that a long load does not block the event loop.
 import { freezeDeep } from '../core/base/freeze.ts'
 import type { Secret } from '../core/base/secret.ts'
 import type { Steps } from '../core/base/steps.ts'
@@ -18,7 +20,7 @@ import { finishScrapeConfig, scrapeConfig, type ScrapeJob, type ScrapeValue } fr
 export type LoadedJob = Readonly<{ job: ScrapeJob; yaml: string }>
 /**
  * What a load leaves for the next one. `global` and `variables` are the inputs that must be unchanged for reuse.
- * `byText` has the jobs by their file and the digest of their text. It takes little extra memory, because the
+ * `byText` has the jobs by `jobKey`: their file and the digest of their text. It takes little extra memory, because the
  * configuration holds the same jobs.
  */
 export type KnownJobs = Readonly<{
@@ -27,32 +29,36 @@ export type KnownJobs = Readonly<{
   byText: ReadonlyMap<string, LoadedJob>
 }>
 
+/** `main` is prometheus.yml, and `included` a file of scrape_config_files. */
 type FileKind = 'main' | 'included'
 
-const keyOf = (file: string, digest: string): string => `${digest}${file}`
+/** Prometheus reads these files with Go's yaml.v2. */
+const goYamlVersion = 2
+
+const jobKey = (file: string, digest: string): string => `${digest}${file}`
 
 export class JobLoader {
-  /** The jobs of this load, for the next one. `#before` has those of the previous load. */
+  /** The jobs of this load by `jobKey`, for the next load. */
   readonly byText = new Map<string, LoadedJob>()
   /** Whether `parse` has skipped a known job. If so, the line numbers of problems are wrong. */
   hasReused = false
-  readonly #before: KnownJobs['byText']
+  readonly #previousJobs: KnownJobs['byText']
   /** For each job name, the file that defines it, in the wording of the message about duplicate names. */
-  readonly #files = new Map<string, string>()
+  readonly #filesByJobName = new Map<string, string>()
 
-  constructor(before: KnownJobs['byText'] = new Map()) {
-    this.#before = before
+  constructor(previousJobs: KnownJobs['byText'] = new Map()) {
+    this.#previousJobs = previousJobs
   }
 
   /** Parses a file. The resulting tree lacks the jobs that are known from the previous load. */
   parse(text: string, file: string): Steps<YamlTree> {
-    const has = (digest: string): boolean => {
-      const isKnown = this.#before.has(keyOf(file, digest))
+    // The parser calls this with the digest of each item of `scrape_configs`, and skips the item if it returns true
+    const reuseIfKnown = (digest: string): boolean => {
+      const isKnown = this.#previousJobs.has(jobKey(file, digest))
       this.hasReused ||= isKnown
       return isKnown
     }
-    // 2: Prometheus reads this file with Go's yaml.v2. `has` is asked about each item of `scrape_configs`.
-    return parseYamlSteps(text, file, 2, { key: 'scrape_configs', has })
+    return parseYamlSteps(text, file, goYamlVersion, { key: 'scrape_configs', has: reuseIfKnown })
   }
 
   /**
@@ -62,30 +68,40 @@ export class JobLoader {
   *finish(written: readonly ScrapeValue[], global: GlobalDefaults, reader: Reader, kind: FileKind): Steps<LoadedJob[]> {
     // There is a digest for each job of the file, also for skipped ones. So each job is either known by its key, or is
     // the next one of `written`. The loop ends when there is neither.
-    const keys = reader.tree.itemDigests.map((digest) => keyOf(reader.file, digest))
-    const parsed = written.values()
+    const keys = reader.tree.itemDigests.map((digest) => jobKey(reader.file, digest))
+    const newJobs = written.values()
     const jobs: LoadedJob[] = []
     for (;;) {
       const key = keys[jobs.length]
-      const known = key === undefined ? undefined : this.#before.get(key)
-      const value = known === undefined ? parsed.next().value : undefined
-      const loaded = value === undefined ? known : yield* loadJob(value, global, reader, kind)
-      if (loaded === undefined) return jobs
-      this.#checkName(loaded.job.options.jobName, value ?? {}, reader, kind)
+      let loaded = key === undefined ? undefined : this.#previousJobs.get(key)
+      // `reader` finds the position of a problem by this object. A reused job was not parsed, so it has no position
+      let section: object = {}
+      if (loaded === undefined) {
+        const newJob = newJobs.next().value
+        if (newJob === undefined) return jobs
+        loaded = yield* loadJob(newJob, global, reader, kind)
+        section = newJob
+      }
+
+      this.#checkName(loaded.job.options.jobName, section, reader, kind)
       if (key !== undefined) this.byText.set(key, loaded)
       jobs.push(loaded)
       yield
     }
   }
 
-  /** Reports a job name that was used before. `written` gives the position, and is `{}` for a reused job. */
-  #checkName(name: string, written: object, reader: Reader, kind: FileKind): void {
-    const first = this.#files.get(name)
-    if (first !== undefined && name !== '') {
-      const where = kind === 'main' ? '' : `, first found in ${first}`
-      reader.problemIn(written, 'job_name', `found multiple scrape configs with job name ${quote(name)}${where}`)
+  /** Reports a job name that was used before. */
+  #checkName(name: string, section: object, reader: Reader, kind: FileKind): void {
+    const firstFile = this.#filesByJobName.get(name)
+    if (firstFile !== undefined && name !== '') {
+      const firstFileNote = kind === 'main' ? '' : `, first found in ${firstFile}`
+      reader.problemIn(
+        section,
+        'job_name',
+        `found multiple scrape configs with job name ${quote(name)}${firstFileNote}`,
+      )
     }
-    this.#files.set(name, kind === 'main' ? 'main config file' : quote(reader.file))
+    this.#filesByJobName.set(name, kind === 'main' ? 'main config file' : quote(reader.file))
   }
 }
 

@@ -16,34 +16,37 @@ export const jobsOfEveryNode: readonly string[] = ['promhive', 'alertmanager', '
 
 /** The machine in the label `instance` of a group with one loopback target; undefined for any other group. */
 function machineOf({ targets, labels }: TargetGroup): string | undefined {
-  if (targets.length !== 1 || !isLoopbackUrl(`http://${labelValue(targets[0]!, '__address__')}`)) return undefined
-  return /^(.+):\d+$/.exec(labelValue(labels, 'instance'))?.[1]
+  if (targets.length !== 1) return undefined
+  const address = labelValue(targets[0]!, '__address__')
+  if (!isLoopbackUrl(`http://${address}`)) return undefined
+
+  const [, machine] = /^(.+):\d+$/.exec(labelValue(labels, 'instance')) ?? []
+  return machine
 }
 
 export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
   const { scrapeJobs } = loaded.config
   const sections = scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
-  const [firstMachine, ...others] = sections.flatMap((one) =>
-    one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : [],
-  )
+  const staticGroups = sections.flatMap((section) => (section.kind === 'static' ? section.groups : []))
+  const [firstMachine, ...otherMachines] = staticGroups.flatMap((group) => machineOf(group) ?? [])
   // If the job lists several machines, the user has named each one explicitly, and these names are kept
-  if (firstMachine === undefined || firstMachine === nodeName || others.length > 0) return loaded
+  if (firstMachine === undefined || firstMachine === nodeName || otherMachines.length > 0) return loaded
 
-  const renamed = (group: TargetGroup): TargetGroup => {
+  const renameInstance = (group: TargetGroup): TargetGroup => {
     if (machineOf(group) !== firstMachine) return group
-    const instance = nodeName + labelValue(group.labels, 'instance').slice(firstMachine.length)
-    return { ...group, labels: withLabel(group.labels, 'instance', instance) }
+    const colonAndPort = labelValue(group.labels, 'instance').slice(firstMachine.length)
+    return { ...group, labels: withLabel(group.labels, 'instance', nodeName + colonAndPort) }
   }
 
-  const adapted = (job: ScrapeJob): ScrapeJob => {
+  const renameInJob = (job: ScrapeJob): ScrapeJob => {
     if (!jobsOfEveryNode.includes(job.options.jobName)) return job
     return {
       ...job,
-      discovery: job.discovery.map((one) =>
-        one.kind === 'static' ? { ...one, groups: one.groups.map(renamed) } : one,
+      discovery: job.discovery.map((section) =>
+        section.kind === 'static' ? { ...section, groups: section.groups.map(renameInstance) } : section,
       ),
     }
   }
 
-  return { ...loaded, config: { ...loaded.config, scrapeJobs: scrapeJobs.map(adapted) } }
+  return { ...loaded, config: { ...loaded.config, scrapeJobs: scrapeJobs.map(renameInJob) } }
 }

@@ -42,6 +42,7 @@ import {
   variableUseOf,
   type VariableUse,
 } from '../core/schema/variables.ts'
+import { rootPath } from './places.ts'
 
 const scrapeConfigFile = struct('config.ScrapeConfigs', { scrape_configs: field(scrapeConfigList) })
 
@@ -115,27 +116,29 @@ export function loadConfig(path: string, options: LoadOptions): LoadResult {
   return finishSteps(loadConfigSteps(path, options))
 }
 
-/** @param before the jobs of an earlier load with the same options. Unchanged jobs stay the same objects. */
-export function* loadConfigSteps(path: string, options: LoadOptions, before?: KnownJobs): Steps<LoadResult> {
+/** @param previous the jobs of an earlier load with the same options. Unchanged jobs stay the same objects. */
+export function* loadConfigSteps(path: string, options: LoadOptions, previous?: KnownJobs): Steps<LoadResult> {
   const problems: ConfigProblem[] = []
   const text = readText(path, options, problems)
   if (text === null) return { config: null, problems }
 
   // Jobs are only reused if the environment variables are unchanged. The variables can differ within one process: a
   // start from the copy in --config.fallback-path may use the values that were saved with it
-  const hasSameVariables = sameValue(before?.variables, insertedValues(text, options))
-  const jobs = new JobLoader(hasSameVariables ? before?.byText : undefined)
+  const hasSameVariables = sameValue(previous?.variables, variableValues(text, options))
+  const jobs = new JobLoader(hasSameVariables ? previous?.byText : undefined)
   const result = yield* parseConfigSteps(text, path, options, jobs)
+  if (!jobs.hasReused) return result
 
-  // Reused jobs have inherited from the previous `global`, so parse again without reuse if that has changed. A failed
-  // load (`config` is null) and one with warnings are repeated too, because skipping jobs makes positions wrong
-  const { knownJobs, variables } = result.config ?? {}
-  const isFinal = !jobs.hasReused || (sameValue(knownJobs?.global, before?.global) && variables?.warnings.length === 0)
-  return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
+  // Skipping jobs makes the positions in problems and warnings wrong. And reused jobs have inherited from the previous
+  // `global`. So unless the load was clean and `global` is unchanged, parse again without reuse
+  const { config } = result
+  const isClean = config !== null && config.variables.warnings.length === 0
+  if (isClean && sameValue(config.knownJobs.global, previous?.global)) return result
+  return yield* parseConfigSteps(text, path, options, new JobLoader())
 }
 
 /** The names and values of the environment variables that the text uses, as a Secret, because they may be passwords. */
-function insertedValues(text: string, { expandsEnv, env }: LoadOptions): Secret {
+function variableValues(text: string, { expandsEnv, env }: LoadOptions): Secret {
   const names = expandsEnv === true ? [...new Set(variableNamesIn(text))] : []
   return new Secret(JSON.stringify(names.map((name) => [name, env(name)])))
 }
@@ -155,7 +158,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const value = isNull(tree.root)
     ? prometheusConfig.defaults()
-    : yield* readSteps(prometheusConfig, tree.root, reader, '')
+    : yield* readSteps(prometheusConfig, tree.root, reader, rootPath)
   if (value === undefined) return { config: null, problems: reader.problems }
 
   const warnings: string[] = []
@@ -177,24 +180,19 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   checkUniqueNames(value.remote_write, 'remote write', reader)
   checkUniqueNames(value.remote_read, 'remote read', reader)
   const storage = finishStorage(value.storage, options.retention ?? { timeMs: 0, sizeBytes: 0 })
-  const translation = translationProblem(value.otlp.translation_strategy, global.validation)
-  if (translation !== null) reader.problemIn(value.otlp, 'translation_strategy', translation)
+  const otlpProblem = translationProblem(value.otlp.translation_strategy, global.validation)
+  if (otlpProblem !== null) reader.problemIn(value.otlp, 'translation_strategy', otlpProblem)
   if (options.agent === true) checkAgent(value, reader)
 
-  // The main file first, then by file and position
-  const problems = [...reader.problems, ...included.problems].sort(
-    (a, b) =>
-      Number(a.file !== path) - Number(b.file !== path) ||
-      (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line || a.column - b.column),
-  )
+  const problems = [...reader.problems, ...included.problems].sort((a, b) => compareProblems(a, b, path))
   if (problems.length > 0) return { config: null, problems }
 
-  const unexpanded = options.expandsEnv === true ? [] : missingFlagWarnings(source, path)
-  const variables = variableUseOf(reader, [...unexpanded, ...included.warnings])
-  // A reused job is not read again, so the next reload would not repeat its warning
+  const unexpandedWarnings = options.expandsEnv === true ? [] : missingFlagWarnings(source, path)
+  const variables = variableUseOf(reader, [...unexpandedWarnings, ...included.warnings])
+  // After a warning, keep no job for reuse: a reused job is not read again, so the next reload would lack its warning
   const byText = variables.warnings.length === 0 ? jobs.byText : new Map<string, LoadedJob>()
 
-  const gogc = value.runtime.gogc === 0 ? goGc(options.env('GOGC')) : value.runtime.gogc
+  const gogc = value.runtime.gogc === 0 ? parseGoGc(options.env('GOGC')) : value.runtime.gogc
 
   // Like Prometheus, print the default escaping scheme only if the file has no `global` section
   const hasGlobal =
@@ -241,7 +239,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     files: Object.freeze([path, ...included.files]),
     warnings: Object.freeze([...variables.warnings, ...warnings]),
     variables,
-    knownJobs: { global: global.value, variables: insertedValues(source, options), byText },
+    knownJobs: { global: global.value, variables: variableValues(source, options), byText },
   })
 
   // The loader has frozen each job already, so the jobs need not pass through `freezeDeep`
@@ -249,16 +247,28 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   return { config: Object.freeze({ ...config, scrapeJobs }), problems: [] }
 }
 
+/** The main file first, then by file and position. */
+function compareProblems(a: ConfigProblem, b: ConfigProblem, mainFile: string): number {
+  if (a.file === b.file) return a.line - b.line || a.column - b.column
+  if (a.file === mainFile) return -1
+  if (b.file === mainFile) return 1
+  return a.file < b.file ? -1 : 1
+}
+
 /** Prints the sections in the schema's order. Jobs are not printed again: each has its YAML from the loader. */
 function* printConfig(value: PrometheusValue, jobs: readonly LoadedJob[]): Steps<string> {
-  const sections = new Map((prometheusConfig.print({ ...value, scrape_configs: [] }) as DumpMap).entries)
+  const withoutJobs = prometheusConfig.print({ ...value, scrape_configs: [] }) as DumpMap
+  const sections = new Map(withoutJobs.entries)
   let text = ''
   for (const name of Object.keys(prometheusConfig.fields)) {
     const section = sections.get(name)
-    if (section !== undefined) text += yield* printYamlSteps(new DumpMap([[name, section]]))
-    // Unlike `join`, string concatenation does not copy the texts of the jobs until the result is read
-    else if (name === 'scrape_configs' && jobs.length > 0)
-      text = jobs.reduce((sum, { yaml }) => sum + yaml, `${text}${name}:\n`)
+    if (section !== undefined) {
+      text += yield* printYamlSteps(new DumpMap([[name, section]]))
+    } else if (name === 'scrape_configs' && jobs.length > 0) {
+      text += `${name}:\n`
+      // Unlike `join`, string concatenation does not copy the texts of the jobs until the result is read
+      for (const { yaml } of jobs) text += yaml
+    }
   }
   return text
 }
@@ -280,6 +290,7 @@ function* includeScrapeConfigs(
       files.push(file)
       const text = readText(file, options, problems)
       if (text === null) continue
+
       const tree = yield* loader.parse(text, file)
       appendAll(problems, tree.problems)
       const reader = new Reader(tree, {
@@ -287,7 +298,8 @@ function* includeScrapeConfigs(
         directory: baseDirectoryOf(file),
         ignoreUnknown: options.ignoreUnknownFields ?? false,
       })
-      const value = tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, '')
+      const value =
+        tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, rootPath)
       appendAll(jobs, yield* loader.finish(value?.scrape_configs ?? [], global, reader, 'included'))
       appendAll(problems, reader.problems)
       appendAll(warnings, [...neverExpandedWarnings(text, file), ...otherSyntaxWarnings(reader)])
@@ -310,13 +322,17 @@ function globFiles(pattern: string, { glob }: ConfigFiles, problems: ConfigProbl
     return glob(pattern)
   } catch (thrown) {
     const message = `error retrieving scrape config files for ${quote(pattern)}: ${messageOf(thrown)}`
-    problems.push({ file: pattern, line: 0, column: 0, path: '', message })
+    // Line and column 0 mean that the problem has no position
+    problems.push({ file: pattern, line: 0, column: 0, path: rootPath, message })
     return []
   }
 }
 
-/** Parses $GOGC like Prometheus: -1 for `off`, and 75 by default. */
-function goGc(text: string | undefined): number {
-  if (text?.toLowerCase() === 'off') return -1
-  return text !== undefined && /^[+-]?\d+$/.test(text) ? Number(text) : 75
+const goGcOff = -1
+const goGcDefault = 75
+
+/** Parses $GOGC like Prometheus. */
+function parseGoGc(text: string | undefined): number {
+  if (text?.toLowerCase() === 'off') return goGcOff
+  return text !== undefined && /^[+-]?\d+$/.test(text) ? Number(text) : goGcDefault
 }

@@ -14,18 +14,16 @@ import { blindSpotsConfig } from './blind-spots/section.ts'
 /** Only the last segment may contain a *, and only one. */
 const globPath = /^[^*]*(\*[^/]*)?$/
 
+/** The schema of a list of globs. `fileKind` is for the message about an invalid one. */
+const globList = (fileKind: string) =>
+  list(filePath({ check: (path) => (globPath.test(path) ? null : `invalid ${fileKind} file path ${quote(path)}`) }))
+
 export const prometheusConfig = struct('config.plain', {
   global: alwaysPrinted(globalConfig),
   runtime: field(runtimeConfig),
   alerting: field(alertingConfig),
-  rule_files: field(
-    list(filePath({ check: (path) => (globPath.test(path) ? null : `invalid rule file path ${quote(path)}`) })),
-  ),
-  scrape_config_files: field(
-    list(
-      filePath({ check: (path) => (globPath.test(path) ? null : `invalid scrape config file path ${quote(path)}`) }),
-    ),
-  ),
+  rule_files: field(globList('rule')),
+  scrape_config_files: field(globList('scrape config')),
   scrape_configs: field(scrapeConfigList),
   storage: field(storageConfig),
   tracing: field(tracingConfig),

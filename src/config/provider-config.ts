@@ -16,8 +16,12 @@ import {
   type Report,
   type ValueOf,
 } from '../core/schema/schema.ts'
+import { wholeSection } from './places.ts'
+
+const hourMs = 3_600_000
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
+// The third argument of `list` is the message about a null item
 const names = list(name, '[]string', 'a name must not be empty')
 const providerUrl = text({ check: providerUrlProblem })
 
@@ -45,7 +49,7 @@ export const oidcConfig = struct(
     ),
     scopes: field(names),
     ...claimFields,
-    session_duration: field(duration(), 12 * 3_600_000),
+    session_duration: field(duration(), 12 * hourMs),
     cookie_secret_file: field(filePath()),
     ...connectionFields,
   },
@@ -81,15 +85,16 @@ export const jwtConfig = struct(
 export type JwtConfig = ValueOf<typeof jwtConfig>
 
 function requireKeys<V>(value: V, keys: readonly (keyof V & string)[], report: Report): void {
-  for (const key of keys) if (value[key] === '') report(null, `${key} is missing`)
+  for (const key of keys) if (value[key] === '') report(wholeSection, `${key} is missing`)
 }
 
 /** Requires https, except on loopback: without TLS, anybody on the network could sign in under any name. */
 export function providerUrlProblem(value: string): string | null {
   const url = URL.parse(value)
-  if (url !== null && url.username + url.password !== '') return 'the issuer must not contain a user or a password'
+  const hasLogin = url !== null && (url.username !== '' || url.password !== '')
+  if (hasLogin) return 'the issuer must not contain a user or a password'
+
   const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url?.hostname ?? '')
-  return url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback)
-    ? null
-    : 'expected a URL with https, or with http on loopback'
+  const isSafe = url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback)
+  return isSafe ? null : 'expected a URL with https, or with http on loopback'
 }

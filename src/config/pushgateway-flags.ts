@@ -1,5 +1,6 @@
 // The flags of `promhive pushgateway`: Pushgateway's own, with its defaults. Source: pushgateway main.go.
-// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
+// A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
+// `texts` may be repeated. `onlyIn('server', …)` refuses the flags with --agent (flag-table.ts).
 import { regexProblem } from '../core/model/regex.ts'
 import { parseFlags, printFlag, type FlagValues } from './flag-parser.ts'
 import { printFlagHelp } from './help/flag-help.ts'
@@ -57,10 +58,11 @@ export function parsePushgatewayFlags(argv: readonly string[], version: string):
   if (parsed.kind === 'help') {
     return { kind: 'text', text: printFlagHelp('promhive pushgateway', pushgatewayHelp, pushgatewayFlagTable) }
   }
+
   if (parsed.flags['persistence.interval'] <= 0)
     return { kind: 'problem', message: '--persistence.interval must be above 0' }
-  const origins = regexProblem(parsed.flags['web.cors.origin'], { anchored: true })
-  if (origins !== null) return { kind: 'problem', message: `error parsing --web.cors.origin: ${origins}` }
+  const corsProblem = regexProblem(parsed.flags['web.cors.origin'], { anchored: true })
+  if (corsProblem !== null) return { kind: 'problem', message: `error parsing --web.cors.origin: ${corsProblem}` }
   return { kind: 'flags', flags: parsed.flags }
 }
 

@@ -10,6 +10,7 @@ import { isNull } from '../core/yaml/scalar.ts'
 import { FlowList } from '../core/schema/dump.ts'
 import { alwaysPrinted, field, isValidName, list, nullableList, struct, text, uint64 } from '../core/schema/schema.ts'
 import type { Reader, Report, Schema, ValueOf } from '../core/schema/schema.ts'
+import { wholeSection } from './places.ts'
 
 const regexText = text({ check: (source) => regexProblem(source, { anchored: true, isTrusted: true }) })
 /** The value is null if the key is missing: some actions forbid the key even with its default value. */
@@ -54,10 +55,13 @@ export function relabelConfigs(nullItem: string): Schema<readonly RelabelValue[]
 }
 
 /**
- * Accepts the same texts as relabelTargetLegacy of prometheus model/relabel, whose nested repetitions take exponential
- * time in V8.
+ * A legacy label name that may contain references such as `$1` or `${name}`. It accepts the same texts as
+ * relabelTargetLegacy of prometheus model/relabel, whose nested repetitions would take exponential time in V8.
  */
 const legacyTemplate = /^(?!\d)(?:\$?\w|\$\{\w+\})+$/
+const legacyTemplateLengthMax = 256
+
+const actionsWithoutTarget: readonly RelabelAction[] = ['keep', 'drop', 'labelmap', 'labeldrop', 'labelkeep']
 
 /**
  * Converts rules to those of src/ingest/relabel. Combinations of keys are checked here and not during reading, because
@@ -90,28 +94,33 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
   const { action, target_label: target, replacement, separator } = value
   const isName = scheme === 'legacy' ? isLegacyLabelName : isValidName
   const isNameTemplate = (text: string): boolean =>
-    scheme === 'legacy' ? text.length <= 256 && legacyTemplate.test(text) : isValidName(text)
+    scheme === 'legacy' ? text.length <= legacyTemplateLengthMax && legacyTemplate.test(text) : isValidName(text)
   const invalidTarget = `${quote(target)} is invalid 'target_label' for ${action} action`
   // Whether `modulus`, `separator` and `replacement` all have their defaults
-  const otherDefaults =
+  const hasOtherDefaults =
     value.modulus === 0 && separator === defaultRelabelRule.separator && replacement === defaultRelabelRule.replacement
+
   if (action === '') return report('action', 'relabel action cannot be empty')
   if (action === 'hashmod' && value.modulus === 0) {
     return report('modulus', 'relabel configuration for hashmod requires non-zero modulus')
   }
-  if (!['keep', 'drop', 'labelmap', 'labeldrop', 'labelkeep'].includes(action) && target === '') {
+  if (!actionsWithoutTarget.includes(action) && target === '') {
     return report('target_label', `relabel configuration for ${action} action requires 'target_label' value`)
   }
+
   switch (action) {
-    case 'replace':
-      if (!(isTemplate(target) ? isNameTemplate(target) : isName(target))) return report('target_label', invalidTarget)
-      if (target === metricTypeLabel && replacement !== '' && !isTemplate(replacement) && !isMetricType(replacement)) {
+    case 'replace': {
+      const isValidTarget = isTemplate(target) ? isNameTemplate(target) : isName(target)
+      if (!isValidTarget) return report('target_label', invalidTarget)
+      const isFixedReplacement = replacement !== '' && !isTemplate(replacement)
+      if (target === metricTypeLabel && isFixedReplacement && !isMetricType(replacement)) {
         report(
           'replacement',
           `${quote(replacement)} is invalid 'replacement' for ${action} action on ${metricTypeLabel}`,
         )
       }
       return
+    }
     case 'hashmod':
       if (!isName(target)) report('target_label', invalidTarget)
       return
@@ -122,8 +131,8 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
       if (!isName(target)) return report('target_label', invalidTarget)
       if (replacement !== defaultRelabelRule.replacement)
         return report('replacement', `'replacement' can not be set for ${action} action`)
-      if (action.endsWith('equal') && (value.regex !== null || !otherDefaults)) {
-        report(null, `${action} action requires only 'source_labels' and \`target_label\`, and no other fields`)
+      if (action.endsWith('equal') && (value.regex !== null || !hasOtherDefaults)) {
+        report(wholeSection, `${action} action requires only 'source_labels' and \`target_label\`, and no other fields`)
       }
       return
     case 'labelmap':
@@ -132,8 +141,8 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
       return
     case 'labeldrop':
     case 'labelkeep':
-      if (value.source_labels !== null || target !== '' || !otherDefaults) {
-        report(null, `${action} action requires only 'regex', and no other fields`)
+      if (value.source_labels !== null || target !== '' || !hasOtherDefaults) {
+        report(wholeSection, `${action} action requires only 'regex', and no other fields`)
       }
   }
 }

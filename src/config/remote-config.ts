@@ -23,25 +23,27 @@ import {
   url,
 } from '../core/schema/schema.ts'
 import type { Reader, Report, ValueOf } from '../core/schema/schema.ts'
+import { wholeSection } from './places.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
-const reserved = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase()))
+const reservedNames = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase()))
 // Only scrapes set this one
-reserved.delete('x-prometheus-scrape-timeout-seconds')
+reservedNames.delete('x-prometheus-scrape-timeout-seconds')
 
-/** `authorizationWhy` is the message about an Authorization header. */
+/** Refuses reserved headers. `authorizationMessage` is the message about an Authorization header. */
 export function checkHeaders(
   headers: Readonly<Record<string, string>>,
-  authorizationWhy: string,
+  authorizationMessage: string,
   report: Report,
 ): void {
   for (const header of Object.keys(headers)) {
-    const lower = header.toLowerCase()
-    if (lower === 'authorization') report(['headers', header], authorizationWhy)
-    else if (reserved.has(lower)) report(['headers', header], `${header} is a reserved header. It must not be changed`)
+    const lowerCaseName = header.toLowerCase()
+    if (lowerCaseName === 'authorization') report(['headers', header], authorizationMessage)
+    else if (reservedNames.has(lowerCaseName))
+      report(['headers', header], `${header} is a reserved header. It must not be changed`)
   }
 }
-const useAuthKeys =
+const authorizationHeaderMessage =
   'authorization header must be changed via the basic_auth, authorization, oauth2, sigv4, azuread or google_iam parameter'
 
 const queueConfig = struct('config.QueueConfig', {
@@ -61,6 +63,15 @@ const metadataConfig = struct('config.MetadataConfig', {
   send_interval: alwaysPrinted(duration(), 60_000),
   max_samples_per_send: field(int(), 2000),
 })
+
+/** How error messages name the sections of `azuread`, each of which is a method of authentication. */
+const azureMethodTitles = {
+  managed_identity: 'Managed Identity',
+  workload_identity: 'Workload Identity',
+  oauth: 'OAuth',
+  certificate: 'Certificate',
+}
+type AzureMethod = keyof typeof azureMethodTitles
 
 const azureAdConfig = struct(
   'azuread.plain',
@@ -105,38 +116,43 @@ const azureAdConfig = struct(
       const cloud = value.cloud === '' ? 'AzurePublic' : value.cloud
       if (!['AzureChina', 'AzureGovernment', 'AzurePublic'].includes(cloud))
         report('cloud', 'must provide a cloud in the Azure AD config')
+
       const { managed_identity: managed, workload_identity: workload, oauth, sdk, certificate } = value
-      const methods = [managed, workload, oauth, sdk, certificate].filter((method) => method !== null).length
-      if (methods === 0) {
+      const methodCount = [managed, workload, oauth, sdk, certificate].filter((method) => method !== null).length
+      if (methodCount === 0) {
         report(
-          null,
+          wholeSection,
           'must provide an Azure Managed Identity, Azure Workload Identity, Azure OAuth, Azure Certificate or Azure SDK in the Azure AD config',
         )
       }
-      if (methods > 1) report(null, 'cannot provide multiple authentication methods in the Azure AD config')
-      const need = (key: string, thing: string, name: string, given: unknown): void => {
-        if (String(given) === '') report([key, name], `must provide an Azure ${thing} ${name} in the Azure AD config`)
+      if (methodCount > 1) report(wholeSection, 'cannot provide multiple authentication methods in the Azure AD config')
+
+      const checkPresent = (method: AzureMethod, key: string, setting: unknown): void => {
+        if (String(setting) === '')
+          report([method, key], `must provide an Azure ${azureMethodTitles[method]} ${key} in the Azure AD config`)
       }
-      const uuid = (key: string, thing: string, name: string, given: string): void => {
-        if (given !== '' && !isUuid(given)) report([key, name], `the provided Azure ${thing} ${name} is invalid`)
+      const checkUuid = (method: AzureMethod, key: string, setting: string): void => {
+        if (setting !== '' && !isUuid(setting))
+          report([method, key], `the provided Azure ${azureMethodTitles[method]} ${key} is invalid`)
       }
-      if (managed !== null) uuid('managed_identity', 'Managed Identity', 'client_id', managed.client_id)
+
+      if (managed !== null) checkUuid('managed_identity', 'client_id', managed.client_id)
       if (workload !== null) {
-        for (const name of ['client_id', 'tenant_id'] as const) {
-          need('workload_identity', 'Workload Identity', name, workload[name])
-          uuid('workload_identity', 'Workload Identity', name, workload[name])
+        for (const key of ['client_id', 'tenant_id'] as const) {
+          checkPresent('workload_identity', key, workload[key])
+          checkUuid('workload_identity', key, workload[key])
         }
       }
       if (oauth !== null) {
-        for (const name of ['client_id', 'client_secret', 'tenant_id'] as const)
-          need('oauth', 'OAuth', name, oauth[name])
-        uuid('oauth', 'OAuth', 'client_id', oauth.client_id)
+        for (const key of ['client_id', 'client_secret', 'tenant_id'] as const) checkPresent('oauth', key, oauth[key])
+        checkUuid('oauth', 'client_id', oauth.client_id)
       }
       if (certificate !== null) {
-        for (const name of ['client_id', 'tenant_id', 'certificate_path'] as const)
-          need('certificate', 'Certificate', name, certificate[name])
-        uuid('certificate', 'Certificate', 'client_id', certificate.client_id)
+        for (const key of ['client_id', 'tenant_id', 'certificate_path'] as const)
+          checkPresent('certificate', key, certificate[key])
+        checkUuid('certificate', 'client_id', certificate.client_id)
       }
+
       if (value.scope !== '' && !/^[\w\s:/.-]+$/.test(value.scope))
         report('scope', 'the provided scope contains invalid characters')
       return { ...value, cloud }
@@ -144,7 +160,7 @@ const azureAdConfig = struct(
   },
 )
 
-/** @see github.com/google/uuid Parse */
+/** Accepts a UUID with hyphens, also as a URN or in braces, and one without. @see github.com/google/uuid Parse */
 function isUuid(text: string): boolean {
   const plain = '[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}'
   return new RegExp(`^(?:(?:urn:uuid:)?${plain}|\\{${plain}\\}|[0-9a-f]{32})$`, 'i').test(text)
@@ -161,6 +177,7 @@ const protobufMessages = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Req
 const writeModes = ['none', 'stateless', 'stateless-st'] as const
 export type WriteMode = (typeof writeModes)[number]
 
+/** Checks a `mode` other than `none` against the settings that it depends on. */
 function checkMode(
   value: Readonly<{
     mode: string
@@ -174,12 +191,15 @@ function checkMode(
   if (!(writeModes as readonly string[]).includes(mode)) {
     return report('mode', `unknown remote write mode ${quote(mode)}, supported: ${writeModes.join(', ')}`)
   }
-  const [first, second] = protobufMessages
-  if (value.protobuf_message === first) {
-    report('mode', `mode ${quote(mode)} is only supported with protobuf message ${quote(second)}, got ${quote(first)}`)
+  const [version1, version2] = protobufMessages
+  if (value.protobuf_message === version1) {
+    report(
+      'mode',
+      `mode ${quote(mode)} is only supported with protobuf message ${quote(version2)}, got ${quote(version1)}`,
+    )
   }
-  const refuse = (key: string, why: string): void =>
-    report(key, `${key} cannot be ${why} when remote_write mode is ${quote(mode)}`)
+  const refuse = (key: string, state: string): void =>
+    report(key, `${key} cannot be ${state} when remote_write mode is ${quote(mode)}`)
   if (value.convert_nhcb_to_classic) refuse('convert_nhcb_to_classic', 'enabled')
   if (value.send_native_histograms === false) refuse('send_native_histograms', 'false')
 }
@@ -209,28 +229,32 @@ const remoteWriteConfig = struct(
   {
     check(written, report) {
       if (written.url === '') report('url', 'url for remote_write is empty')
-      checkHeaders(written.headers, useAuthKeys, report)
+      checkHeaders(written.headers, authorizationHeaderMessage, report)
       if (!(protobufMessages as readonly string[]).includes(written.protobuf_message)) {
         report(
           'protobuf_message',
           `invalid protobuf_message value: unknown type for remote write protobuf message ${written.protobuf_message}, supported: ${protobufMessages.join(', ')}`,
         )
       }
+
       const isStateless = written.mode !== '' && written.mode !== 'none'
       if (isStateless) checkMode(written, report)
-      // A stateless mode always sends native histograms. `none` becomes '' and false becomes null, like missing keys.
+      // A stateless mode always sends native histograms
+      const sendsNativeHistograms = isStateless || written.send_native_histograms === true
+      // The mode `none` becomes '' and false becomes null, which are the values of missing keys
       const value = {
         ...checkHttpClient(written, report),
         mode: isStateless ? written.mode : '',
-        send_native_histograms: isStateless || written.send_native_histograms === true ? true : null,
+        send_native_histograms: sendsNativeHistograms ? true : null,
       }
       checkQueue(value.queue_config, report)
-      const methods = (['basic_auth', 'authorization', 'oauth2', 'sigv4', 'azuread', 'google_iam'] as const).filter(
-        (key) => value[key] !== null,
-      )
-      if (methods.length > 1) {
+
+      const authKeys = ['basic_auth', 'authorization', 'oauth2', 'sigv4', 'azuread', 'google_iam'] as const
+      const methods = authKeys.filter((key) => value[key] !== null)
+      const [, secondMethod] = methods
+      if (secondMethod !== undefined) {
         report(
-          methods[1]!,
+          secondMethod,
           `at most one of basic_auth, authorization, oauth2, sigv4, azuread or google_iam must be configured. Currently configured: [${methods.join(' ')}]`,
         )
       }
@@ -266,13 +290,14 @@ const remoteReadConfig = struct(
   {
     check(value, report) {
       if (value.url === '') report('url', 'url for remote_read is empty')
-      checkHeaders(value.headers, useAuthKeys, report)
+      checkHeaders(value.headers, authorizationHeaderMessage, report)
       return checkHttpClient(value, report)
     },
   },
 )
 export type RemoteReadValue = ValueOf<typeof remoteReadConfig>
 
+// The third argument of `list` is the message about a null item
 export const remoteWriteList = list(
   remoteWriteConfig,
   '[]*config.RemoteWriteConfig',
@@ -288,6 +313,7 @@ export type RemoteWriteOptions = ReturnType<typeof finishRemoteWrite>
 
 export type RemoteReadOptions = ReturnType<typeof finishRemoteRead>
 
+/** Converts an entry of the file to the options of remote write. Problems in relabelling rules go to `reader`. */
 export function finishRemoteWrite(value: RemoteWriteValue, validation: NameValidation, reader: Reader) {
   const { queue_config: queue, metadata_config: metadata, sigv4 } = value
   return Object.freeze({
@@ -345,11 +371,19 @@ export function finishRemoteRead(value: RemoteReadValue) {
 }
 
 /** Reports duplicate names. Entries without a name are ignored, because their names are derived from their settings. */
-export function checkUniqueNames(values: readonly { readonly name: string }[], what: string, reader: Reader): void {
+export function checkUniqueNames(
+  values: readonly { readonly name: string }[],
+  sectionName: string,
+  reader: Reader,
+): void {
   const seen = new Set<string>()
   for (const value of values) {
     if (value.name !== '' && seen.has(value.name)) {
-      reader.problemIn(value, 'name', `found multiple ${what} configs with job name ${JSON.stringify(value.name)}`)
+      reader.problemIn(
+        value,
+        'name',
+        `found multiple ${sectionName} configs with job name ${JSON.stringify(value.name)}`,
+      )
     }
     seen.add(value.name)
   }
@@ -363,10 +397,11 @@ export function checkWriteModes(
 ): void {
   for (const entry of entries) {
     if (entry.mode === '') continue
-    const need = (what: string): void =>
-      reader.problemIn(entry, 'mode', `remote_write mode ${quote(entry.mode)} requires ${what}`)
+    const reportMissing = (requirement: string): void =>
+      reader.problemIn(entry, 'mode', `remote_write mode ${quote(entry.mode)} requires ${requirement}`)
     if (features.seriesTypes === false)
-      need('--enable-feature=metadata-wal-records or --enable-feature=type-and-unit-labels')
-    else if (entry.mode === 'stateless-st' && features.startTimes === false) need('--enable-feature=st-storage')
+      reportMissing('--enable-feature=metadata-wal-records or --enable-feature=type-and-unit-labels')
+    else if (entry.mode === 'stateless-st' && features.startTimes === false)
+      reportMissing('--enable-feature=st-storage')
   }
 }

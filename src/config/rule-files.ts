@@ -2,9 +2,8 @@
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor
 // templates.
 //
-// Names such as 'rulefmt.Rule' are Prometheus' Go types, which appear in error messages. The YAML version 3 is Go's
-// yaml.v3, with which Prometheus reads these files. Generators (`Steps`) yield now and then, so that a reload does not
-// block the server.
+// Names such as 'rulefmt.Rule' are Prometheus' Go types, which appear in error messages. Generators (`Steps`) yield now
+// and then, so that a reload does not block the server. A `Reader` collects problems with their positions in the file.
 import { appendAll } from '../core/base/append-all.ts'
 import { crc32c } from '../core/base/crc32c.ts'
 import { finishSteps, type Steps } from '../core/base/steps.ts'
@@ -42,6 +41,10 @@ import {
 import type { ValueOf, Where } from '../core/schema/schema.ts'
 import type { Dump } from '../core/schema/dump.ts'
 import { neverExpandedWarnings } from '../core/schema/variables.ts'
+import { rootPath, wholeSection } from './places.ts'
+
+/** Prometheus reads rule files with Go's yaml.v3. */
+const yamlVersion = 3
 
 const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(text()), help: field(text()) })
 const rule = struct('rulefmt.Rule', {
@@ -95,7 +98,8 @@ export type RuleFilesResult = Readonly<{
 }>
 
 /**
- * The results for each path when the files were last read: an unchanged file is not parsed again and keeps its groups.
+ * The results for each path when the files were last read: a file with the same `stamp`, which changes with its text,
+ * is not parsed again and keeps its groups.
  */
 export type KnownRuleFiles = ReadonlyMap<string, Readonly<{ stamp: string; result: RuleFilesResult }>>
 
@@ -107,7 +111,7 @@ export function loadRuleFiles(globs: readonly string[], options: ConfigFiles & R
 export function* loadRuleFilesSteps(
   globs: readonly string[],
   options: ConfigFiles & RuleChecks,
-  before: KnownRuleFiles,
+  previousFiles: KnownRuleFiles,
 ): Steps<RuleFilesResult & Readonly<{ known: KnownRuleFiles }>> {
   const groups: RuleGroup[] = []
   const problems: ConfigProblem[] = []
@@ -116,12 +120,14 @@ export function* loadRuleFilesSteps(
   const files = new Set(globs.flatMap((pattern) => options.glob(pattern)))
   for (const file of files) {
     yield
-    const read = readRuleFile(file, options, problems)
-    if (read === null) continue
-    const same = before.get(file)
-    const result = same?.stamp === read.stamp ? same.result : yield* parseRuleFileSteps(read.text, file, options)
-    known.set(file, { stamp: read.stamp, result })
-    for (const each of result.groups) groups.push(each)
+    const content = readRuleFile(file, options, problems)
+    if (content === null) continue
+
+    const previous = previousFiles.get(file)
+    const result =
+      previous?.stamp === content.stamp ? previous.result : yield* parseRuleFileSteps(content.text, file, options)
+    known.set(file, { stamp: content.stamp, result })
+    for (const ruleGroup of result.groups) groups.push(ruleGroup)
     appendAll(problems, result.problems)
     appendAll(warnings, result.warnings)
   }
@@ -137,10 +143,15 @@ function readRuleFile(
   options: Pick<ConfigFiles, 'readFile'> & Pick<RuleChecks, 'nameValidation'>,
   problems: ConfigProblem[],
 ): Readonly<{ stamp: string; text: string }> | null {
-  // The callback keeps the bytes for the stamp, so that the file is read only once
+  // `readText` returns only the text. This callback keeps the bytes for the stamp, so that the file is read only once
   let bytes: Uint8Array | null = null
-  const text = readText(file, { readFile: (path) => (bytes = options.readFile(path)) }, problems)
+  const readFile = (path: string): Uint8Array => {
+    bytes = options.readFile(path)
+    return bytes
+  }
+  const text = readText(file, { readFile }, problems)
   if (text === null || bytes === null) return null
+
   const { length } = bytes as Uint8Array
   return { stamp: `${length} ${crc32c(bytes)} ${options.nameValidation ?? ''}`, text }
 }
@@ -151,16 +162,20 @@ export function parseRuleFile(source: string, file: string, checks: RuleChecks):
 }
 
 function* parseRuleFileSteps(source: string, file: string, checks: RuleChecks): Steps<RuleFilesResult> {
-  const tree = yield* parseYamlSteps(source, file, 3)
-  const reader = new Reader(tree, { file, ignoreUnknown: checks.ignoreUnknownFields ?? false, yamlVersion: 3 })
+  const tree = yield* parseYamlSteps(source, file, yamlVersion)
+  const reader = new Reader(tree, { file, ignoreUnknown: checks.ignoreUnknownFields ?? false, yamlVersion })
   if (tree.problems.length > 0) return { groups: [], problems: tree.problems, warnings: [], files: [file] }
+
   const warnings =
     tree.documents > 1
       ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`]
       : []
   appendAll(warnings, neverExpandedWarnings(source, file))
-  const root = (checks.acceptsResource === true ? resourceSpec(tree.root) : undefined) ?? tree.root
-  const value = isNull(root) ? ruleFile.defaults() : yield* readSteps(ruleFile, root, reader, '')
+
+  const spec = checks.acceptsResource === true ? resourceSpec(tree.root) : undefined
+  const root = spec ?? tree.root
+  const value = isNull(root) ? ruleFile.defaults() : yield* readSteps(ruleFile, root, reader, rootPath)
+
   const names = new Set<string>()
   const groups: RuleGroup[] = []
   for (const written of value?.groups ?? []) {
@@ -179,14 +194,17 @@ export type ParsedGroup = Readonly<{ group: RuleGroup | null; printed: Dump; pro
 
 /** Parses a text that is a single group, as in Mimir's ruler API. */
 export function* parseRuleGroup(source: string, file: string, checks: RuleChecks): Steps<ParsedGroup> {
-  const tree = yield* parseYamlSteps(source, file, 3)
+  const tree = yield* parseYamlSteps(source, file, yamlVersion)
   const { root } = tree
   if (tree.problems.length > 0) return { group: null, printed: null, problems: tree.problems }
-  const reader = new Reader(tree, { file, yamlVersion: 3 })
-  const isGroup = tree.documents === 1 && root.kind === 'map' && !root.pairs.some(({ key }) => key.text === 'groups')
-  const written = isGroup
-    ? yield* readSteps(group, root, reader, '')
-    : reader.problem(root.at, '', 'expected a single group, with the keys name and rules')
+  const reader = new Reader(tree, { file, yamlVersion })
+  const isGroup = root.kind === 'map' && !root.pairs.some(({ key }) => key.text === 'groups')
+  if (!isGroup || tree.documents !== 1) {
+    reader.problem(root.at, rootPath, 'expected a single group, with the keys name and rules')
+    return { group: null, printed: null, problems: reader.problems }
+  }
+
+  const written = yield* readSteps(group, root, reader, rootPath)
   if (written === undefined) return { group: null, printed: null, problems: reader.problems }
   if (written.rules.length === 0) reader.problemIn(written, 'rules', 'the group has no rules')
   const checked = yield* toGroup(written, checks, reader)
@@ -197,10 +215,10 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
   if (written.name === '') reader.problemIn(written, 'name', 'Groupname must not be empty')
   checkLabels(written.labels, checks, (where, message) => reader.problemIn(written, where, message))
   const rules: RuleOptions[] = []
-  for (const [i, one] of written.rules.entries()) {
+  for (const [i, writtenRule] of written.rules.entries()) {
     // A rule that could not be read completely has a problem already
-    if (!reader.isBroken(one)) checkRule(one, written.name, i, checks, reader)
-    rules.push(toRule(one, reader))
+    if (!reader.isBroken(writtenRule)) checkRule(writtenRule, written.name, i, checks, reader)
+    rules.push(toRule(writtenRule, reader))
     yield
   }
   return Object.freeze({
@@ -217,20 +235,25 @@ function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Re
 /** The `spec` of a PrometheusRule, which has the form of a rule file; undefined for any other document. */
 function resourceSpec(root: YamlNode): YamlNode | undefined {
   if (root.kind !== 'map') return undefined
-  const [kind, spec] = ['kind', 'spec'].map((name) => root.pairs.find(({ key }) => key.text === name)?.value)
-  return kind?.kind === 'scalar' && kind.text === 'PrometheusRule' ? spec : undefined
+  const valueOfKey = (name: string): YamlNode | undefined => root.pairs.find(({ key }) => key.text === name)?.value
+  const kindNode = valueOfKey('kind')
+  const isResource = kindNode?.kind === 'scalar' && kindNode.text === 'PrometheusRule'
+  return isResource ? valueOfKey('spec') : undefined
 }
 
 function checkRule(value: RuleValue, groupName: string, index: number, checks: RuleChecks, reader: Reader): void {
   const name = value.alert === '' ? value.record : value.alert
   const report = (where: Where, message: string, hint?: string): void =>
     reader.problemIn(value, where, `group ${quote(groupName)}, rule ${index + 1}, ${quote(name)}: ${message}`, hint)
+
   const { record, alert, expr } = value
   if (record !== '' && alert !== '') report('record', "only one of 'record' and 'alert' must be set")
-  if (record === '' && alert === '') report(null, "one of 'record' or 'alert' must be set")
-  const exprWrong = expr === '' ? null : checks.checkExpr(expr)
+  if (record === '' && alert === '') report(wholeSection, "one of 'record' or 'alert' must be set")
+  const exprProblem = expr === '' ? null : checks.checkExpr(expr)
   if (expr === '') report('expr', "field 'expr' must be set in rule")
-  else if (exprWrong !== null) report('expr', `could not parse expression: ${exprWrong}`, checks.hintForExpr?.(expr))
+  else if (exprProblem !== null)
+    report('expr', `could not parse expression: ${exprProblem}`, checks.hintForExpr?.(expr))
+
   if (record !== '') {
     if (Object.keys(value.annotations).length > 0)
       report('annotations', "invalid field 'annotations' in recording rule")
@@ -242,19 +265,19 @@ function checkRule(value: RuleValue, groupName: string, index: number, checks: R
       report('record', `braces present in the recording rule name; should it be in expr?: ${record}`)
     checkMetadata(value.metadata, report)
   }
+
   if (alert !== '' && value.metadata !== null) report('metadata', "invalid field 'metadata' in alerting rule")
   checkLabels(value.labels, checks, report)
   for (const annotation of Object.keys(value.annotations)) {
     if (!isLabelName(annotation, checks)) report(['annotations', annotation], `invalid annotation name: ${annotation}`)
   }
+
+  // Only the labels and annotations of alerts are templates
   if (alert === '') return
-  for (const [kind, pairs] of [
-    ['label', value.labels],
-    ['annotation', value.annotations],
-  ] as const) {
-    for (const [key, template] of Object.entries(pairs)) {
-      const why = checks.checkTemplate(template, alert)
-      if (why !== null) report([`${kind}s`, key], `${kind} ${quote(key)}: ${why}`)
+  for (const kind of ['label', 'annotation'] as const) {
+    for (const [key, template] of Object.entries(value[`${kind}s`])) {
+      const problem = checks.checkTemplate(template, alert)
+      if (problem !== null) report([`${kind}s`, key], `${kind} ${quote(key)}: ${problem}`)
     }
   }
 }
@@ -276,8 +299,11 @@ function checkLabels(
   for (const [name, value] of Object.entries(labels)) {
     if (!isLabelName(name, checks) || name === metricNameLabel) report(['labels', name], `invalid label name: ${name}`)
     if (!value.isWellFormed()) report(['labels', name], `invalid label value: ${value}`)
+
+    // '' if the label is not one of the tenant's
     const enforced = labelValue(checks.owner ?? [], name)
-    if (enforced !== '' && value !== enforced && !value.includes('{{'))
+    const isTemplate = value.includes('{{')
+    if (enforced !== '' && value !== enforced && !isTemplate)
       report(['labels', name], `the rules of this tenant can only write ${name}=${quote(enforced)}`)
   }
 }
@@ -287,28 +313,29 @@ function isLabelName(name: string, checks: RuleChecks): boolean {
 }
 
 function toRule(value: RuleValue, reader: Reader): RuleOptions {
-  const shared = { expr: value.expr, labels: toPairs(value.labels), position: reader.placeOf(value) }
+  const commonFields = { expr: value.expr, labels: toPairs(value.labels), position: reader.placeOf(value) }
   if (value.alert === '') {
     const { type = '', unit = '', help = '' } = value.metadata ?? {}
-    const given =
-      type === '' && unit === '' && help === '' ? null : { type: isMetricType(type) ? type : 'unknown', unit, help }
+    const hasMetadata = type !== '' || unit !== '' || help !== ''
+    const metricType = isMetricType(type) ? type : 'unknown'
     return Object.freeze({
       kind: 'record',
       name: value.record,
-      ...shared,
-      ...(given !== null && { metadata: Object.freeze(given) }),
+      ...commonFields,
+      ...(hasMetadata && { metadata: Object.freeze({ type: metricType, unit, help }) }),
     })
   }
   return Object.freeze({
     kind: 'alert',
     name: value.alert,
-    ...shared,
+    ...commonFields,
     forMs: value.for,
     keepFiringForMs: value.keep_firing_for,
     annotations: toPairs(value.annotations),
   })
 }
 
+/** Returns names and values alternately in one list, sorted by name. */
 function toPairs(object: Readonly<Record<string, string>>): RulePairs {
   return Object.freeze(
     Object.entries(object)

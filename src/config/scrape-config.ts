@@ -2,7 +2,8 @@
 // of a scrape job.
 // Source: prometheus config.ScrapeConfig. Such names of its Go types also appear in error messages.
 // The second argument of `field` is the default. Without one, a missing key is read as 0, '' or null, and
-// `finishScrapeConfig` takes the value from `global`, if that has the setting.
+// `finishScrapeConfig` takes the value from `global`, if that has the setting. `alwaysPrinted` is like `field`, for
+// keys that /api/v1/status/config shows even if they are empty.
 import type { DiscoveryConfig } from '../ingest/discovery/open.ts'
 import { quote } from '../core/model/labels.ts'
 import type { NameValidation } from '../ingest/relabel/rule.ts'
@@ -86,9 +87,9 @@ export function checkStaticTargets(value: { readonly relabel_configs: readonly u
   if (value.relabel_configs.length > 0) return
   const groups = (value as unknown as { static_configs: readonly StaticGroup[] }).static_configs
   groups.forEach(({ targets }, i) =>
-    targets.forEach((target, k) => {
+    targets.forEach((target, targetIndex) => {
       if (target.includes('/'))
-        report(['static_configs', i, 'targets', k], `${quote(target)} is not a valid hostname`, addressHint)
+        report(['static_configs', i, 'targets', targetIndex], `${quote(target)} is not a valid hostname`, addressHint)
     }),
   )
 }
@@ -103,46 +104,51 @@ export function finishScrapeConfig(
   reader: Reader,
 ): { value: ScrapeValue; job: ScrapeJob } {
   const report: Report = (where, message) => reader.problemIn(written, where, message)
-  const ofJob = `for scrape config with job name ${quote(written.job_name)}`
-  const base = global.value
-  const scrape_interval = written.scrape_interval || base.scrape_interval
-  if (written.scrape_timeout > scrape_interval)
-    report('scrape_timeout', `scrape timeout greater than scrape interval ${ofJob}`)
-  const native = written.scrape_native_histograms ?? base.scrape_native_histograms ?? false
-  const protocols =
-    written.scrape_protocols ?? base.scrape_protocols ?? (native ? protoFirstScrapeProtocols : defaultScrapeProtocols)
-  const protocolsWrong = written.scrape_protocols === null ? null : protocolsProblem(written.scrape_protocols)
-  if (protocolsWrong !== null) report('scrape_protocols', `${protocolsWrong} ${ofJob}`)
-  const fallback = written.fallback_scrape_protocol
-  const fallbackWrong = fallback === '' ? null : protocolProblem(fallback)
-  if (fallbackWrong !== null)
-    report('fallback_scrape_protocol', `invalid fallback_scrape_protocol ${ofJob}: ${fallbackWrong}`)
+  const forThisJob = `for scrape config with job name ${quote(written.job_name)}`
+  const inherited = global.value
 
-  const ownValidation = written.metric_name_validation_scheme
-  const validation: NameValidation = ownValidation === '' ? global.validation : ownValidation
-  const escaping = resolveEscaping(written, ownValidation, validation, global, report)
+  const scrape_interval = written.scrape_interval || inherited.scrape_interval
+  if (written.scrape_timeout > scrape_interval)
+    report('scrape_timeout', `scrape timeout greater than scrape interval ${forThisJob}`)
+
+  const scrapesNativeHistograms = written.scrape_native_histograms ?? inherited.scrape_native_histograms ?? false
+  const defaultProtocols = scrapesNativeHistograms ? protoFirstScrapeProtocols : defaultScrapeProtocols
+  const protocols = written.scrape_protocols ?? inherited.scrape_protocols ?? defaultProtocols
+  const listProblem = written.scrape_protocols === null ? null : protocolsProblem(written.scrape_protocols)
+  if (listProblem !== null) report('scrape_protocols', `${listProblem} ${forThisJob}`)
+
+  const fallback = written.fallback_scrape_protocol
+  const fallbackProblem = fallback === '' ? null : protocolProblem(fallback)
+  if (fallbackProblem !== null)
+    report('fallback_scrape_protocol', `invalid fallback_scrape_protocol ${forThisJob}: ${fallbackProblem}`)
+
+  const jobValidation = written.metric_name_validation_scheme
+  const validation: NameValidation = jobValidation === '' ? global.validation : jobValidation
+  const escaping = resolveEscaping(written, jobValidation, validation, global, report)
 
   const value: ScrapeValue = {
     ...written,
     scrape_interval,
-    scrape_timeout: written.scrape_timeout || Math.min(base.scrape_timeout, scrape_interval),
-    body_size_limit: written.body_size_limit || base.body_size_limit,
-    sample_limit: written.sample_limit || base.sample_limit,
-    target_limit: written.target_limit || base.target_limit,
-    label_limit: written.label_limit || base.label_limit,
-    label_name_length_limit: written.label_name_length_limit || base.label_name_length_limit,
-    label_value_length_limit: written.label_value_length_limit || base.label_value_length_limit,
-    keep_dropped_targets: written.keep_dropped_targets || base.keep_dropped_targets,
-    scrape_failure_log_file: written.scrape_failure_log_file || base.scrape_failure_log_file,
-    scrape_native_histograms: native,
-    extra_scrape_metrics: written.extra_scrape_metrics ?? base.extra_scrape_metrics,
+    scrape_timeout: written.scrape_timeout || Math.min(inherited.scrape_timeout, scrape_interval),
+    body_size_limit: written.body_size_limit || inherited.body_size_limit,
+    sample_limit: written.sample_limit || inherited.sample_limit,
+    target_limit: written.target_limit || inherited.target_limit,
+    label_limit: written.label_limit || inherited.label_limit,
+    label_name_length_limit: written.label_name_length_limit || inherited.label_name_length_limit,
+    label_value_length_limit: written.label_value_length_limit || inherited.label_value_length_limit,
+    keep_dropped_targets: written.keep_dropped_targets || inherited.keep_dropped_targets,
+    scrape_failure_log_file: written.scrape_failure_log_file || inherited.scrape_failure_log_file,
+    scrape_native_histograms: scrapesNativeHistograms,
+    extra_scrape_metrics: written.extra_scrape_metrics ?? inherited.extra_scrape_metrics,
     scrape_protocols: protocols,
     metric_name_validation_scheme: validation,
     metric_name_escaping_scheme: escaping,
     convert_classic_histograms_to_nhcb:
-      written.convert_classic_histograms_to_nhcb ?? base.convert_classic_histograms_to_nhcb,
-    always_scrape_classic_histograms: written.always_scrape_classic_histograms ?? base.always_scrape_classic_histograms,
+      written.convert_classic_histograms_to_nhcb ?? inherited.convert_classic_histograms_to_nhcb,
+    always_scrape_classic_histograms:
+      written.always_scrape_classic_histograms ?? inherited.always_scrape_classic_histograms,
   }
+
   const options: ScrapeOptions = Object.freeze({
     jobName: value.job_name,
     intervalMs: value.scrape_interval,
@@ -156,7 +162,7 @@ export function finishScrapeConfig(
     honorLabels: value.honor_labels,
     honorTimestamps: value.honor_timestamps,
     trackTimestampsStaleness: value.track_timestamps_staleness,
-    scrapeNativeHistograms: native,
+    scrapeNativeHistograms: scrapesNativeHistograms,
     alwaysScrapeClassicHistograms: value.always_scrape_classic_histograms ?? false,
     convertClassicHistogramsToNhcb: value.convert_classic_histograms_to_nhcb ?? false,
     bodySizeLimit: value.body_size_limit,
@@ -176,6 +182,7 @@ export function finishScrapeConfig(
     metricRelabelRules: toRelabelRules(value.metric_relabel_configs, validation, reader),
     http: toHttpClientOptions(value),
   })
+
   // `moved` gives the copy the position of the original in the file, for later error messages
   return {
     value: reader.moved(written, Object.freeze(value)),
@@ -192,15 +199,19 @@ const schemeNames = "'allow-utf-8', 'underscores', 'dots', or 'values'"
  */
 function resolveEscaping(
   job: ScrapeValue,
-  ownValidation: NameValidation | '',
+  jobValidation: NameValidation | '',
   validation: NameValidation,
   global: GlobalDefaults,
   report: Report,
 ): EscapingScheme {
-  const fitting = (scheme: NameValidation): EscapingScheme => (scheme === 'legacy' ? 'underscores' : 'allow-utf-8')
-  const globalEscaping = global.value.metric_name_escaping_scheme || fitting(global.validation)
-  const escaping = job.metric_name_escaping_scheme || (ownValidation === '' ? globalEscaping : fitting(ownValidation))
-  if (!schemes.includes(globalEscaping)) return fitting(validation) // reported once, for the global section
+  const defaultEscapingFor = (scheme: NameValidation): EscapingScheme =>
+    scheme === 'legacy' ? 'underscores' : 'allow-utf-8'
+  const globalEscaping = global.value.metric_name_escaping_scheme || defaultEscapingFor(global.validation)
+  // An unknown global scheme is reported once, for the global section, and not for each job
+  if (!schemes.includes(globalEscaping)) return defaultEscapingFor(validation)
+
+  const inheritedEscaping = jobValidation === '' ? globalEscaping : defaultEscapingFor(jobValidation)
+  const escaping = job.metric_name_escaping_scheme || inheritedEscaping
   if (!schemes.includes(escaping)) {
     report(
       'metric_name_escaping_scheme',

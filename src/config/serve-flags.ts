@@ -345,6 +345,13 @@ export const needlessFlags: ReadonlyMap<ServeFlagName, string> = new Map<ServeFl
   ['storage.agent.checkpoint-batch-size', 'the log has no checkpoints'],
 ])
 
+/** The exit codes with which Prometheus refuses a command line. */
+const exitCodes = { invalidValue: 1, syntaxError: 2, wrongMode: 3 } as const
+type ExitCode = (typeof exitCodes)[keyof typeof exitCodes]
+
+const incidentBytesMin = 2 ** 20
+const reloadIntervalMsMin = 1000
+
 export type ParsedServeFlags =
   | Readonly<{
       kind: 'flags'
@@ -358,7 +365,7 @@ export type ParsedServeFlags =
   /** The caller prints the text and exits with 0. */
   | Readonly<{ kind: 'help' | 'version'; text: string }>
   /** The caller prints the message to standard error and exits with this code. */
-  | Readonly<{ kind: 'problem'; message: string; exitCode: 1 | 2 | 3 }>
+  | Readonly<{ kind: 'problem'; message: string; exitCode: ExitCode }>
 
 /** Parses the command line of `serve` without the program's name, and checks combinations of flags. */
 export function parseServeFlags(
@@ -375,68 +382,75 @@ export function parseServeFlags(
     case 'version':
       return { kind: 'version', text: `${options.version}\n` }
     case 'problem':
-      return { kind: 'problem', message: `Error parsing command line arguments: ${parsed.message}`, exitCode: 2 }
+      return {
+        kind: 'problem',
+        message: `Error parsing command line arguments: ${parsed.message}`,
+        exitCode: exitCodes.syntaxError,
+      }
     case 'flags':
-      return checkTogether(parsed.flags, parsed.given as ReadonlySet<ServeFlagName>)
+      return checkFlagValues(parsed.flags, parsed.given as ReadonlySet<ServeFlagName>)
   }
 }
 
-/** Checks ranges and combinations of flags. Each of Prometheus' checks has its message and exit code. */
-function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): ParsedServeFlags {
-  const fail = (message: string, exitCode: 1 | 2 | 3): ParsedServeFlags => ({ kind: 'problem', message, exitCode })
+/** Checks ranges and combinations of flags. Where Prometheus has the same check, message and exit code match it. */
+function checkFlagValues(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): ParsedServeFlags {
+  const fail = (message: string, exitCode: ExitCode = exitCodes.invalidValue): ParsedServeFlags => ({
+    kind: 'problem',
+    message,
+    exitCode,
+  })
+
   const { features, warnings } = readFeatures(flags['enable-feature'])
   if (features.has('otlp-deltatocumulative') && features.has('otlp-native-delta-ingestion')) {
     return fail(
       'Error parsing feature list: cannot enable otlp-deltatocumulative and otlp-native-delta-ingestion features at the same time',
-      1,
     )
   }
 
-  const converted = flags['query.convert-classic-histograms-from']
-  const unknownKind = converted.find((kind) => kind !== 'nhcb')
+  const convertedKinds = flags['query.convert-classic-histograms-from']
+  const unknownKind = convertedKinds.find((kind) => kind !== 'nhcb')
   if (unknownKind !== undefined)
-    return fail(`Error parsing command line arguments: enum value must be one of nhcb, got '${unknownKind}'`, 2)
-  if (converted.length > 0 && !features.has('promql-native-histograms-as-classic')) {
     return fail(
-      '--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic',
-      1,
+      `Error parsing command line arguments: enum value must be one of nhcb, got '${unknownKind}'`,
+      exitCodes.syntaxError,
     )
+  if (convertedKinds.length > 0 && !features.has('promql-native-histograms-as-classic')) {
+    return fail('--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic')
   }
 
   const rangeMs = flags['web.metadata.default-time-range']
   if (features.has('metadata-default-time-range') && rangeMs <= 0) {
     return fail(
       `--web.metadata.default-time-range must be greater than 0 when metadata-default-time-range is enabled; got ${printDuration(rangeMs)}`,
-      1,
     )
   }
 
   const maxLimit = flags['web.search.max-limit']
   if (maxLimit < 0)
-    return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
+    return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`)
 
-  // Users may take 0 for "no limit", as in the retention of samples. Here it would delete all incidents, and a size of
-  // 0 would do so on every node
-  if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
-  if (flags['blind-spots.expect-after'] <= 0) return fail('--blind-spots.expect-after must be greater than 0.', 1)
-  if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
+  // Users may take 0 for "no limit", as in the retention of samples. But a retention of 0 would delete all incidents,
+  // and a size of 0 would delete them on every node
+  if (flags['incidents.max-size'] < incidentBytesMin) return fail('--incidents.max-size must be at least 1MB.')
+  if (flags['blind-spots.expect-after'] <= 0) return fail('--blind-spots.expect-after must be greater than 0.')
+  if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.')
 
-  const ofMode = (mode: 'server' | 'agent'): string[] =>
+  const givenFlagsOfMode = (mode: 'server' | 'agent'): string[] =>
     [...given]
       .filter((name) => serveFlagTable.some((spec) => spec.name === name && 'mode' in spec && spec.mode === mode))
       .map((name) => quote(`--${name}`))
-  const flagsOfOtherMode = ofMode(flags.agent ? 'server' : 'agent')
+  const flagsOfOtherMode = givenFlagsOfMode(flags.agent ? 'server' : 'agent')
   if (flagsOfOtherMode.length > 0) {
     return fail(
       `The following flag(s) can ${flags.agent ? 'not be used' : 'only be used'} in agent mode: [${flagsOfOtherMode.join(' ')}]`,
-      3,
+      exitCodes.wrongMode,
     )
   }
   if (flags.agent && flags['storage.agent.checkpoint-batch-size'] <= 0) {
-    return fail('--storage.agent.checkpoint-batch-size must be greater than 0.', 1)
+    return fail('--storage.agent.checkpoint-batch-size must be greater than 0.')
   }
 
-  if (flags['storage.tsdb.path'] === '') return fail('--storage.tsdb.path must not be empty.', 1)
+  if (flags['storage.tsdb.path'] === '') return fail('--storage.tsdb.path must not be empty.')
 
   // Removes a leading `./` and a trailing `/` or `/.`
   const normalizedPath = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
@@ -444,51 +458,54 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   if (wholeBlocksPath !== '' && normalizedPath(wholeBlocksPath) === normalizedPath(flags['storage.tsdb.path'])) {
     return fail(
       '--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.',
-      1,
     )
   }
 
-  if (flags['storage.retention.file'] !== '' && (flags['objstore.config-file'] || flags['objstore.config']) !== '') {
+  const hasBucket = flags['objstore.config-file'] !== '' || flags['objstore.config'] !== ''
+  if (flags['storage.retention.file'] !== '' && hasBucket) {
     return fail(
       '--storage.retention.file cannot be used with a bucket: the bucket keeps all series for its own retention, and local blocks must equal what it has.',
-      1,
     )
   }
 
   const invalidReplicaLabel = flags['web.remote-write-receiver.replica-label'].find(
-    (name) => name === '__name__' || /^$|[\s,=]/.test(name),
+    (name) => name === '' || name === '__name__' || /[\s,=]/.test(name),
   )
   if (invalidReplicaLabel !== undefined) {
     return fail(
       `--web.remote-write-receiver.replica-label takes the name of one label other than __name__, and may be repeated; got ${quote(invalidReplicaLabel)}`,
-      1,
     )
   }
 
   const ratio = flags['auto-gomemlimit.ratio']
   if (!(ratio > 0 && ratio <= 1))
-    return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)
+    return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.')
 
-  const external = flags['web.external-url']
-  if (/^["']|["']$/.test(external))
-    return fail(`parse external URL ${quote(redactUrl(external))}: URL must not begin or end with quotes`, 2)
+  const externalUrl = flags['web.external-url']
+  if (/^["']|["']$/.test(externalUrl))
+    return fail(
+      `parse external URL ${quote(redactUrl(externalUrl))}: URL must not begin or end with quotes`,
+      exitCodes.syntaxError,
+    )
 
-  const cors = regexProblem(flags['web.cors.origin'], { anchored: true })
-  if (cors !== null) return fail(`could not compile CORS regex string ${quote(flags['web.cors.origin'])}: ${cors}`, 2)
+  const corsProblem = regexProblem(flags['web.cors.origin'], { anchored: true })
+  if (corsProblem !== null)
+    return fail(
+      `could not compile CORS regex string ${quote(flags['web.cors.origin'])}: ${corsProblem}`,
+      exitCodes.syntaxError,
+    )
 
   // Intervals below one second are raised instead of refused
   const raised: { -readonly [K in ServeFlagName]?: ServeFlags[K] } = {}
-  if (
-    (flags['config.auto-reload'] || features.has('auto-reload-config')) &&
-    flags['config.auto-reload-interval'] < 1000
-  ) {
-    raised['config.auto-reload-interval'] = 1000
+  const reloadsAutomatically = flags['config.auto-reload'] || features.has('auto-reload-config')
+  if (reloadsAutomatically && flags['config.auto-reload-interval'] < reloadIntervalMsMin) {
+    raised['config.auto-reload-interval'] = reloadIntervalMsMin
   }
-  if (flags['storage.tsdb.block-reload-interval'] < 1000) {
+  if (flags['storage.tsdb.block-reload-interval'] < reloadIntervalMsMin) {
     warnings.push(
       'The option --storage.tsdb.block-reload-interval is set to a value less than 1s. Setting it to 1s to avoid overload.',
     )
-    raised['storage.tsdb.block-reload-interval'] = 1000
+    raised['storage.tsdb.block-reload-interval'] = reloadIntervalMsMin
   }
   return { kind: 'flags', flags: Object.freeze({ ...flags, ...raised }), given, features, warnings }
 }
@@ -498,11 +515,11 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
  * Prometheus shows instead of the flags' values: retention, block duration and route prefix.
  */
 export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = {}): Record<string, string> {
-  const all: ServeFlags = { ...flags, ...effective }
+  const values: ServeFlags = { ...flags, ...effective }
   const namesOf = ({ name, alias }: FlagSpec): string[] => (alias === undefined ? [name] : [name, alias])
   return Object.fromEntries(
     serveFlagTable.flatMap((spec) =>
-      namesOf(spec).map((name) => [name, redact(`--${name}`, printFlag(spec, all[spec.name]))]),
+      namesOf(spec).map((name) => [name, redact(`--${name}`, printFlag(spec, values[spec.name]))]),
     ),
   )
 }

@@ -45,7 +45,7 @@ const retentionConfig = struct(
 const tsdbConfig = struct(
   'config.plain',
   {
-    // Prometheus' internal value in milliseconds, which it prints and reads by mistake
+    // Prometheus' internal copy of the next key, in milliseconds. By mistake, Prometheus prints it and accepts it
     outofordertimewindow: alwaysPrinted(int('int64')),
     out_of_order_time_window: field(duration()),
     stale_series_compaction_threshold: field(float()),
@@ -92,22 +92,25 @@ export type StorageOptions = Readonly<{
 /** Retention from flags, for files without a `retention` section. */
 export type RetentionDefault = Readonly<{ timeMs: number; sizeBytes: number }>
 
-const retentionTimeDefaultMs = 15 * 86_400_000
+const dayMs = 86_400_000
+const retentionTimeDefaultMs = 15 * dayMs
+const exemplarsMaxDefault = 100_000
 
 export function retentionOfFlags(
   flags: Readonly<Record<'storage.tsdb.retention.time' | 'storage.tsdb.retention.size', number>>,
 ): RetentionDefault {
   const { 'storage.tsdb.retention.time': timeMs, 'storage.tsdb.retention.size': sizeBytes } = flags
-  return { timeMs: timeMs === 0 && sizeBytes === 0 ? retentionTimeDefaultMs : timeMs, sizeBytes }
+  const isNeitherSet = timeMs === 0 && sizeBytes === 0
+  return { timeMs: isNeitherSet ? retentionTimeDefaultMs : timeMs, sizeBytes }
 }
 
 /** Adds missing parts of the section, as Prometheus does. `value` is for printing, and `options` for the storage. */
 export function finishStorage(
   written: StorageValue,
-  byFlags: RetentionDefault,
+  flagRetention: RetentionDefault,
 ): { value: StorageValue; options: StorageOptions } {
   const tsdb = written.tsdb ?? tsdbConfig.defaults()
-  const retention = tsdb.retention ?? { time: byFlags.timeMs, size: byFlags.sizeBytes, percentage: 0 }
+  const retention = tsdb.retention ?? { time: flagRetention.timeMs, size: flagRetention.sizeBytes, percentage: 0 }
   const value = Object.freeze({ ...written, tsdb: { ...tsdb, retention } })
   return {
     value,
@@ -118,7 +121,7 @@ export function finishStorage(
       retentionTimeMs: retention.time,
       retentionSizeBytes: retention.size,
       retentionPercentage: retention.percentage,
-      exemplarsMax: written.exemplars === null ? 100_000 : written.exemplars.max_exemplars,
+      exemplarsMax: written.exemplars === null ? exemplarsMaxDefault : written.exemplars.max_exemplars,
     }),
   }
 }
@@ -168,6 +171,7 @@ const translationStrategies = [
   'UnderscoreEscapingWithoutSuffixes',
   'NoTranslation',
 ] as const
+type TranslationStrategy = (typeof translationStrategies)[number]
 
 export const otlpConfig = struct(
   'config.plain',
@@ -185,40 +189,38 @@ export const otlpConfig = struct(
   {
     check(value, report) {
       const {
-        promote_all_resource_attributes: all,
+        promote_all_resource_attributes: promotesAll,
         promote_resource_attributes: promoted,
         ignore_resource_attributes: ignored,
       } = value
-      if (all && promoted.length > 0) {
+      if (promotesAll && promoted.length > 0) {
         report(
           'promote_resource_attributes',
           "'promote_all_resource_attributes' and 'promote_resource_attributes' cannot be configured simultaneously",
         )
       }
-      if (!all && ignored.length > 0) {
+      if (!promotesAll && ignored.length > 0) {
         report(
           'ignore_resource_attributes',
           "'ignore_resource_attributes' cannot be configured unless 'promote_all_resource_attributes' is true",
         )
       }
-      const clean = (
+
+      const trimAndCheck = (
         key: 'promote_resource_attributes' | 'ignore_resource_attributes',
         adjective: string,
       ): readonly string[] => {
         const names = value[key].map((name) => name.trim())
-        const whys = names.flatMap((name, i) =>
-          name === ''
-            ? [`empty ${adjective} OTel resource attribute`]
-            : names.indexOf(name) < i
-              ? [`duplicated ${adjective} OTel resource attribute ${quote(name)}`]
-              : [],
-        )
-        for (const why of whys) report(key, `invalid '${key}': ${why}`)
+        const refuse = (problem: string): void => report(key, `invalid '${key}': ${problem}`)
+        for (const [i, name] of names.entries()) {
+          if (name === '') refuse(`empty ${adjective} OTel resource attribute`)
+          else if (names.indexOf(name) < i) refuse(`duplicated ${adjective} OTel resource attribute ${quote(name)}`)
+        }
         return Object.freeze(names)
       }
-      return all
-        ? { ...value, ignore_resource_attributes: clean('ignore_resource_attributes', 'ignored') }
-        : { ...value, promote_resource_attributes: clean('promote_resource_attributes', 'promoted') }
+      return promotesAll
+        ? { ...value, ignore_resource_attributes: trimAndCheck('ignore_resource_attributes', 'ignored') }
+        : { ...value, promote_resource_attributes: trimAndCheck('promote_resource_attributes', 'promoted') }
     },
   },
 )
@@ -231,13 +233,13 @@ export function translationProblem(strategy: string, validation: 'legacy' | 'utf
   if (strategy !== '' && !(translationStrategies as readonly string[]).includes(strategy)) {
     return `unsupported OTLP translation strategy ${quote(strategy)}`
   }
-  return validation === 'legacy' && (strategy === 'NoTranslation' || strategy === 'NoUTF8EscapingWithSuffixes')
+  const keepsUtf8Names = strategy === 'NoTranslation' || strategy === 'NoUTF8EscapingWithSuffixes'
+  return validation === 'legacy' && keepsUtf8Names
     ? `OTLP translation strategy ${quote(strategy)} is not allowed when UTF8 is disabled`
     : null
 }
 
 export function finishOtlp(value: OtlpValue) {
-  const strategy = (value.translation_strategy ||
-    'UnderscoreEscapingWithSuffixes') as (typeof translationStrategies)[number]
+  const strategy = (value.translation_strategy || 'UnderscoreEscapingWithSuffixes') as TranslationStrategy
   return Object.freeze({ ...plainOptions(value), translationStrategy: strategy })
 }

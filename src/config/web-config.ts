@@ -22,6 +22,7 @@ import {
   text,
 } from '../core/schema/schema.ts'
 import type { Report, ValueOf } from '../core/schema/schema.ts'
+import { rootPath, wholeSection } from './places.ts'
 
 const clientAuths = [
   'NoClientCert',
@@ -94,7 +95,7 @@ const webConfig = struct('web.Config', {
 })
 
 /** The relevant parts of PEM files are ASCII; other text may have any encoding. */
-const pem = new TextDecoder('latin1')
+const pemDecoder = new TextDecoder('latin1')
 
 export type WebConfigChecks = Readonly<{
   /** If given, checks that all configured files are readable. Throws if a file is not. */
@@ -110,18 +111,20 @@ export function parseWebConfig(source: string, path: string, checks: WebConfigCh
   const tree = parseYaml(source, path)
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
-  const value = isNull(tree.root) ? webConfig.defaults() : webConfig.read(tree.root, reader, '')
+  const value = isNull(tree.root) ? webConfig.defaults() : webConfig.read(tree.root, reader, rootPath)
   if (value === undefined) return { config: null, problems: reader.problems }
+
   const report: Report = (where, message) => reader.problemIn(value, where, message)
   const users = Object.entries(value.basic_auth_users).map(([name, hash]) => [name, hash.reveal()] as const)
   for (const [name, hash] of users) {
-    const why = bcryptProblem(hash)
-    if (why !== null) report(['basic_auth_users', name], why)
+    const problem = bcryptProblem(hash)
+    if (problem !== null) report(['basic_auth_users', name], problem)
   }
+
   for (const [name, header] of Object.entries(value.http_server_config.headers)) {
-    const allowed = Object.hasOwn(extraHeaders, name) ? extraHeaders[name] : undefined
+    const allowed = extraHeaders[name] ?? null
     const where = ['http_server_config', 'headers', name]
-    if (allowed === undefined) report(where, `HTTP header ${quote(name)} can not be configured`)
+    if (!Object.hasOwn(extraHeaders, name)) report(where, `HTTP header ${quote(name)} can not be configured`)
     else if (allowed !== null && !allowed.includes(header)) {
       report(
         where,
@@ -129,8 +132,10 @@ export function parseWebConfig(source: string, path: string, checks: WebConfigCh
       )
     }
   }
+
   const tls = checkTls(value.tls_server_config, checks, report)
   if (reader.problems.length > 0) return { config: null, problems: reader.problems }
+
   const { interval, burst } = value.rate_limit
   const config = Object.freeze({
     tls,
@@ -144,41 +149,47 @@ export function parseWebConfig(source: string, path: string, checks: WebConfigCh
 }
 
 /** Converts the section `tls_server_config` for the server; null if the section is empty. */
-export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfigChecks, say: Report) {
+export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfigChecks, reportInFile: Report) {
   const report = (key: string | null, message: string): void =>
-    say(key === null ? 'tls_server_config' : ['tls_server_config', key], message)
+    reportInFile(key === null ? 'tls_server_config' : ['tls_server_config', key], message)
   const hasCert = tls.cert !== '' || tls.cert_file !== ''
   const hasKey = !tls.key.isEmpty || tls.key_file !== ''
   const hasCa = tls.client_ca !== '' || tls.client_ca_file !== ''
-  if (!hasCert && !hasKey && !hasCa && tls.client_auth_type === '') return null
-  if (!hasCert) report(null, 'missing one of cert or cert_file')
-  else if (!hasKey) report(null, 'missing one of key or key_file')
-  const read = (path: string, key: string, inline: string): string => {
+  const isConfigured = hasCert || hasKey || hasCa || tls.client_auth_type !== ''
+  if (!isConfigured) return null
+  if (!hasCert) report(wholeSection, 'missing one of cert or cert_file')
+  else if (!hasKey) report(wholeSection, 'missing one of key or key_file')
+
+  // The text of the file at `path`, or the `inline` text if no file is named or files are not checked
+  const readPem = (path: string, key: string, inline: string): string => {
     if (path === '' || checks.readFile === undefined) return inline
     try {
-      return pem.decode(checks.readFile(path))
+      return pemDecoder.decode(checks.readFile(path))
     } catch (thrown) {
       report(key, `failed to read ${key} (${path}): ${thrown instanceof Error ? thrown.message : String(thrown)}`)
       return ''
     }
   }
-  const cert = read(tls.cert_file, 'cert_file', tls.cert)
-  const key = read(tls.key_file, 'key_file', tls.key.reveal())
+  const cert = readPem(tls.cert_file, 'cert_file', tls.cert)
+  const key = readPem(tls.key_file, 'key_file', tls.key.reveal())
   // Read only to report a file that is not readable
-  read(tls.client_ca_file, 'client_ca_file', tls.client_ca)
-  const why = cert !== '' && key !== '' && checks.checkKeyPair !== undefined ? checks.checkKeyPair(cert, key) : null
-  if (why !== null) report(tls.cert_file === '' ? 'cert' : 'cert_file', `failed to load X509KeyPair: ${why}`)
+  readPem(tls.client_ca_file, 'client_ca_file', tls.client_ca)
+  if (cert !== '' && key !== '') {
+    const problem = checks.checkKeyPair?.(cert, key) ?? null
+    if (problem !== null) report(tls.cert_file === '' ? 'cert' : 'cert_file', `failed to load X509KeyPair: ${problem}`)
+  }
+
   const written = tls.client_auth_type
-  const clientAuth =
-    written === '' ? 'NoClientCert' : written === 'RequireClientCert' ? 'RequireAnyClientCert' : written
+  const clientAuth = normalizeClientAuth(written)
   if (!(clientAuths as readonly string[]).includes(clientAuth))
     report('client_auth_type', `invalid ClientAuth: ${written}`)
   else if (hasCa && clientAuth === 'NoClientCert')
-    report(null, "client CA's have been configured without a Client Auth Policy")
-  const { client_auth_type: _, ...own } = tls
+    report(wholeSection, "client CA's have been configured without a Client Auth Policy")
+
+  const { client_auth_type: _, ...otherSettings } = tls
   // A version is '' only if the file sets it to null, which lifts that bound. A missing key has its default.
   return Object.freeze({
-    ...plainOptions(own),
+    ...plainOptions(otherSettings),
     key: tls.key.reveal(),
     clientAuth: clientAuth as ClientAuth,
     minVersion: tls.min_version === '' ? ('TLS10' as const) : tls.min_version,
@@ -186,16 +197,29 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
   })
 }
 
+/** Fills in the default, and resolves an alias. */
+function normalizeClientAuth(written: string): string {
+  if (written === '') return 'NoClientCert'
+  return written === 'RequireClientCert' ? 'RequireAnyClientCert' : written
+}
+
+const bcryptLengthMin = 59
+
 /** The problem with a bcrypt hash, in the words of golang.org/x/crypto/bcrypt, or null. */
 function bcryptProblem(hash: string): string | null {
-  if (hash.length < 59) return 'crypto/bcrypt: hashedSecret too short to be a bcrypted password'
+  if (hash.length < bcryptLengthMin) return 'crypto/bcrypt: hashedSecret too short to be a bcrypted password'
   if (!hash.startsWith('$'))
     return `crypto/bcrypt: bcrypt hashes must start with '$', but hashedSecret started with '${hash[0]}'`
-  if (hash[1]! > '2')
-    return `crypto/bcrypt: bcrypt algorithm version '${hash[1]}' requested is newer than current version '2'`
+  const majorVersion = hash[1]!
+  if (majorVersion > '2')
+    return `crypto/bcrypt: bcrypt algorithm version '${majorVersion}' requested is newer than current version '2'`
+
   // The two digits of the cost follow `$2$`, or a version with a letter such as `$2y$`
-  const cost = hash.slice(hash[2] === '$' ? 3 : 4).slice(0, 2)
+  const costOffset = hash[2] === '$' ? '$2$'.length : '$2y$'.length
+  const cost = hash.slice(costOffset, costOffset + 2)
   if (!/^[-+]?\d+$/.test(cost)) return `strconv.Atoi: parsing ${quote(cost)}: invalid syntax`
-  const number = Number(cost)
-  return number >= 4 && number <= 31 ? null : `crypto/bcrypt: cost ${number} is outside allowed inclusive range 4..31`
+  const costValue = Number(cost)
+  return costValue >= 4 && costValue <= 31
+    ? null
+    : `crypto/bcrypt: cost ${costValue} is outside allowed inclusive range 4..31`
 }

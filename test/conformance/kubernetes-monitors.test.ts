@@ -9,7 +9,7 @@ import { parseConfig } from '../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../src/config/rule-files.ts'
 import { discoverySections } from '../../src/ingest/discovery/open.ts'
 import { derive, type Derived } from '../../src/config/operator/derive.ts'
-import { monitorKinds, readResource, type KeyOf, type MonitorKind } from '../../src/config/operator/resource.ts'
+import { monitorKinds, readResource, type KeyReference, type MonitorKind } from '../../src/config/operator/resource.ts'
 import { globalSection, whyUnselected, type PrometheusSpec } from '../../src/config/operator/settings.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { ruleChecks } from '../../src/server/prometheus/rule-checks.ts'
@@ -42,7 +42,7 @@ describe.skipIf(pairs.length === 0)('what comes of the resources of prometheus-o
     const prometheus = objects.find(({ kind }) => kind === 'Prometheus')!
     const spec = prometheus.spec as PrometheusSpec
     const settings = { prometheus: spec, namespace: prometheus.metadata.namespace, access: {} }
-    const value = (kind: string, namespace: string, { name: of = '', key }: KeyOf): string => {
+    const value = (kind: string, namespace: string, { name: of = '', key }: KeyReference): string => {
       const found = objects.find(
         (one) => one.kind === kind && one.metadata.namespace === namespace && one.metadata.name === of,
       )
@@ -69,8 +69,8 @@ describe.skipIf(pairs.length === 0)('what comes of the resources of prometheus-o
         }
         try {
           const assets = {
-            secret: (of: KeyOf) => value('Secret', namespace, of),
-            configMap: (of: KeyOf) => value('ConfigMap', namespace, of),
+            secret: (of: KeyReference) => value('Secret', namespace, of),
+            configMap: (of: KeyReference) => value('ConfigMap', namespace, of),
           }
           const supported = new Set(['static_configs', 'oauth2', ...discoverySections.map(({ key }) => key)])
           derived.push(

@@ -61,40 +61,40 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   const logger = nodeLogger({ level: settings.logLevel, format: flags['log.format'] as LogFormat })
 
   // Each load of the configuration removes its outputs, such as remote write, and remembers them for the report
-  let outputs: readonly Remark[] = []
+  let removedOutputs: readonly Remark[] = []
   let configYaml = ''
-  // `before` is the configuration that was loaded last, and null at the start
-  const read: ServerTrial['read'] = function* (before) {
-    const whole = yield* loadConfigurationSteps(settings, before)
-    outputs = outputsOf(whole)
+  // `previous` is the configuration that was loaded last, and null at the start
+  const loadTrialConfig: ServerTrial['read'] = function* (previous) {
+    const complete = yield* loadConfigurationSteps(settings, previous)
+    removedOutputs = outputsOf(complete)
     configYaml = readFileSync(settings.configFile, 'utf8')
-    checkSkippedJobs(whole, setup)
-    return withoutJobs(withoutOutputs(whole), skippedJobs)
+    checkSkippedJobs(complete, setup)
+    return withoutJobs(withoutOutputs(complete), skippedJobs)
   }
-  const loaded = finishSteps(read(null))
+  const loaded = finishSteps(loadTrialConfig(null))
 
-  // A trial is in no hive, so there is no shared secret
-  const access = await serverAccess(settings, () => null, logger)
+  const noHiveSecret = (): null => null
+  const access = await serverAccess(settings, noHiveSecret, logger)
 
   // `standIn` replaces each receiver by one that only records its notifications for the report
   const notifications = new UnsentNotifications()
-  const ofAlertmanager: AlertmanagerTrial = {
+  const alertmanagerHooks: AlertmanagerTrial = {
     confine: (ports) => confinedAlertmanager(ports, directory),
     standIn: notifications.standIn,
   }
   const alertmanager =
-    flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(settings, access, logger, ofAlertmanager)
+    flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(settings, access, logger, alertmanagerHooks)
 
   // Notes the targets that respond without a known Content-Type, which only Prometheus 2 accepts
   const contentTypes = new ContentTypes()
-  // The options of `withPast`, which wraps a storage so that samples up to `untilMs` come from Prometheus; with
-  // Infinity, all do. If that read fails for a rule, it notes the query in `queriesWithoutPast`, which the comparison
-  // reads
-  const past = { ...setup, queriesWithoutPast: new Set<string>() }
 
-  // The comparison (`Trial`) needs the server's API backend, so it is created when the server calls `backendOf`
-  const created = Promise.withResolvers<Trial>()
-  const backendOf = (deps: BackendDependencies): ApiBackend => {
+  // `withPast` wraps a storage so that samples up to `untilMs` come from Prometheus; with Infinity, all do. If a rule's
+  // read from Prometheus fails, `withPast` adds the query to `queriesWithoutPast`, for the comparison
+  const pastOptions = { ...setup, queriesWithoutPast: new Set<string>() }
+
+  // The comparison (`Trial`) needs the server's API backend, so it is created when the server calls `createBackend`
+  const trialCreation = Promise.withResolvers<Trial>()
+  const createBackend = (deps: BackendDependencies): ApiBackend => {
     // The API gets the status of targets and rules by `request`. `mirroredStatus` answers with that of Prometheus
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
     const backend = apiBackend({
@@ -107,7 +107,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     })
 
     const trial = new Trial({
-      ...past,
+      ...pastOptions,
       backend,
       random: deps.random,
       notifications,
@@ -115,19 +115,17 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       queries: deps.queries,
       // "Own" is the side of the trial, and "their" that of Prometheus
       ownSeries: () => shardsQueryable(deps.storage()),
-      theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...past, untilMs: Infinity }),
+      theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...pastOptions, untilMs: Infinity }),
+      // `marked` flags the targets that are down because of their Content-Type
       ownTargets: async () => contentTypes.marked(await backend.targets.active(), deps.loaded().config.scrapeJobs),
       ownConfigYaml: () => configYaml,
       reload: () => Promise.all([server.reload(), alertmanager?.reload()]),
-      switchedOff: () => [...setup.switchedOff, ...outputs, ...skippedJobs.map(skippedRemark)],
+      switchedOff: () => [...setup.switchedOff, ...removedOutputs, ...skippedJobs.map(skippedRemark)],
       importGrafana: async (onProgress) =>
         setup.grafana === null ? [] : importGrafana(setup.grafana, deps, onProgress),
-      usage() {
-        const { user, system } = process.cpuUsage()
-        return { cpuSeconds: (user + system) / 1e6, memoryBytes: process.memoryUsage.rss() }
-      },
+      usage: processUsage,
     })
-    created.resolve(trial)
+    trialCreation.resolve(trial)
 
     // A trial that does not scrape shows Prometheus' rules, and marks those that cannot fire
     const rules = scrapes
@@ -153,11 +151,14 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     setLogLevel: (level) => logger.setLevel(level),
     trial: {
       confine: (ports) => contentTypes.watching(confinedServer(ports, directory)),
-      read,
-      // For the jobs of Kubernetes resources, which `read` does not see
-      withoutSkippedJobs: (all) => withoutJobs(all, skippedJobs),
-      withPast: (own) => withPast(own, { ...past, untilMs: scrapes ? Math.floor(clock.nowMs()) : Infinity }),
-      backend: backendOf,
+      read: loadTrialConfig,
+      // For the jobs of Kubernetes resources, which `loadTrialConfig` does not see
+      withoutSkippedJobs: (withResourceJobs) => withoutJobs(withResourceJobs, skippedJobs),
+      withPast(localQueryable) {
+        const untilMs = scrapes ? Math.floor(clock.nowMs()) : Infinity
+        return withPast(localQueryable, { ...pastOptions, untilMs })
+      },
+      backend: createBackend,
     },
   })
 
@@ -172,10 +173,15 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     throw thrown
   }
   return {
-    trial: await created.promise,
+    trial: await trialCreation.promise,
     url: settings.externalUrl,
     stop: () => server.stop(),
   }
+}
+
+function processUsage(): { cpuSeconds: number; memoryBytes: number } {
+  const { user: userMicroseconds, system: systemMicroseconds } = process.cpuUsage()
+  return { cpuSeconds: (userMicroseconds + systemMicroseconds) / 1e6, memoryBytes: process.memoryUsage.rss() }
 }
 
 const skippedRemark = (job: string): Remark => ({
@@ -189,13 +195,13 @@ const skippedRemark = (job: string): Remark => ({
  */
 function checkSkippedJobs({ config }: Loaded, { skippedJobs, scrapes, settings, facts }: TrialSetup): void {
   if (!scrapes) return
-  const ofResources = settings.flags['kubernetes.monitors'] ? facts.jobNames : []
-  const names = [...config.scrapeJobs.map(({ options }) => options.jobName), ...ofResources]
-  const unknown = skippedJobs.find((job) => !names.includes(job))
-  if (unknown !== undefined)
+  const resourceJobNames = settings.flags['kubernetes.monitors'] ? facts.jobNames : []
+  const names = [...config.scrapeJobs.map(({ options }) => options.jobName), ...resourceJobNames]
+  const unknownJob = skippedJobs.find((job) => !names.includes(job))
+  if (unknownJob !== undefined)
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `cannot skip the job "${unknown}": the jobs are ${names.join(', ') || 'none'}`,
+      `cannot skip the job "${unknownJob}": the jobs are ${names.join(', ') || 'none'}`,
     )
 }
 
@@ -215,7 +221,7 @@ async function importGrafana(
     documents.folder('sharedDashboards').onChange(dashboard.uid)
   }
 
-  const rules = await grafana.alertRules().then(
+  const ruleRemarks = await grafana.alertRules().then(
     (names) =>
       names.map((name) => ({
         name,
@@ -223,26 +229,25 @@ async function importGrafana(
       })),
     (thrown: unknown) => [{ name: 'Alert rules of Grafana', detail: `They could not be listed. ${messageOf(thrown)}` }],
   )
-  return [...grafana.problems, ...rules]
+  return [...grafana.problems, ...ruleRemarks]
 }
 
 export function trialRoutes(trial: Trial, { queries }: BackendDependencies): Route[] {
-  const reading = { methods: ['GET'], right: 'read', api: true } as const
+  const readRoute = { methods: ['GET'], right: 'read', api: true } as const
   const guide = new URL('../../../docs/migration.md', import.meta.url)
   return [
-    { ...reading, path: trialPath, handler: () => success(trial.report()) },
-    { ...reading, path: migrationGuidePath, handler: () => plain(200, readFileSync(guide, 'utf8')) },
+    { ...readRoute, path: trialPath, handler: () => success(trial.report()) },
+    { ...readRoute, path: migrationGuidePath, handler: () => plain(200, readFileSync(guide, 'utf8')) },
     {
-      ...reading,
+      ...readRoute,
       // Evaluates a query as the comparison does: with Promhive's engine, on Prometheus' samples alone
       path: `${trialPath}/query`,
       async handler({ form, cancellation }) {
         const timeMs = Math.round(1000 * Number.parseFloat(form.first('time')))
         if (!Number.isSafeInteger(timeMs))
           throw new PromhiveError('BAD_REQUEST', 'invalid parameter "time": expected Unix seconds')
-        return success(
-          await ourEngine(queries(), { isComparison: true }, cancellation)(form.first('query'), atInstant(timeMs)),
-        )
+        const evaluate = ourEngine(queries(), { isComparison: true }, cancellation)
+        return success(await evaluate(form.first('query'), atInstant(timeMs)))
       },
     },
   ]

@@ -28,8 +28,8 @@ export type CommandLine = Readonly<{
 /** @throws PromhiveError CONFIG_INVALID */
 export function readCommandLine(argv: readonly string[]): CommandLine {
   const given = divideArguments(argv)
-  const ownWords = given.own.map(({ word }) => word)
-  const parsed = parseFlags(trialFlagTable, ownWords)
+  const trialArguments = given.own.map(({ word }) => word)
+  const parsed = parseFlags(trialFlagTable, trialArguments)
   if (parsed.kind === 'problem') throw new PromhiveError('CONFIG_INVALID', parsed.message)
   if (parsed.kind !== 'flags' || given.urls.length !== 1)
     throw new PromhiveError(

@@ -20,12 +20,14 @@ import { printNotice, Terminal } from './terminal.ts'
 
 const checkEveryMs = 3_000
 const stopMsMax = 5_000
+/** `process.argv` begins with Node, the program and `try`. */
+const commandWordCount = 3
 const { clock } = toolPorts
 
 export async function trial(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
   // Drop the arguments after `try`, because /debug/pprof/cmdline would show the passwords in their URLs
-  process.argv.length = 3
+  process.argv.length = commandWordCount
 
   try {
     if (argv.includes('--help') || argv.includes('-h')) console.log(helpText())
@@ -46,7 +48,7 @@ async function run(commandLine: CommandLine): Promise<void> {
 
   const sources = await openSources(commandLine, clock)
 
-  // Without handlers, a signal would leave the directory behind
+  // Handle signals before the temporary directory exists. An unhandled signal would leave it behind
   const ended = Promise.withResolvers<void>()
   let running: RunningTrial | null = null
   handleSignals({ end: () => ended.resolve(), reload: () => void running?.trial.reload() })
@@ -65,7 +67,7 @@ async function run(commandLine: CommandLine): Promise<void> {
       onQuit: ended.resolve,
     })
   } catch (thrown) {
-    if (hasCode(thrown, 'CONFIG_INVALID')) await sayRemedies(sources)
+    if (hasCode(thrown, 'CONFIG_INVALID')) await printRemedies(sources)
     throw thrown
   }
 
@@ -89,7 +91,7 @@ function handleSignals({ end, reload }: Readonly<{ end: () => void; reload: () =
  * Prints the relevant changes since this version of Prometheus, with their remedies. One of them may be why Promhive
  * has refused the configuration, and a trial that does not start has no report to list them.
  */
-async function sayRemedies({ prometheus, facts }: Sources): Promise<void> {
+async function printRemedies({ prometheus, facts }: Sources): Promise<void> {
   const groups = await readGroups(prometheus).catch(() => [])
   for (const { name, detail, remedy } of changeObstacles(facts, ruleQueries(groups)))
     printNotice(`${name}: ${detail} ${remedy}`)
@@ -104,21 +106,21 @@ async function compareUntil(
   const terminal = new Terminal(running.url)
   terminal.introduce(running.trial.report(), directory)
 
-  const endChecks = every(clock, checkEveryMs, () => {
+  const stopChecks = every(clock, checkEveryMs, () => {
     terminal.announce(running.trial.report())
-    const why = whyFull(directory)
-    if (why !== null) ended.reject(new PromhiveError('STORAGE_FULL', `the trial has ended, because ${why}`))
+    const reason = whyFull(directory)
+    if (reason !== null) ended.reject(new PromhiveError('STORAGE_FULL', `the trial has ended, because ${reason}`))
   })
 
   try {
     // `start` resolves after the first round of comparisons. The trial then goes on until it is ended
     const firstRound = running.trial.start().then(() => true)
     const interruption = ended.promise.then(() => false)
-    const isComplete = await Promise.race([firstRound, interruption])
-    if (isComplete) terminal.printFirstReport(running.trial.report())
+    const hasFinishedFirstRound = await Promise.race([firstRound, interruption])
+    if (hasFinishedFirstRound) terminal.printFirstReport(running.trial.report())
     await ended.promise
   } finally {
-    endChecks()
+    stopChecks()
     terminal.printLastReport(running.trial.report())
   }
 }

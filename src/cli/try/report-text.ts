@@ -28,27 +28,29 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
   // `obstacles` are what would not move to Promhive, and `problems` are failures of the trial itself. `progress` says
   // what is still being compared, or is ''
   const { prometheus, comparisons, obstacles, problems, progress } = report
-  const items = (all: readonly (Remark | Comparison)[]): string[] => [
-    ...all.slice(0, shownMax).flatMap((one) => itemLines(one, url, prometheus.url)),
-    ...(all.length > shownMax ? [`    … and ${all.length - shownMax} more`] : []),
+  const limitedItemLines = (entries: readonly (Remark | Comparison)[]): string[] => [
+    ...entries.slice(0, shownMax).flatMap((item) => itemLines(item, url, prometheus.url)),
+    ...(entries.length > shownMax ? [`    … and ${entries.length - shownMax} more`] : []),
   ]
-  const list = (title: string, all: readonly Remark[]): string[] =>
-    all.length === 0 ? [] : ['', `  ${title} (${all.length})`, ...items(all)]
+  const titledList = (title: string, entries: readonly Remark[]): string[] =>
+    entries.length === 0 ? [] : ['', `  ${title} (${entries.length})`, ...limitedItemLines(entries)]
 
+  // For each subject, such as targets or rules, the number of comparisons with each verdict
   const tally = table(
     ['', ...Object.values(verdicts)],
     tallyOf(report).map(({ title, counts }) => [title, ...counts.map(String)]),
   )
 
-  const section = (title: string, lines: readonly string[], otherwise = 'Nothing was found.'): string[] => [
+  const section = (title: string, lines: readonly string[], textIfEmpty = 'Nothing was found.'): string[] => [
     '',
     title,
-    ...(lines.length > 0 ? lines : [`  ${otherwise}`]),
+    ...(lines.length > 0 ? lines : [`  ${textIfEmpty}`]),
   ]
 
-  // `version`: a change between Prometheus versions explains the difference. `unknown`: not compared
-  const ofVerdicts = (['different', 'version', 'unknown'] as const).flatMap((one) =>
-    list(verdicts[one], withVerdict(comparisons, one)),
+  // The verdict `version` means that a change between Prometheus versions explains the difference, and `unknown` that
+  // nothing was compared. `verdicts` has the titles
+  const unequalLines = (['different', 'version', 'unknown'] as const).flatMap((verdict) =>
+    titledList(verdicts[verdict], withVerdict(comparisons, verdict)),
   )
 
   return [
@@ -58,17 +60,20 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     ...(progress === '' ? problems : [`Incomplete: ${progress}`, ...problems]),
     ...section(
       'Is it the same?',
-      [...tally, ...equalLines(report), ...ofVerdicts],
+      [...tally, ...equalLines(report), ...unequalLines],
       'There are no rules or panels to compare.',
     ),
-    ...section('What would not move?', [...items(obstacles), ...list('Switched off in the trial', report.switchedOff)]),
+    ...section('What would not move?', [
+      ...limitedItemLines(obstacles),
+      ...titledList('Switched off in the trial', report.switchedOff),
+    ]),
     ...section('What does it cost?', [
       ...table(['', 'Promhive', 'Prometheus', 'Ratio'], costRows(report)),
       `  ${report.cost.note}`,
     ]),
     ...section(
       'What did it find?',
-      listsOf(report).flatMap(([title, all]) => list(title, all)),
+      listsOf(report).flatMap(([title, entries]) => titledList(title, entries)),
     ),
     ...section('Next step', [
       `  ${nextStepOf(report)}`,
@@ -79,18 +84,18 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     .join('\n')
 }
 
+/** `2023-11-14 22:13:20 UTC`. */
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 
 /** A summary of the comparisons with equal results, which are too many to list. */
 function equalLines(report: TrialReport): string[] {
   const timesMs = withVerdict(report.comparisons, 'equal').flatMap(({ atMs }) => atMs ?? [])
-  return timesMs.length === 0
-    ? []
-    : ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
+  if (timesMs.length === 0) return []
+  return ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
 }
 
-/** One remark or comparison. A difference gets links to the trial (`url`) and to Prometheus (`theirUrl`). */
-export function itemLines(item: Remark & Partial<Comparison>, url: string | null, theirUrl: string): string[] {
+/** One remark or comparison. A difference gets links to the trial (`url`) and to Prometheus. */
+export function itemLines(item: Remark & Partial<Comparison>, url: string | null, prometheusUrl: string): string[] {
   const { subject, name, detail, remedy, verdict, links } = item
   const title = subject === undefined ? name : `${subjects[subject]}: ${name}`
   const basis = basisText(item, timeText)
@@ -99,15 +104,17 @@ export function itemLines(item: Remark & Partial<Comparison>, url: string | null
   if (remedy !== undefined) lines.push(`      Remedy: ${remedy}`)
   if (links !== undefined && verdict === 'different') {
     if (url !== null) lines.push(`      ${url}/${links.ours}`)
-    lines.push(`      ${theirUrl}/${links.theirs}`)
+    lines.push(`      ${prometheusUrl}/${links.theirs}`)
   }
   return lines
 }
 
+/** The first column is aligned to the left, and the others to the right. Without rows, the head is left out too. */
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  const all = rows.length === 0 ? [] : [head, ...rows]
-  const widths = head.map((_, i) => largest(all.map((row) => row[i]!.length)))
-  return all.map(
-    (row) => `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join('   ')}`,
-  )
+  if (rows.length === 0) return []
+  const allRows = [head, ...rows]
+  const widths = head.map((_, column) => largest(allRows.map((row) => row[column]!.length)))
+  const pad = (cell: string, column: number): string =>
+    column === 0 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!)
+  return allRows.map((row) => `  ${row.map(pad).join('   ')}`)
 }

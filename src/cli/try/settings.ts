@@ -14,6 +14,9 @@ import { freePort } from '../../core/ports/node/net/free-port.ts'
 /** `scrapes`: the trial scrapes targets itself. `switchedOff`: the given flags that are not applied. */
 export type TrialSettings = Readonly<{ settings: Settings; scrapes: boolean; switchedOff: readonly Remark[] }>
 
+/** The start of an address that listens on all interfaces: `0.0.0.0:`, `[::]:` or `:`. */
+const wildcardHost = /^(0\.0\.0\.0|\[::\]|):/
+
 /** @throws PromhiveError CONFIG_INVALID */
 export async function trialSettings(
   given: TrialArguments,
@@ -22,13 +25,13 @@ export async function trialSettings(
 ): Promise<TrialSettings> {
   // Ignore Prometheus' own listen address, which users copy with its other flags. The trial would take the port from
   // Prometheus, or serve its clients
-  const isOfProduction = ({ name, word }: GivenFlag): boolean =>
+  const isPrometheusAddress = ({ name, word }: GivenFlag): boolean =>
     name === 'web.listen-address' && word.endsWith(`=${facts.flags[name]}`)
-  const applied = given.applied.filter((flag) => !isOfProduction(flag))
+  const applied = given.applied.filter((flag) => !isPrometheusAddress(flag))
 
-  const has = (wanted: string): boolean => applied.some(({ name }) => name === wanted)
-  const scrapes = has('config.file') || has('kubernetes.monitors')
-  if (has('alertmanager.config.file') && !scrapes)
+  const isApplied = (wanted: string): boolean => applied.some(({ name }) => name === wanted)
+  const scrapes = isApplied('config.file') || isApplied('kubernetes.monitors')
+  if (isApplied('alertmanager.config.file') && !scrapes)
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot use --alertmanager.config.file without --config.file: no rule would be evaluated',
@@ -47,16 +50,21 @@ export async function trialSettings(
     'web.listen-address': `127.0.0.1:${await freePort()}`,
     'query.lookback-delta': printDuration(facts.lookbackMs),
     'enable-feature': featuresOf(facts.flags).join(','),
-    // Otherwise any web site could read, through a visitor's trial, what the password of Prometheus protects
+    // Allow no other origin. Otherwise any web site could use the user's browser to read, through the trial, what the
+    // password of Prometheus protects
     'web.cors.origin': '^$',
     'log.level': 'error',
-    ...(has('alertmanager.config.file') && { 'alertmanager.web.listen-address': `127.0.0.1:${await freePort()}` }),
+    ...(isApplied('alertmanager.config.file') && {
+      'alertmanager.web.listen-address': `127.0.0.1:${await freePort()}`,
+    }),
   }
-  const added = Object.entries(defaults).flatMap(([name, value]) =>
-    has(name) || value === '' ? [] : [`--${name}=${value}`],
-  )
+  const defaultArguments = Object.entries(defaults)
+    .filter(([name, value]) => !isApplied(name) && value !== '')
+    .map(([name, value]) => `--${name}=${value}`)
+  // A flag's `word` is its whole argument, such as `--log.level=info`
+  const givenArguments = applied.map(({ word }) => word)
 
-  const parsed = parseServeFlags([...applied.map(({ word }) => word), ...added], {
+  const parsed = parseServeFlags([...givenArguments, ...defaultArguments], {
     program: 'promhive try',
     version: '',
   })
@@ -66,11 +74,15 @@ export async function trialSettings(
   checkPartsRun(settings)
 
   // The trial's external URL is its own listener, with `localhost` in place of a wildcard host
-  const address = settings.flags['web.listen-address'][0]!.replace(/^(0\.0\.0\.0|\[::\]|):/, 'localhost:')
-  const names = new Set([...given.switchedOff, ...given.applied.filter(isOfProduction)].map(({ name }) => `--${name}`))
+  const address = settings.flags['web.listen-address'][0]!.replace(wildcardHost, 'localhost:')
+  const switchedOffFlags = [...given.switchedOff, ...given.applied.filter(isPrometheusAddress)]
+  const switchedOffNames = new Set(switchedOffFlags.map(({ name }) => `--${name}`))
   return {
     settings: { ...settings, externalUrl: `${new URL(settings.externalUrl).protocol}//${address}` },
     scrapes,
-    switchedOff: Array.from(names, (name) => ({ name, detail: 'Promhive has this flag, but it was not tried.' })),
+    switchedOff: Array.from(switchedOffNames, (name) => ({
+      name,
+      detail: 'Promhive has this flag, but it was not tried.',
+    })),
   }
 }

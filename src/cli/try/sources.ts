@@ -21,17 +21,16 @@ export type Sources = Pick<TrialSetup, 'prometheus' | 'samples' | 'facts' | 'gra
 /** Rejects unless Prometheus answers queries and remote reads. */
 export async function openSources({ url, flags, samplesMax }: CommandLine, clock: Clock): Promise<Sources> {
   const io = toolIo()
-  const ofGrafana = {
+  const grafanaOptions = {
     url: flags.grafana,
     tokenFile: flags['grafana.token-file'],
     httpConfigFile: flags['grafana.http.config.file'],
   }
-  const grafana = flags.grafana === '' ? null : openGrafana(ofGrafana, io)
+  const grafana = flags.grafana === '' ? null : openGrafana(grafanaOptions, io)
 
   const { base, options } = serverOf({ url, httpConfigFile: flags['http.config.file'] }, io)
-  const client = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` }).client(
-    options,
-  )
+  const http = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` })
+  const client = http.client(options)
   const onPause = (ms: number): void =>
     printNotice(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
   // `gentleClient` spaces the requests, and pauses while Prometheus is slow, to protect production
@@ -42,7 +41,7 @@ export async function openSources({ url, flags, samplesMax }: CommandLine, clock
   const samples = new PrometheusSamples(prometheus, samplesMax)
   await checkRemoteRead(samples, Math.floor(clock.nowMs()))
 
-  // Its version, flags and settings
+  // The facts are Prometheus' version, flags and settings
   const facts = await prometheus.facts()
   // The reader of samples must know Prometheus' external labels, because remote read adds them to each series
   samples.external = facts

@@ -47,6 +47,7 @@ import {
 } from './route-config.ts'
 import { locationWarnings, muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
 import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../core/schema/variables.ts'
+import { rootPath } from '../places.ts'
 
 /** A loaded configuration. It never changes; a reload creates a new one. */
 export type AlertmanagerConfig = Readonly<{
@@ -83,10 +84,13 @@ export type AlertmanagerLoadResult =
   | Readonly<{ config: AlertmanagerConfig; problems: readonly [] }>
   | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
 
-// Names such as 'config.plain' are Alertmanager's Go types, which appear in error messages
+const resolveTimeoutMsDefault = 300_000
+
+// Names such as 'config.plain' are Alertmanager's Go types, which appear in error messages. `field(type, default)`
+// declares a key, and so does `alwaysPrinted`, for a key that the printed configuration has even if it is empty
 const globalConfig = struct(
   'config.plain',
-  { resolve_timeout: alwaysPrinted(duration(), 300_000), ...receiverGlobalFields },
+  { resolve_timeout: alwaysPrinted(duration(), resolveTimeoutMsDefault), ...receiverGlobalFields },
   { check: checkReceiverGlobals },
 )
 
@@ -121,15 +125,22 @@ export function loadAlertmanagerConfig(path: string, { readFile, mode, env }: Lo
   const problems: ConfigProblem[] = []
   const text = readText(path, { readFile }, problems)
   if (text === null) return { config: null, problems }
-  if (env === undefined)
-    return readTree(parseYaml(text, path), { source: text, path, mode, unexpanded: missingFlagWarnings(text, path) })
+
+  if (env === undefined) {
+    const tree = parseYaml(text, path)
+    return readTree(tree, { source: text, path, mode, unexpandedWarnings: missingFlagWarnings(text, path) })
+  }
 
   const tree = finishSteps(expandEnvironment(parseYaml(text, path), { file: path, env }))
   // The expanded tree is printed as YAML again, to become `config.text`
   return readTree(tree, { source: printFlow(tree.root), path, mode })
 }
 
-/** Like `loadAlertmanagerConfig`, for a text. It never reads the environment. @param check reports further problems. */
+/**
+ * Like `loadAlertmanagerConfig`, for a text. It never reads the environment.
+ * @param mode the syntax of matchers; `fallback` tries both the classic one and the one for UTF-8.
+ * @param check reports further problems.
+ */
 export function parseAlertmanagerConfig(
   source: string,
   path: string,
@@ -145,11 +156,14 @@ type TreeOptions = Readonly<{
   mode: MatcherReading['mode']
   check?: FurtherCheck | undefined
   /** Warnings about variables in the text that were not replaced. */
-  unexpanded?: readonly string[]
+  unexpandedWarnings?: readonly string[]
 }>
 
 /** Reads the sections, and checks the references between them. `reader` collects the problems. */
-function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }: TreeOptions): AlertmanagerLoadResult {
+function readTree(
+  tree: YamlTree,
+  { source, path, mode, check, unexpandedWarnings = [] }: TreeOptions,
+): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const warnings: string[] = []
@@ -160,10 +174,10 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
   }
 
   if (isNull(tree.root)) {
-    reader.problem(tree.root.at, '', 'no route provided in config')
+    reader.problem(tree.root.at, rootPath, 'no route provided in config')
     return fail()
   }
-  const value = schema.read(tree.root, reader, '')
+  const value = schema.read(tree.root, reader, rootPath)
   if (value === undefined) return fail()
   const global = value.global ?? globalConfig.defaults()
 
@@ -177,18 +191,19 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
   const receivers = value.receivers.map((receiver) => inheritReceiver(receiver, global, reader))
 
   const timeIntervals = new Map<string, readonly TimeInterval[]>()
-  for (const [what, named] of [
+  for (const [sectionName, intervals] of [
     ['mute time interval', value.mute_time_intervals],
     ['time interval', value.time_intervals],
   ] as const) {
-    for (const one of named) {
-      if (timeIntervals.has(one.name)) reader.problemIn(one, 'name', `${what} ${quote(one.name)} is not unique`)
-      timeIntervals.set(one.name, toTimeIntervals(one))
+    for (const interval of intervals) {
+      if (timeIntervals.has(interval.name))
+        reader.problemIn(interval, 'name', `${sectionName} ${quote(interval.name)} is not unique`)
+      timeIntervals.set(interval.name, toTimeIntervals(interval))
     }
   }
 
   if (value.route === null) {
-    // a route that could not be read already has a problem
+    // If the route is null because it could not be read, that problem has been reported already
     if (reader.problems.length === 0) reader.problemIn(value, 'route', 'no routes provided')
     return fail()
   }
@@ -198,7 +213,7 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
   if (reader.problems.length > 0) return fail()
 
   const route = toRouteOptions(value.route)
-  const variables = variableUseOf(reader, unexpanded)
+  const variables = variableUseOf(reader, unexpandedWarnings)
   const namedIntervals = [...value.mute_time_intervals, ...value.time_intervals]
   const unknownZones = locationWarnings(namedIntervals, reader, zoneNameWarning)
   const config: AlertmanagerConfig = Object.freeze({
@@ -233,7 +248,7 @@ function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }
  */
 function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader): string[] {
   const warnings: string[] = []
-  const leafRoutesByKey = new Map<string, Route>()
+  const leafKeys = new Set<string>()
   const visit = (written: RouteValue, route: Route): void => {
     const { line, column } = reader.placeOf(written)
     const warn = (message: string): void => void warnings.push(`${reader.file}:${line}:${column}: ${message}`)
@@ -244,19 +259,20 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
     const actualRepeatMs = (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
     if (setsInterval(written) && actualRepeatMs - repeatIntervalMs > repeatIntervalMs / 10) {
       warn(
-        `notifications repeat every ${seconds(actualRepeatMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`,
+        `notifications repeat every ${secondsText(actualRepeatMs)}, not every ${secondsText(repeatIntervalMs)}: ` +
+          `groups are looked at once in a group_interval of ${secondsText(groupIntervalMs)}`,
       )
     }
 
     if (written.routes.length === 0) {
-      const name = labelsKey([route.key, route.receiver])
-      const other = leafRoutesByKey.get(name)
-      if (other !== undefined) {
+      // `route.key` consists of the matchers of the route and its ancestors
+      const leafKey = labelsKey([route.key, route.receiver])
+      if (leafKeys.has(leafKey)) {
         warn(
           `this route and another have the same matchers ${route.key} and receiver ${quote(route.receiver)}: they share one entry in the notification log, and one of them may stay silent`,
         )
       }
-      leafRoutesByKey.set(name, route)
+      leafKeys.add(leafKey)
     }
     written.routes.forEach((child, i) => visit(child, route.routes[i]!))
   }
@@ -268,6 +284,7 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
 function setsInterval(written: RouteValue): boolean {
   return written.repeat_interval !== null || written.group_interval !== null
 }
-function seconds(ms: number): string {
+
+function secondsText(ms: number): string {
   return `${ms / 1000}s`
 }

@@ -1,7 +1,8 @@
 // The flags of `promhive alertmanager`: Alertmanager's own, with its defaults except for limits.
 // Source: alertmanager cmd/alertmanager/main.go.
 //
-// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
+// A flag is declared as `kind(default or options, help)`; the first argument is optional, and `initial` is the default.
+// `texts` may be repeated, and `words` are also separated by commas (flag-table.ts).
 import { parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { printFlagHelp } from '../help/flag-help.ts'
@@ -192,13 +193,13 @@ export function parseAlertmanagerFlags(
   }
 
   const { flags, given } = parsed
-  const chosen = new Set<AlertmanagerFeature>()
+  const enabledFeatures = new Set<AlertmanagerFeature>()
   for (const name of flags['enable-feature']) {
     if (name === '') continue
     if (!features.includes(name as AlertmanagerFeature)) return fail(`unknown option '${name}' for --enable-feature`)
-    chosen.add(name as AlertmanagerFeature)
+    enabledFeatures.add(name as AlertmanagerFeature)
   }
-  if (chosen.has('classic-mode') && chosen.has('utf8-strict-mode'))
+  if (enabledFeatures.has('classic-mode') && enabledFeatures.has('utf8-strict-mode'))
     return fail('cannot have both classic and UTF-8 modes enabled')
 
   for (const name of ['data.retention', 'data.maintenance-interval', 'alerts.gc-interval'] as const) {
@@ -212,5 +213,5 @@ export function parseAlertmanagerFlags(
   if (corsProblem !== null) return fail(`error parsing --web.cors.origin: ${corsProblem}`)
 
   const needless = Object.entries(needlessFlags).filter(([name]) => given.has(name as keyof typeof needlessFlags))
-  return { kind: 'flags', flags, features: chosen, needless }
+  return { kind: 'flags', flags, features: enabledFeatures, needless }
 }

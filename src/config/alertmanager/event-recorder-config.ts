@@ -14,12 +14,15 @@ import { commonFields, secretUrl } from '../../alerting/alertmanager/receivers/f
 import { bool, duration, field, filePath, int, list, struct, text } from '../../core/schema/schema.ts'
 import type { ValueOf } from '../../core/schema/schema.ts'
 
+const mebibyte = 2 ** 20
+
 const fileOutput = struct(
   'eventrecorder.plain',
   { name: field(text()), path: field(filePath()) },
   {
-    check: ({ path }, report) =>
-      path === '' ? report('path', 'event_recorder file output requires a path') : undefined,
+    check({ path }, report) {
+      if (path === '') report('path', 'event_recorder file output requires a path')
+    },
   },
 )
 
@@ -28,7 +31,7 @@ const webhookOutput = struct(
   {
     name: field(text()),
     url: field(secretUrl()),
-    // The same field as in receivers. Their option `sendsResolvedByDefault` does not affect it.
+    // Borrows the field `http_config` of receivers. The required option `sendsResolvedByDefault` does not affect it
     http_config: commonFields({ sendsResolvedByDefault: true }).http_config,
     timeout: field(duration()),
     workers: field(int()),
@@ -42,8 +45,8 @@ const webhookOutput = struct(
   {
     check(value, report) {
       if (value.url.isEmpty) return report('url', 'event_recorder webhook output requires a url')
-      const batching = ['batch_max_events', 'batch_max_bytes', 'batch_flush_interval'] as const
-      for (const key of batching) {
+      const batchKeys = ['batch_max_events', 'batch_max_bytes', 'batch_flush_interval'] as const
+      for (const key of batchKeys) {
         if (value[key] < 0) report(key, 'event_recorder webhook batch settings cannot be negative')
         else if (value[key] > 0 && !value.batch)
           report(key, 'event_recorder webhook batch settings require batch: true')
@@ -52,6 +55,7 @@ const webhookOutput = struct(
   },
 )
 
+/** The schema of a text that is one of the `names`, or empty. */
 const oneOf = (...names: readonly string[]) =>
   text({
     check: (value) =>
@@ -100,9 +104,9 @@ export const eventRecorderConfig = struct(
     check(value, report) {
       for (const kind of ['file', 'webhook', 'kafka', 'stdout'] as const) {
         const names = value[`${kind}_outputs`].map(({ name }) => name).filter((name) => name !== '')
-        const twice = names.find((name, i) => names.indexOf(name) < i)
-        if (twice !== undefined)
-          report(`${kind}_outputs`, `event_recorder output name ${quote(twice)} is duplicated for type ${kind}`)
+        const duplicate = names.find((name, i) => names.indexOf(name) < i)
+        if (duplicate !== undefined)
+          report(`${kind}_outputs`, `event_recorder output name ${quote(duplicate)} is duplicated for type ${kind}`)
       }
     },
   },
@@ -111,7 +115,7 @@ export type EventRecorderValue = ValueOf<typeof eventRecorderConfig>
 
 export function toEventOutputs(value: EventRecorderValue): EventOutputOptions {
   if (eventRecorderConfig.isZero(value)) return noEventOutputs
-  const orElse = (given: number, usual: number): number => (given > 0 ? given : usual)
+  const positiveOr = (given: number, fallback: number): number => (given > 0 ? given : fallback)
   return Object.freeze({
     files: value.file_outputs.map(({ name, path }) => ({ name, path })),
     kafkas: value.kafka_outputs.map((output): KafkaOutputOptions => ({
@@ -122,7 +126,7 @@ export function toEventOutputs(value: EventRecorderValue): EventOutputOptions {
       format: output.format === 'protobuf' ? 'protobuf' : 'json',
       acks: (output.acks || 'leader') as KafkaOutputOptions['acks'],
       compression: (output.compression || 'none') as KafkaOutputOptions['compression'],
-      bufferSize: orElse(output.buffer_size, 1024),
+      bufferSize: positiveOr(output.buffer_size, 1024),
       tls: tlsConfig.isZero(output.tls_config) ? null : toTlsOptions(output.tls_config),
     })),
     stdouts: value.stdout_outputs.map(({ name }) => name),
@@ -132,15 +136,15 @@ export function toEventOutputs(value: EventRecorderValue): EventOutputOptions {
         name: output.name,
         url: output.url.reveal(),
         http: http === null ? defaultHttpClientOptions : toHttpClientOptions(http),
-        timeoutMs: orElse(output.timeout, 10_000),
-        workers: orElse(output.workers, 4),
-        attemptsMax: orElse(output.max_retries, 3),
-        retryMs: orElse(output.retry_backoff, 500),
+        timeoutMs: positiveOr(output.timeout, 10_000),
+        workers: positiveOr(output.workers, 4),
+        attemptsMax: positiveOr(output.max_retries, 3),
+        retryMs: positiveOr(output.retry_backoff, 500),
         batch: output.batch
           ? {
-              eventsMax: orElse(output.batch_max_events, 100),
-              bytesMax: orElse(output.batch_max_bytes, 1 << 20),
-              waitMs: orElse(output.batch_flush_interval, 100),
+              eventsMax: positiveOr(output.batch_max_events, 100),
+              bytesMax: positiveOr(output.batch_max_bytes, mebibyte),
+              waitMs: positiveOr(output.batch_flush_interval, 100),
             }
           : null,
       }

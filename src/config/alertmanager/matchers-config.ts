@@ -23,37 +23,39 @@ export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: strin
  * are sorted, because they are part of the route's key.
  */
 export function matcherList({ mode, warn }: MatcherReading): Schema<readonly CompiledMatcher[]> {
-  const texts = list(text())
-  // The value of a missing key
-  const zero: readonly CompiledMatcher[] = Object.freeze([])
+  const textList = list(text())
+  const noMatchers: readonly CompiledMatcher[] = Object.freeze([])
   return {
     read(node, reader, path) {
-      const written = texts.read(node, reader, path)
+      const written = textList.read(node, reader, path)
       if (written === undefined) return undefined
+
       let isBroken = false
-      const matchers = written.flatMap((one, i) => {
-        const read = readMatchers(one, mode)
-        if (read.warning !== null) warn(`${reader.file}: ${path}[${i}]: ${read.warning}`)
-        if (read.matchers !== null) return read.matchers
+      const matchers = written.flatMap((matchersText, i) => {
+        const parsed = readMatchers(matchersText, mode)
+        if (parsed.warning !== null) warn(`${reader.file}: ${path}[${i}]: ${parsed.warning}`)
+        if (parsed.matchers !== null) return parsed.matchers
         isBroken = true
-        reader.problem(node.kind === 'list' ? node.items[i]!.at : node.at, `${path}[${i}]`, read.problem)
+        const position = node.kind === 'list' ? node.items[i]!.at : node.at
+        reader.problem(position, `${path}[${i}]`, parsed.problem)
         return []
       })
       return isBroken ? undefined : Object.freeze(sortMatchers(matchers))
     },
-    zero: () => zero,
+    // The value of a missing key
+    zero: () => noMatchers,
     isZero: (value) => value.length === 0,
     print: (value) => value.map(printMatcher),
   }
 }
 
-const labelName = (name: string): string | null =>
+const labelNameProblem = (name: string): string | null =>
   isLegacyLabelName(name) ? null : `invalid label name ${quote(name)}`
 
-/** `match: {name: value}` */
-export const matchMap = map(text(), 'map[string]string', { key: labelName })
+/** The schema of `match: {name: value}`. The second argument of `map` is the Go type for error messages. */
+export const matchMap = map(text(), 'map[string]string', { key: labelNameProblem })
 
-/** `match_re: {name: expression}` */
+/** The schema of `match_re: {name: expression}`. */
 export const matchRegexMap = map(
   text({
     check(source) {
@@ -67,7 +69,7 @@ export const matchRegexMap = map(
     },
   }),
   'common.MatchRegexps',
-  { key: labelName },
+  { key: labelNameProblem },
 )
 
 /** Combines the three forms of matchers (`match`, `match_re` and `matchers`) in one sorted list. */
@@ -76,9 +78,9 @@ export function allMatchers(
   regex: Readonly<Record<string, string>>,
   matchers: readonly CompiledMatcher[],
 ): readonly CompiledMatcher[] {
-  const older = [
+  const fromMaps = [
     ...Object.entries(equal).map(([name, value]) => compileAlertMatcher({ name, kind: '=', value })),
     ...Object.entries(regex).map(([name, value]) => compileAlertMatcher({ name, kind: '=~', value })),
   ]
-  return older.length === 0 ? matchers : Object.freeze(sortMatchers([...older, ...matchers]))
+  return fromMaps.length === 0 ? matchers : Object.freeze(sortMatchers([...fromMaps, ...matchers]))
 }

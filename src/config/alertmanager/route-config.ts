@@ -20,6 +20,7 @@ import {
 } from '../../core/schema/schema.ts'
 import type { Reader, Schema, StructSchema, ValueOf } from '../../core/schema/schema.ts'
 import { allMatchers, matcherList, matchMap, matchRegexMap, type MatcherReading } from './matchers-config.ts'
+import { wholeSection } from '../places.ts'
 
 /** A route in the form of the file. Durations are in ms. Null, and the receiver '', inherit from the parent route. */
 export type RouteValue = Readonly<{
@@ -38,9 +39,13 @@ export type RouteValue = Readonly<{
   labels: Readonly<Record<string, string>>
 }>
 
+/** In `group_by`, stands for all labels. */
+const groupByAll = '...'
+
+/** The schema of a route. `reading` chooses the syntax of matchers and label names, and receives warnings. */
 export function routeConfig(reading: MatcherReading): Schema<RouteValue> {
   const { mode } = reading
-  const notZero = (value: number | null, key: string, report: (key: string, message: string) => void): void => {
+  const refuseZero = (value: number | null, key: string, report: (key: string, message: string) => void): void => {
     if (value === 0) report(key, `${key} cannot be zero`)
   }
   // The schema is recursive. `children` refers to `schema` lazily, because that is only defined below
@@ -75,16 +80,15 @@ export function routeConfig(reading: MatcherReading): Schema<RouteValue> {
       check(route, report) {
         const names = route.group_by ?? []
         names.forEach((name, i) => {
-          if (name !== '...' && !isLabelName(name, mode))
-            report(['group_by', i], `invalid label name ${quote(name)} in group_by list`)
-          else if (names.indexOf(name) < i && name !== '...')
-            report(['group_by', i], `duplicated label ${quote(name)} in group_by`)
+          if (name === groupByAll) return
+          if (!isLabelName(name, mode)) report(['group_by', i], `invalid label name ${quote(name)} in group_by list`)
+          else if (names.indexOf(name) < i) report(['group_by', i], `duplicated label ${quote(name)} in group_by`)
         })
-        if (names.includes('...') && names.some((name) => name !== '...')) {
+        if (names.includes(groupByAll) && names.some((name) => name !== groupByAll)) {
           report('group_by', 'cannot have wildcard group_by (`...`) and other labels at the same time')
         }
-        notZero(route.group_interval, 'group_interval', report)
-        notZero(route.repeat_interval, 'repeat_interval', report)
+        refuseZero(route.group_interval, 'group_interval', report)
+        refuseZero(route.repeat_interval, 'repeat_interval', report)
       },
     },
   ) as StructSchema<never> & Schema<RouteValue>
@@ -96,7 +100,7 @@ export type RouteNames = Readonly<{ receivers: ReadonlySet<string>; timeInterval
 
 /** Reports combinations that are not allowed in the routing tree, and unknown names. */
 export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader): void {
-  if (root.receiver === '') reader.problemIn(root, null, 'root route must specify a default receiver')
+  if (root.receiver === '') reader.problemIn(root, wholeSection, 'root route must specify a default receiver')
   for (const key of ['match', 'match_re', 'matchers'] as const) {
     if (Object.keys(root[key]).length > 0) reader.problemIn(root, key, 'root route must not have any matchers')
   }
@@ -106,7 +110,8 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
     reader.problemIn(root, 'active_time_intervals', 'root route must not have any active time intervals')
   }
   if (root.continue) reader.problemIn(root, 'continue', 'cannot have continue in root route')
-  const check = (route: RouteValue): void => {
+
+  const checkReferences = (route: RouteValue): void => {
     if (route.receiver !== '' && !names.receivers.has(route.receiver)) {
       reader.problemIn(
         route,
@@ -126,21 +131,22 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
           )
       })
     }
-    route.routes.forEach(check)
+    route.routes.forEach(checkReferences)
   }
-  check(root)
+  checkReferences(root)
 }
 
 export function toRouteOptions(route: RouteValue): RouteOptions {
-  const names = route.group_by
-  // Alertmanager's keys of routes show `match_re` with anchors. `keyMatchers` is only for printing the same keys.
+  const groupsByAll = route.group_by?.includes(groupByAll) === true
+  // A route's key identifies it in the notification log. Alertmanager prints `match_re` with anchors there, so
+  // `keyMatchers` has anchored copies, which serve only to print the same key
   const anchored = Object.entries(route.match_re).map(([name, source]) => [name, `^(?:${source})$`] as const)
   return Object.freeze({
     receiver: route.receiver === '' ? null : route.receiver,
     matchers: allMatchers(route.match, route.match_re, route.matchers),
     ...(anchored.length > 0 && { keyMatchers: allMatchers(route.match, Object.fromEntries(anchored), route.matchers) }),
     continue: route.continue,
-    groupBy: names?.includes('...') === true ? 'all' : names,
+    groupBy: groupsByAll ? 'all' : route.group_by,
     groupWaitMs: route.group_wait,
     groupIntervalMs: route.group_interval,
     repeatIntervalMs: route.repeat_interval,

@@ -18,6 +18,7 @@ import { finishTracing } from '../storage-config.ts'
 import { parseAlertmanagerConfig, type AlertmanagerLoadResult, type AlertmanagerValue } from './alertmanager-config.ts'
 import { toEventOutputs } from './event-recorder-config.ts'
 import type { RouteValue } from './route-config.ts'
+import { rootPath, wholeSection } from '../places.ts'
 
 const documentConfig = struct('alertmanager.UserConfig', {
   template_files: field(map(text())),
@@ -28,10 +29,11 @@ const documentConfig = struct('alertmanager.UserConfig', {
 export function readSavedParts(source: string) {
   const tree = parseYaml(source, 'document')
   if (tree.problems.length > 0) return { parts: null, problems: tree.problems }
+
   const reader = new Reader(tree, { file: 'document' })
-  const parts = documentConfig.read(tree.root, reader, '')
+  const parts = documentConfig.read(tree.root, reader, rootPath)
   if (parts?.alertmanager_config === '')
-    reader.problemIn(parts, null, 'alertmanager_config is missing: the configuration as one text')
+    reader.problemIn(parts, wholeSection, 'alertmanager_config is missing: the configuration as one text')
   return { parts: reader.problems.length === 0 ? parts! : null, problems: reader.problems }
 }
 
@@ -47,6 +49,8 @@ export function parseSavedConfig(
 ): AlertmanagerLoadResult {
   const { parts, problems } = readSavedParts(source)
   if (parts === null) return { config: null, problems }
+
+  // Stays null unless the text itself sets `resolve_timeout`
   let resolveTimeoutMs: number | null = null
   const result = parseAlertmanagerConfig(parts.alertmanager_config, 'alertmanager_config', mode, (value, reader) => {
     if (value.global !== null && reader.hasKey(value.global, 'resolve_timeout'))
@@ -56,12 +60,14 @@ export function parseSavedConfig(
     for (const receiver of value.receivers) checkReceiver(receiver, destinations, reader)
   })
   if (result.config === null) return result
+
   const templateFiles = Object.keys(parts.template_files)
     .sort()
     .map((path) => ({ path, text: parts.template_files[path]! }))
   return { config: { ...result.config, templates: [], saved: { templateFiles, resolveTimeoutMs } }, problems: [] }
 }
 
+/** Refuses names of files, and the sections that only the configuration file may have. */
 function checkSections(value: AlertmanagerValue, reader: Reader): void {
   // `fileNames` lists every setting of the document that names a file
   for (const { at, path } of reader.fileNames) {
@@ -72,6 +78,7 @@ function checkSections(value: AlertmanagerValue, reader: Reader): void {
     if (name.includes('/'))
       reader.problemIn(value, ['templates', i], 'a saved configuration has only the templates in template_files')
   })
+
   const onlyInFile = 'this section concerns the whole Alertmanager, and belongs in its configuration file'
   if (finishTracing(value.tracing) !== null) reader.problemIn(value, 'tracing', onlyInFile)
   if (toEventOutputs(value.event_recorder) !== noEventOutputs) reader.problemIn(value, 'event_recorder', onlyInFile)
@@ -81,15 +88,19 @@ function checkLimits(value: AlertmanagerValue, reader: Reader): void {
   const { entriesMax, groupIntervalMsMin } = savedRoutesLimits
   const withChildren = (route: RouteValue): RouteValue[] => [route, ...route.routes.flatMap(withChildren)]
   const routes = withChildren(value.route)
-  for (const [key, noun, { length }] of [
-    ['route', 'routes', routes],
-    ['receivers', 'integrations', value.receivers.flatMap(entriesOf)],
-    ['inhibit_rules', 'inhibition rules', value.inhibit_rules],
-  ] as const) {
-    if (length > entriesMax) reader.problemIn(value, key, `${length} ${noun} exceed the limit of ${entriesMax}`)
+
+  const counts = [
+    { key: 'route', noun: 'routes', count: routes.length },
+    { key: 'receivers', noun: 'integrations', count: value.receivers.flatMap(entriesOf).length },
+    { key: 'inhibit_rules', noun: 'inhibition rules', count: value.inhibit_rules.length },
+  ]
+  for (const { key, noun, count } of counts) {
+    if (count > entriesMax) reader.problemIn(value, key, `${count} ${noun} exceed the limit of ${entriesMax}`)
   }
-  for (const route of routes.filter((one) => (one.group_interval ?? Infinity) < groupIntervalMsMin)) {
-    reader.problemIn(route, 'group_interval', `the shortest interval is ${groupIntervalMsMin / 1000}s`)
+
+  for (const route of routes) {
+    if (route.group_interval !== null && route.group_interval < groupIntervalMsMin)
+      reader.problemIn(route, 'group_interval', `the shortest interval is ${groupIntervalMsMin / 1000}s`)
   }
 }
 
@@ -98,43 +109,51 @@ function checkLimits(value: AlertmanagerValue, reader: Reader): void {
  * src/alerting/alertmanager/receivers/confined-ports.ts.
  */
 function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | null, reader: Reader): void {
-  const report = (entry: object, where: Where, problem: string | null = null): void => {
+  const reportIfProblem = (entry: object, where: Where, problem: string | null = null): void => {
     // An entry that could not be read completely has a problem already
     if (problem !== null && !reader.isBroken(entry)) reader.problemIn(entry, where, problem)
   }
   const checkUrl = (entry: object, where: Where, value: string | Secret = ''): void => {
     const url = value instanceof Secret ? value.reveal() : value
     // The destination of a template is only known when a notification is sent
-    if (url !== '' && !url.includes('{{')) report(entry, where, destinations?.refusalOf(url))
+    if (url !== '' && !url.includes('{{')) reportIfProblem(entry, where, destinations?.refusalOf(url))
   }
+
   // An entry is one integration, such as an item of `slack_configs`
   for (const entry of entriesOf(receiver)) {
     const http = entry.http_config
     // Pushover's `url` is only a link in its message: the server does not connect to it.
-    if (!receiver.pushover_configs.some((one) => one === entry))
-      for (const key of urlKeys) checkUrl(entry, key, entry[key])
+    const isPushover = receiver.pushover_configs.some((pushover) => pushover === entry)
+    if (!isPushover) for (const key of urlKeys) checkUrl(entry, key, entry[key])
     checkUrl(entry, ['http_config', 'oauth2', 'token_url'], http?.oauth2?.token_url)
-    for (const [client, path] of [
-      [http, ['http_config']],
-      [http?.oauth2, ['http_config', 'oauth2']],
-    ] as const) {
+
+    // Both of these sections have settings for a proxy
+    const clients = [
+      { client: http, path: ['http_config'] },
+      { client: http?.oauth2, path: ['http_config', 'oauth2'] },
+    ]
+    for (const { client, path } of clients) {
       checkUrl(entry, [...path, 'proxy_url'], client?.proxy_url)
       // A line break in a header's name could inject another request to the proxy.
-      if (Object.keys(client?.proxy_connect_header ?? {}).some((name) => !/^[\w-]+$/.test(name)))
-        report(entry, [...path, 'proxy_connect_header'], 'invalid name of a header')
+      const headerNames = Object.keys(client?.proxy_connect_header ?? {})
+      if (headerNames.some((name) => !/^[\w-]+$/.test(name)))
+        reportIfProblem(entry, [...path, 'proxy_connect_header'], 'invalid name of a header')
       if (client?.proxy_from_environment === true)
-        report(
+        reportIfProblem(
           entry,
           [...path, 'proxy_from_environment'],
           'a saved configuration cannot use the environment: set proxy_url',
         )
     }
   }
-  for (const entry of receiver.email_configs) report(entry, 'smarthost', destinations?.mailRefusalOf(entry.smarthost))
+
+  for (const entry of receiver.email_configs)
+    reportIfProblem(entry, 'smarthost', destinations?.mailRefusalOf(entry.smarthost))
   for (const entry of receiver.sns_configs) {
-    const { access_key: key, region, profile } = entry.sigv4
-    if (key === '' || region === '' || profile !== '')
-      report(
+    const { access_key: accessKey, region, profile } = entry.sigv4
+    const usesServerLogin = accessKey === '' || region === '' || profile !== ''
+    if (usesServerLogin)
+      reportIfProblem(
         entry,
         'sigv4',
         "a saved configuration cannot use the server's login to AWS: set region, access_key and secret_key",

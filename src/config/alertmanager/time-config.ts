@@ -10,6 +10,7 @@ import { unknownZone } from '../../alerting/alertmanager/muting/zone-names.ts'
 import { FlowList } from '../../core/schema/dump.ts'
 import { alwaysPrinted, field, list, nullableList, optional, struct, text } from '../../core/schema/schema.ts'
 import type { Reader, Schema, ValueOf } from '../../core/schema/schema.ts'
+import { wholeSection } from '../places.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const months = [
@@ -27,6 +28,9 @@ const months = [
   'december',
 ]
 
+const shortestMonthDays = 28
+
+/** How the ranges of one key, such as `weekdays`, are parsed, printed and checked. */
 type RangeKind = Readonly<{
   /** Returns the value of a range's start or end, or the problem with it. */
   read: (text: string) => Result<number>
@@ -35,7 +39,7 @@ type RangeKind = Readonly<{
   check: (range: InclusiveRange) => string | null
 }>
 
-const integer = (word: string): Result<number> =>
+const parseInteger = (word: string): Result<number> =>
   /^[+-]?\d+$/.test(word)
     ? success(Number(word))
     : failure(`strconv.Atoi: parsing ${JSON.stringify(word)}: invalid syntax`)
@@ -49,56 +53,60 @@ const weekdayRange: RangeKind = {
 }
 
 const dayOfMonthRange: RangeKind = {
-  read: integer,
+  read: parseInteger,
   print: String,
   check({ begin, end }) {
-    const odd = [begin, end].find((day) => day === 0 || Math.abs(day) > 31)
-    if (odd !== undefined) return `${odd} is not a valid day of the month: out of range`
+    const invalid = [begin, end].find((day) => day === 0 || Math.abs(day) > 31)
+    if (invalid !== undefined) return `${invalid} is not a valid day of the month: out of range`
     if (begin < 0 && end > 0) return 'end day must be negative if start day is negative'
     // Negative days count from the end of the month, so the order of the two days may depend on the month's length. It
     // is checked for the shortest month
-    const inShortest = (day: number): number => (day < 0 ? 28 + day : day)
-    return inShortest(begin) > inShortest(end) ? `end day ${end} is always before start day ${begin}` : null
+    const dayInShortestMonth = (day: number): number => (day < 0 ? shortestMonthDays + day : day)
+    return dayInShortestMonth(begin) > dayInShortestMonth(end)
+      ? `end day ${end} is always before start day ${begin}`
+      : null
   },
 }
 
 const monthRange: RangeKind = {
   read(word) {
     if (months.includes(word)) return success(months.indexOf(word) + 1)
-    const month = integer(word)
+    const month = parseInteger(word)
     return month.problem === null ? month : failure(`${word} is not a valid month`)
   },
   print: String,
   check({ begin, end }) {
-    const odd = [begin, end].find((month) => month < 1 || month > 12)
-    if (odd !== undefined) return `${odd} is not a valid month: out of range`
+    const invalid = [begin, end].find((month) => month < 1 || month > 12)
+    if (invalid !== undefined) return `${invalid} is not a valid month: out of range`
     return begin > end ? `end month ${months[end - 1] ?? ''} is before start month ${months[begin - 1] ?? ''}` : null
   },
 }
 
 const yearRange: RangeKind = {
-  read: integer,
+  read: parseInteger,
   print: String,
   check: ({ begin, end }) => (begin > end ? `end year ${end} is before start year ${begin}` : null),
 }
 
-/** `monday:friday` or `monday`. */
-function range({ read, print, check }: RangeKind): Schema<InclusiveRange> {
+/** The schema of one range, such as `monday:friday` or `monday`. */
+function rangeSchema({ read, print, check }: RangeKind): Schema<InclusiveRange> {
   const zero: InclusiveRange = Object.freeze({ begin: 0, end: 0 })
-  const written = text()
+  const textSchema = text()
   return {
     read(node, reader, path) {
-      const value = written.read(node, reader, path)?.toLowerCase()
+      const value = textSchema.read(node, reader, path)?.toLowerCase()
       if (value === undefined) return undefined
-      const members = value.split(':')
-      if (members.length > 2) return reader.problem(node.at, path, `couldn't parse range ${value}, invalid format`)
-      const begin = read(members[0]!)
-      const end = read(members.at(-1)!)
+
+      const bounds = value.split(':')
+      if (bounds.length > 2) return reader.problem(node.at, path, `couldn't parse range ${value}, invalid format`)
+      const begin = read(bounds[0]!)
+      const end = read(bounds.at(-1)!)
       if (begin.problem !== null) return reader.problem(node.at, path, begin.problem)
       if (end.problem !== null) return reader.problem(node.at, path, end.problem)
-      const found = Object.freeze({ begin: begin.value, end: end.value })
-      const why = check(found)
-      return why === null ? found : reader.problem(node.at, path, why)
+
+      const parsedRange = Object.freeze({ begin: begin.value, end: end.value })
+      const problem = check(parsedRange)
+      return problem === null ? parsedRange : reader.problem(node.at, path, problem)
     },
     zero: () => zero,
     isZero: () => false,
@@ -107,19 +115,20 @@ function range({ read, print, check }: RangeKind): Schema<InclusiveRange> {
 }
 
 /** Ranges in one list, which is printed on one line: `['monday:friday', 'sunday']`. Null if the key is missing. */
-function ranges(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
-  const item = range(kind)
+function rangeListSchema(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
+  const itemSchema = rangeSchema(kind)
   return {
-    ...nullableList(item, '[]string'),
-    print: (value) => new FlowList((value ?? []).map((one) => item.print(one) as string)),
+    ...nullableList(itemSchema, '[]string'),
+    print: (value) => new FlowList((value ?? []).map((range) => itemSchema.print(range) as string)),
   }
 }
 
 /** Converts a time such as `17:00` to minutes since midnight. */
-function minuteOf(time: string): Result<number> {
+function parseMinuteOfDay(time: string): Result<number> {
   if (!/^(([01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time))
     return failure(`couldn't parse timestamp ${time}, invalid format`)
-  return success(Number(time.slice(0, 2)) * 60 + Number(time.slice(3)))
+  const [hours, minutes] = time.split(':')
+  return success(Number(hours) * 60 + Number(minutes))
 }
 
 const timeRange = struct(
@@ -127,38 +136,39 @@ const timeRange = struct(
   { start_time: alwaysPrinted(text()), end_time: alwaysPrinted(text()) },
   {
     check({ start_time, end_time }, report) {
-      if (start_time === '' || end_time === '') return report(null, 'both start and end times must be provided')
-      const start = minuteOf(start_time)
-      const end = minuteOf(end_time)
+      if (start_time === '' || end_time === '') return report(wholeSection, 'both start and end times must be provided')
+      const start = parseMinuteOfDay(start_time)
+      const end = parseMinuteOfDay(end_time)
       if (start.problem !== null) report('start_time', start.problem)
       else if (end.problem !== null) report('end_time', end.problem)
-      else if (start.value >= end.value) report(null, 'start time cannot be equal or greater than end time')
+      else if (start.value >= end.value) report(wholeSection, 'start time cannot be equal or greater than end time')
     },
   },
 )
 
 function locationProblem(name: string): string | null {
-  const unknown = isLocation(name) ? null : unknownZone(name)
-  return unknown && `unknown time zone ${name}: ${unknown.advice}`
+  if (isLocation(name)) return null
+  const zoneProblem = unknownZone(name)
+  return zoneProblem === null ? null : `unknown time zone ${name}: ${zoneProblem.advice}`
 }
 
 const timeInterval = struct('timeinterval.TimeInterval', {
   times: field(nullableList(timeRange, '[]timeinterval.TimeRange')),
-  weekdays: field(ranges(weekdayRange)),
-  days_of_month: field(ranges(dayOfMonthRange)),
-  months: field(ranges(monthRange)),
-  years: field(ranges(yearRange)),
+  weekdays: field(rangeListSchema(weekdayRange)),
+  days_of_month: field(rangeListSchema(dayOfMonthRange)),
+  months: field(rangeListSchema(monthRange)),
+  years: field(rangeListSchema(yearRange)),
   location: field(optional(text({ check: locationProblem }))),
 })
 
-/** @param what the kind of interval, for the message about a missing name. */
-function namedIntervals(what: string) {
+/** @param kindName the kind of interval, for the message about a missing name. */
+function namedIntervals(kindName: string) {
   return struct(
     'config.plain',
     { name: alwaysPrinted(text()), time_intervals: alwaysPrinted(list(timeInterval, '[]timeinterval.TimeInterval')) },
     {
       check({ name }, report) {
-        if (name === '') report(null, `missing name in ${what}`)
+        if (name === '') report(wholeSection, `missing name in ${kindName}`)
       },
     },
   )
@@ -188,17 +198,20 @@ export function locationWarnings(
 
 export function toTimeIntervals(value: NamedIntervalsValue): readonly TimeInterval[] {
   return Object.freeze(
-    value.time_intervals.map((one) =>
+    value.time_intervals.map((interval) =>
       Object.freeze({
         times:
-          one.times?.map(({ start_time, end_time }) =>
-            Object.freeze({ startMinute: minuteOf(start_time).value!, endMinute: minuteOf(end_time).value! }),
+          interval.times?.map(({ start_time, end_time }) =>
+            Object.freeze({
+              startMinute: parseMinuteOfDay(start_time).value!,
+              endMinute: parseMinuteOfDay(end_time).value!,
+            }),
           ) ?? null,
-        weekdays: one.weekdays,
-        daysOfMonth: one.days_of_month,
-        months: one.months,
-        years: one.years,
-        location: one.location ?? '',
+        weekdays: interval.weekdays,
+        daysOfMonth: interval.days_of_month,
+        months: interval.months,
+        years: interval.years,
+        location: interval.location ?? '',
       }),
     ),
   )

@@ -8,6 +8,7 @@ import { parseMetricSelector } from '../../promql/parse/parse.ts'
 
 const example = `'{job="batch"}'`
 
+/** The schema of one selector. `reader.problem` reports a problem, and returns undefined, which marks a failed read. */
 const selector: Schema<string> = {
   ...text(),
   read(node, reader, path) {
@@ -27,6 +28,7 @@ const selector: Schema<string> = {
 
 export const blindSpotsConfig = struct('config.BlindSpots', { exempt: field(list(selector)) })
 
+/** Returns the matchers of each selector in `exempt`. The schema has already checked that they parse. */
 export function finishExemptions({ exempt }: ValueOf<typeof blindSpotsConfig>): (readonly Matcher[])[] {
   return exempt.map((written) => parseMetricSelector(written).matchers!)
 }

@@ -49,16 +49,18 @@ export function alertmanagerConfig({
 }: Values): Readonly<{ config: Values; isComplete: boolean }> | null {
   // With `tplConfig`, the stack renders the configuration as a Helm template, and prefers the text in `stringConfig`
   const isTemplate = tplConfig === true
-  const written = isTemplate && typeof stringConfig === 'string' && stringConfig !== '' ? stringConfig : config
+  const hasStringConfig = typeof stringConfig === 'string' && stringConfig !== ''
+  const written = isTemplate && hasStringConfig ? stringConfig : config
   if (typeof written !== 'string' && !isMap(written)) return null
+
   const { value, isComplete } = isTemplate ? expandLiterals(written) : { value: written, isComplete: true }
   // Helm merges only a map with the stack's defaults. A text replaces them.
-  const whole = isMap(value) ? mergeValues(stackDefaults, value) : readValues(value as string, 'alertmanager.yml')
-  return { config: mergeValues(emptyDefaults, withoutNulls(whole)), isComplete }
+  const merged = isMap(value) ? mergeValues(stackDefaults, value) : readValues(value as string, 'alertmanager.yml')
+  return { config: mergeValues(emptyDefaults, withoutNulls(merged)), isComplete }
 }
 
 /** In Helm, null removes a key. */
 function withoutNulls(values: Values): Values {
-  const kept = Object.entries(values).filter(([, value]) => value !== null)
-  return Object.fromEntries(kept.map(([key, value]) => [key, isMap(value) ? withoutNulls(value) : value]))
+  const nonNullEntries = Object.entries(values).filter(([, value]) => value !== null)
+  return Object.fromEntries(nonNullEntries.map(([key, value]) => [key, isMap(value) ? withoutNulls(value) : value]))
 }

@@ -1,5 +1,6 @@
 // Checks a flag from the values of kube-prometheus-stack, because a single unknown flag would keep the program from
 // starting.
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { parseAlertmanagerFlags } from '../alertmanager/alertmanager-flags.ts'
 import { parseFlags } from '../flag-parser.ts'
 import { serveFlagTable, unsupportedFlags, type ServeFlagName } from '../serve-flags.ts'
@@ -15,29 +16,35 @@ export function checkFlag(
   name: string,
   given: FlagValue,
   actedOnFlags: ActedOnFlags,
-): Readonly<{ value: FlagValue } | { problem: string }> {
+): Result<FlagValue> {
   // The operator passes an empty value as a flag without a value
   const value = given === '' ? true : given
-  const problem = problemOf(
-    program,
-    typeof value === 'boolean' ? `--${value ? '' : 'no-'}${name}` : `--${name}=${value}`,
-    actedOnFlags,
-  )
-  if (problem === null) return { value }
+  const problem = argumentProblem(program, toArgument(name, value), actedOnFlags)
+  if (problem === null) return success(value)
+
   // A boolean flag refuses `--name=true`, so such a text becomes a boolean. Only these flags have a `--no-` form.
-  const isBoolean = (value === 'true' || value === 'false') && problemOf(program, `--no-${name}`, actedOnFlags) === null
-  return isBoolean ? { value: value === 'true' } : { problem }
+  const isBooleanText = value === 'true' || value === 'false'
+  if (isBooleanText && argumentProblem(program, `--no-${name}`, actedOnFlags) === null) return success(value === 'true')
+  return failure(problem)
 }
 
-function problemOf(program: Program, argument: string, actedOnFlags: ActedOnFlags): string | null {
+function toArgument(name: string, value: FlagValue): string {
+  if (typeof value !== 'boolean') return `--${name}=${value}`
+  return value ? `--${name}` : `--no-${name}`
+}
+
+function argumentProblem(program: Program, argument: string, actedOnFlags: ActedOnFlags): string | null {
   if (program === 'alertmanager') {
     const parsed = parseAlertmanagerFlags([argument], { name: 'alertmanager', version: '' })
     return parsed.kind === 'problem' ? parsed.message : null
   }
+
   const parsed = parseFlags(serveFlagTable, [argument])
-  if (parsed.kind !== 'flags') return parsed.kind === 'problem' ? parsed.message : `${argument} ends the program`
-  return (
-    unsupportedFlags({ flags: parsed.flags, given: parsed.given as ReadonlySet<ServeFlagName> }, actedOnFlags)[0] ??
-    null
-  )
+  if (parsed.kind === 'problem') return parsed.message
+  // --help or --version
+  if (parsed.kind !== 'flags') return `${argument} ends the program`
+
+  const given = parsed.given as ReadonlySet<ServeFlagName>
+  const [problem = null] = unsupportedFlags({ flags: parsed.flags, given }, actedOnFlags)
+  return problem
 }

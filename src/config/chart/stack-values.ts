@@ -4,79 +4,90 @@ import { expandLiterals, readYaml, type Values } from './helm-values.ts'
 import { alertmanagerConfig } from './stack-alertmanager.ts'
 import { checkFlag, type ActedOnFlags, type FlagValue, type Program } from './stack-flags.ts'
 
-/** Keys of Promhive's chart with their values. A key is a dotted path, or a list of parts if one contains a dot. */
-type Found = readonly Readonly<[to: string | readonly string[], value: unknown]>[]
+/** A key of Promhive's chart: a dotted path, or a list of its parts if a part contains a dot. */
+type ChartKey = string | readonly string[]
+type Assignment = readonly [to: ChartKey, value: unknown]
 /** `siblings`: the map that contains the key. `leaveOut` reports a part of the value that has no counterpart. */
 type Context = Readonly<{ siblings: Values; leaveOut: (why: string) => void; actedOnFlags: ActedOnFlags }>
 /** The key in Promhive's chart that gets the value, or a function that converts the value to keys and values. */
-type Counterpart = string | ((value: never, context: Context) => Found)
+type Counterpart = string | ((value: never, context: Context) => Assignment[])
 type Container = Readonly<{ name: string; image?: string }>
 
+const assign = (to: ChartKey, value: unknown): Assignment => [to, value]
+/** Removes a default job of Promhive's chart. In Helm, null removes a default. */
+const removeJob = (name: string): Assignment => assign(`scrapeConfigs.${name}`, null)
+
 /** Maps `from.KEY` to `to.KEY` for each of the `keys`, which are separated by spaces. */
-const same = (from: string, to: string, keys: string): Record<string, string> =>
+const sameKeys = (from: string, to: string, keys: string): Record<string, string> =>
   Object.fromEntries(keys.split(' ').map((key) => [`${from}.${key}`, `${to}.${key}`]))
 
-const isTemplate = 'is a template of Helm: write its result instead'
+const templateAdvice = 'is a template of Helm: write its result instead'
 /** The value of a key that the stack renders as a Helm template; null if only the stack can evaluate it. */
-function rendered<T>(written: T, what: string, { leaveOut }: Context): T | null {
+function render<T>(written: T, subject: string, { leaveOut }: Context): T | null {
   const { value, isComplete } = expandLiterals(written)
-  if (!isComplete) leaveOut(`${what} ${isTemplate}`)
+  if (!isComplete) leaveOut(`${subject} ${templateAdvice}`)
   return isComplete ? (value as T) : null
 }
 /** For values that the stack renders as Helm templates. */
-const template =
+const asRenderedTemplate =
   (to: string) =>
-  (written: unknown, context: Context): Found => {
-    const value = rendered(written, 'the value', context)
-    return value === null ? [] : [[to, value]]
+  (written: unknown, context: Context): Assignment[] => {
+    const value = render(written, 'the value', context)
+    return value === null ? [] : [assign(to, value)]
   }
 /** For values that the stack quotes, so that users may write them as numbers. */
 const asText =
   (to: string) =>
-  (value: FlagValue): Found => [[to, String(value)]]
+  (value: FlagValue): Assignment[] => [assign(to, String(value))]
 
 /** For values that become a flag in `extraArgs`, unless the program would refuse it. */
-const flag =
+const asFlag =
   (program: Program, name: string) =>
-  (value: FlagValue, { leaveOut, actedOnFlags }: Context): Found => {
+  (value: FlagValue, { leaveOut, actedOnFlags }: Context): Assignment[] => {
     const checked = checkFlag(program, name, value, actedOnFlags)
-    if ('value' in checked) return [[[program, 'extraArgs', name], checked.value]]
+    if (checked.problem === null) return [assign([program, 'extraArgs', name], checked.value)]
     leaveOut(checked.problem)
     return []
   }
 /** For flags without a value. The list replaces the chart's default, so it repeats `web.enable-lifecycle`. */
-const flagIfSet =
+const asSwitchFlag =
   (name: string) =>
-  (isOn: unknown): Found =>
-    /^(?:true|yes|on|y)$/i.test(String(isOn)) ? [['server.extraFlags', ['web.enable-lifecycle', name]]] : []
-const argumentsOf =
+  (value: unknown): Assignment[] => {
+    const isOn = /^(?:true|yes|on|y)$/i.test(String(value))
+    return isOn ? [assign('server.extraFlags', ['web.enable-lifecycle', name])] : []
+  }
+/** For `additionalArgs`, a list of flags with their values. */
+const asFlags =
   (program: Program) =>
-  (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Found =>
-    list.flatMap(({ name, value }) => flag(program, name)(value ?? '', context))
+  (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Assignment[] =>
+    list.flatMap(({ name, value }) => asFlag(program, name)(value ?? '', context))
 
 /** A volume's name must be a DNS label, while the name of a Secret or ConfigMap may be longer and contain dots. */
-const volumeName = (name: string): string => name.replaceAll('.', '-').slice(0, 63).replace(/-+$/, '')
+function volumeName(name: string): string {
+  const dnsLabelLengthMax = 63
+  return name.replaceAll('.', '-').slice(0, dnsLabelLengthMax).replace(/-+$/, '')
+}
+
 /** Mounts Secrets and ConfigMaps at the paths where the operator mounts them. */
-const mounts = (from: string, to: Program, folder: string): Record<string, Counterpart> => ({
-  [`${from}.secrets`]: (names: readonly string[], context) => [
-    [
-      `${to}.extraSecretMounts`,
-      (rendered(names, 'a name', context) ?? []).map((name) => ({
-        name: volumeName(`secret-${name}`),
-        secretName: name,
-        mountPath: `${folder}/secrets/${name}`,
-        readOnly: true,
-      })),
-    ],
-  ],
-  [`${from}.configMaps`]: (names: readonly string[], context) =>
-    (rendered(names, 'a name', context) ?? []).flatMap((name): Found => [
-      [`${to}.extraVolumes`, [{ name: volumeName(`configmap-${name}`), configMap: { name } }]],
-      [
-        `${to}.extraVolumeMounts`,
-        [{ name: volumeName(`configmap-${name}`), mountPath: `${folder}/configmaps/${name}`, readOnly: true }],
-      ],
-    ]),
+const mountKeys = (from: string, to: Program, folder: string): Record<string, Counterpart> => ({
+  [`${from}.secrets`]: (names: readonly string[], context) => {
+    const renderedNames = render(names, 'a name', context) ?? []
+    const mounts = renderedNames.map((name) => ({
+      name: volumeName(`secret-${name}`),
+      secretName: name,
+      mountPath: `${folder}/secrets/${name}`,
+      readOnly: true,
+    }))
+    return [assign(`${to}.extraSecretMounts`, mounts)]
+  },
+  [`${from}.configMaps`]: (names: readonly string[], context) => {
+    const renderedNames = render(names, 'a name', context) ?? []
+    return renderedNames.flatMap((name) => {
+      const volume = { name: volumeName(`configmap-${name}`), configMap: { name } }
+      const mount = { name: volume.name, mountPath: `${folder}/configmaps/${name}`, readOnly: true }
+      return [assign(`${to}.extraVolumes`, [volume]), assign(`${to}.extraVolumeMounts`, [mount])]
+    })
+  },
 })
 
 const operatorContainers = new Set([
@@ -87,74 +98,86 @@ const operatorContainers = new Set([
   'thanos-sidecar',
 ])
 /** The user's additional containers. Entries that patch a container of the operator are reported and left out. */
-function ownContainers(containers: readonly Container[], context: Context): Container[] {
+function additionalContainers(containers: readonly Container[], context: Context): Container[] {
   return containers.flatMap((container) => {
     if (!operatorContainers.has(container.name))
-      return rendered(container, `the container ${container.name}`, context) ?? []
+      return render(container, `the container ${container.name}`, context) ?? []
     context.leaveOut(`${container.name} is a container of the operator`)
     return []
   })
 }
 
-function scrapeConfigs(written: string | readonly Values[], context: Context): Found {
-  const text = typeof written === 'string' ? rendered(written, 'the text', context) : null
-  const jobs =
-    typeof written === 'string'
-      ? (readYaml(text ?? '', 'additionalScrapeConfigs') ?? [])
-      : written.flatMap((job) => rendered(job, `the job ${String(job['job_name'])}`, context) ?? [])
+function convertScrapeConfigs(written: string | readonly Values[], context: Context): Assignment[] {
+  let jobs: unknown
+  if (typeof written === 'string') {
+    const text = render(written, 'the text', context) ?? ''
+    jobs = readYaml(text, 'additionalScrapeConfigs') ?? []
+  } else {
+    jobs = written.flatMap((job) => render(job, `the job ${String(job['job_name'])}`, context) ?? [])
+  }
+
+  // convert.ts reports a TypeError as a value of the wrong type
   if (!Array.isArray(jobs)) throw new TypeError('not a list')
-  return [['extraScrapeConfigs', jobs]]
+  return [assign('extraScrapeConfigs', jobs)]
 }
 
 type Rules = Readonly<Record<string, Readonly<{ name?: string; groups?: readonly Values[] }>>>
 /** The stack accepts a map or a list. Only Thanos knows partial_response_strategy, and the operator removes it. */
-function ruleFiles(rules: Rules): Found {
-  return Object.entries(rules).map(([key, { name, groups }]) => [
-    ['ruleFiles', Array.isArray(rules) ? `${key}-${name ?? 'rules'}` : key],
-    { groups: (groups ?? []).map(({ partial_response_strategy: _, ...group }) => group) },
-  ])
+function convertRuleFiles(rules: Rules): Assignment[] {
+  return Object.entries(rules).map(([key, { name, groups }]) => {
+    const fileName = Array.isArray(rules) ? `${key}-${name ?? 'rules'}` : key
+    const plainGroups = (groups ?? []).map(({ partial_response_strategy: _, ...group }) => group)
+    return assign(['ruleFiles', fileName], { groups: plainGroups })
+  })
 }
 
-function configOfAlertmanager(_: unknown, { siblings, leaveOut }: Context): Found {
-  const found = alertmanagerConfig(siblings)
-  if (found?.isComplete === false)
+function convertAlertmanagerConfig(_: unknown, { siblings, leaveOut }: Context): Assignment[] {
+  const converted = alertmanagerConfig(siblings)
+  if (converted === null) return []
+  if (!converted.isComplete)
     leaveOut('it has actions of a Helm template, which were copied unchanged: write their results instead')
-  return found === null ? [] : [['alertmanager.config', found.config]]
+  return [assign('alertmanager.config', converted.config)]
 }
 
 /** The stack serves its routes under routePrefix, by default at the root, whatever the path of the external URL is. */
-const routePrefix =
+const convertUrlAndPrefix =
   (to: Program) =>
-  (_: unknown, context: Context): Found => {
+  (_: unknown, context: Context): Assignment[] => {
     const { externalUrl, routePrefix: prefix } = context.siblings as Readonly<{
       externalUrl?: string | null
       routePrefix?: string | null
     }>
-    const url = rendered(externalUrl ?? '', 'externalUrl', context) ?? ''
-    const trimmed = (path: string): string => path.replace(/^\/+|\/+$/g, '')
-    const isSame = trimmed(url.replace(/^\w+:\/\/[^/]*/, '')) === trimmed(prefix ?? '')
-    const found: Found = url === '' ? [] : [[`${to}.baseURL`, url]]
-    return isSame ? found : [...found, [[to, 'extraArgs', 'web.route-prefix'], prefix || '/']]
+    const url = render(externalUrl ?? '', 'externalUrl', context) ?? ''
+    const urlPath = url.replace(/^\w+:\/\/[^/]*/, '')
+    const trimSlashes = (path: string): string => path.replace(/^\/+|\/+$/g, '')
+    const isPrefixUrlPath = trimSlashes(urlPath) === trimSlashes(prefix ?? '')
+
+    const assignments: Assignment[] = []
+    if (url !== '') assignments.push(assign(`${to}.baseURL`, url))
+    if (!isPrefixUrlPath) assignments.push(assign([to, 'extraArgs', 'web.route-prefix'], prefix || '/'))
+    return assignments
   }
 
 /** The keys of a persistent volume claim. `emptyDir` turns the volume off. */
-const claim = (from: string, to: string): Record<string, Counterpart> => ({
+const volumeClaimKeys = (from: string, to: string): Record<string, Counterpart> => ({
   [`${from}.volumeClaimTemplate.spec.accessModes`]: `${to}.accessModes`,
   [`${from}.volumeClaimTemplate.spec.storageClassName`]: `${to}.storageClass`,
   [`${from}.volumeClaimTemplate.spec.resources.requests.storage`]: asText(`${to}.size`),
   [`${from}.volumeClaimTemplate.metadata.annotations`]: `${to}.annotations`,
-  [`${from}.emptyDir`]: () => [[`${to}.enabled`, false]],
+  [`${from}.emptyDir`]: () => [assign(`${to}.enabled`, false)],
 })
-const ingress = (from: string, to: string): Record<string, Counterpart> => ({
-  ...same(from, to, 'enabled ingressClassName pathType'),
-  ...Object.fromEntries(['annotations', 'hosts', 'tls'].map((key) => [`${from}.${key}`, template(`${to}.${key}`)])),
+const ingressKeys = (from: string, to: string): Record<string, Counterpart> => ({
+  ...sameKeys(from, to, 'enabled ingressClassName pathType'),
+  ...Object.fromEntries(
+    ['annotations', 'hosts', 'tls'].map((key) => [`${from}.${key}`, asRenderedTemplate(`${to}.${key}`)]),
+  ),
   [`${from}.paths`]: ([path = '/', ...others]: readonly string[], { leaveOut }) => {
     if (others.length > 0) leaveOut(`the ingress has one path, so it lacks ${others.join(', ')}`)
-    return [[`${to}.path`, path]]
+    return [assign(`${to}.path`, path)]
   },
 })
-const pod = (from: string, to: Program): Record<string, Counterpart> => ({
-  ...same(
+const podKeys = (from: string, to: Program): Record<string, Counterpart> => ({
+  ...sameKeys(
     from,
     to,
     'resources nodeSelector tolerations affinity topologySpreadConstraints priorityClassName securityContext',
@@ -162,14 +185,16 @@ const pod = (from: string, to: Program): Record<string, Counterpart> => ({
   [`${from}.podMetadata.annotations`]: `${to}.podAnnotations`,
   [`${from}.podMetadata.labels`]: `${to}.podLabels`,
   [`${from}.containers`]: (containers: readonly Container[], context) =>
-    ownContainers(containers, context).map(({ name, ...container }) => [[to, 'sidecarContainers', name], container]),
+    additionalContainers(containers, context).map(({ name, ...container }) =>
+      assign([to, 'sidecarContainers', name], container),
+    ),
   [`${from}.initContainers`]: (containers: readonly Container[], context) => [
-    [`${to}.extraInitContainers`, ownContainers(containers, context)],
+    assign(`${to}.extraInitContainers`, additionalContainers(containers, context)),
   ],
   [`${from}.volumes`]: `${to}.extraVolumes`,
   [`${from}.volumeMounts`]: `${to}.extraVolumeMounts`,
-  [`${from}.externalUrl`]: routePrefix(to),
-  [`${from}.routePrefix`]: routePrefix(to),
+  [`${from}.externalUrl`]: convertUrlAndPrefix(to),
+  [`${from}.routePrefix`]: convertUrlAndPrefix(to),
 })
 
 /** Switches of kube-prometheus-stack for its rules, with the rule groups that they control. */
@@ -210,130 +235,119 @@ const ruleGroups: Readonly<Record<string, readonly string[]>> = {
   prometheus: ['prometheus'],
 }
 
-const spec = 'prometheus.prometheusSpec'
+const prometheusSpec = 'prometheus.prometheusSpec'
 const alertmanagerSpec = 'alertmanager.alertmanagerSpec'
 
 export const counterparts: Readonly<Record<string, Counterpart>> = {
   nameOverride: 'nameOverride',
   fullnameOverride: 'fullnameOverride',
   commonLabels: 'commonLabels',
-  'global.imagePullSecrets': (secrets: readonly unknown[]) => [
-    ['imagePullSecrets', secrets.map((one) => (typeof one === 'string' ? { name: one } : one))],
-  ],
+  'global.imagePullSecrets': (secrets: readonly unknown[]) => {
+    const references = secrets.map((secret) => (typeof secret === 'string' ? { name: secret } : secret))
+    return [assign('imagePullSecrets', references)]
+  },
   'global.rbac.create': 'rbac.create',
 
-  ...same('defaultRules', 'defaultRules', 'create disabled additionalRuleLabels'),
+  ...sameKeys('defaultRules', 'defaultRules', 'create disabled additionalRuleLabels'),
   'defaultRules.rules': (rules: Readonly<Record<string, boolean>>) => {
-    const groups = Object.entries(rules).flatMap(([name, isOn]) => (isOn ? [] : (ruleGroups[name] ?? [])))
-    return groups.length === 0
-      ? []
-      : [['defaultRules.disabled', Object.fromEntries(groups.map((name) => [name, true]))]]
+    const disabledGroups = Object.entries(rules).flatMap(([name, isOn]) => (isOn ? [] : (ruleGroups[name] ?? [])))
+    if (disabledGroups.length === 0) return []
+    return [assign('defaultRules.disabled', Object.fromEntries(disabledGroups.map((name) => [name, true])))]
   },
-  additionalPrometheusRulesMap: ruleFiles,
-  additionalPrometheusRules: (rules: Rules, context) =>
-    Object.keys(context.siblings['additionalPrometheusRulesMap'] ?? {}).length > 0 ? [] : ruleFiles(rules),
+  additionalPrometheusRulesMap: convertRuleFiles,
+  additionalPrometheusRules: (rules: Rules, context) => {
+    const hasRulesMap = Object.keys(context.siblings['additionalPrometheusRulesMap'] ?? {}).length > 0
+    return hasRulesMap ? [] : convertRuleFiles(rules)
+  },
 
-  ...pod(spec, 'server'),
-  ...same(spec, 'server', 'retention retentionSize terminationGracePeriodSeconds'),
-  ...claim(`${spec}.storageSpec`, 'server.persistentVolume'),
-  ...ingress('prometheus.ingress', 'server.ingress'),
-  ...same('prometheus.podDisruptionBudget', 'server.podDisruptionBudget', 'enabled maxUnavailable'),
-  ...same('prometheus.service', 'server.service', 'type nodePort annotations labels'),
+  ...podKeys(prometheusSpec, 'server'),
+  ...sameKeys(prometheusSpec, 'server', 'retention retentionSize terminationGracePeriodSeconds'),
+  ...volumeClaimKeys(`${prometheusSpec}.storageSpec`, 'server.persistentVolume'),
+  ...ingressKeys('prometheus.ingress', 'server.ingress'),
+  ...sameKeys('prometheus.podDisruptionBudget', 'server.podDisruptionBudget', 'enabled maxUnavailable'),
+  ...sameKeys('prometheus.service', 'server.service', 'type nodePort annotations labels'),
   'prometheus.service.port': 'server.service.servicePort',
   'prometheus.networkPolicy.enabled': 'networkPolicy.enabled',
-  ...same('prometheus.serviceAccount', 'serviceAccounts.server', 'create name annotations'),
+  ...sameKeys('prometheus.serviceAccount', 'serviceAccounts.server', 'create name annotations'),
   // Several replicas of Prometheus become a hive of at least three nodes
-  [`${spec}.replicas`]: (count: number) =>
+  [`${prometheusSpec}.replicas`]: (count: number) =>
     count > 1
-      ? [
-          ['hive.enabled', true],
-          ['server.replicaCount', Math.max(3, count)],
-        ]
-      : [['server.replicaCount', count]],
-  [`${spec}.scrapeInterval`]: 'server.global.scrape_interval',
-  [`${spec}.scrapeTimeout`]: 'server.global.scrape_timeout',
-  [`${spec}.evaluationInterval`]: 'server.global.evaluation_interval',
-  [`${spec}.externalLabels`]: template('server.global.external_labels'),
-  [`${spec}.additionalScrapeConfigs`]: scrapeConfigs,
-  [`${spec}.additionalAlertRelabelConfigs`]: 'extraConfig.alerting.alert_relabel_configs',
-  [`${spec}.tsdb.outOfOrderTimeWindow`]: 'extraConfig.storage.tsdb.out_of_order_time_window',
-  ...mounts(spec, 'server', '/etc/prometheus'),
-  [`${spec}.additionalArgs`]: argumentsOf('server'),
-  [`${spec}.logLevel`]: flag('server', 'log.level'),
-  [`${spec}.logFormat`]: flag('server', 'log.format'),
-  [`${spec}.query.maxConcurrency`]: flag('server', 'query.max-concurrency'),
-  [`${spec}.query.maxSamples`]: flag('server', 'query.max-samples'),
-  [`${spec}.query.timeout`]: flag('server', 'query.timeout'),
-  [`${spec}.query.lookbackDelta`]: flag('server', 'query.lookback-delta'),
-  [`${spec}.enableFeatures`]: (names: readonly string[]) => [
-    [['server', 'extraArgs', 'enable-feature'], names.join(',')],
+      ? [assign('hive.enabled', true), assign('server.replicaCount', Math.max(3, count))]
+      : [assign('server.replicaCount', count)],
+  [`${prometheusSpec}.scrapeInterval`]: 'server.global.scrape_interval',
+  [`${prometheusSpec}.scrapeTimeout`]: 'server.global.scrape_timeout',
+  [`${prometheusSpec}.evaluationInterval`]: 'server.global.evaluation_interval',
+  [`${prometheusSpec}.externalLabels`]: asRenderedTemplate('server.global.external_labels'),
+  [`${prometheusSpec}.additionalScrapeConfigs`]: convertScrapeConfigs,
+  [`${prometheusSpec}.additionalAlertRelabelConfigs`]: 'extraConfig.alerting.alert_relabel_configs',
+  [`${prometheusSpec}.tsdb.outOfOrderTimeWindow`]: 'extraConfig.storage.tsdb.out_of_order_time_window',
+  ...mountKeys(prometheusSpec, 'server', '/etc/prometheus'),
+  [`${prometheusSpec}.additionalArgs`]: asFlags('server'),
+  [`${prometheusSpec}.logLevel`]: asFlag('server', 'log.level'),
+  [`${prometheusSpec}.logFormat`]: asFlag('server', 'log.format'),
+  [`${prometheusSpec}.query.maxConcurrency`]: asFlag('server', 'query.max-concurrency'),
+  [`${prometheusSpec}.query.maxSamples`]: asFlag('server', 'query.max-samples'),
+  [`${prometheusSpec}.query.timeout`]: asFlag('server', 'query.timeout'),
+  [`${prometheusSpec}.query.lookbackDelta`]: asFlag('server', 'query.lookback-delta'),
+  [`${prometheusSpec}.enableFeatures`]: (names: readonly string[]) => [
+    assign(['server', 'extraArgs', 'enable-feature'], names.join(',')),
   ],
-  [`${spec}.enableAdminAPI`]: flagIfSet('web.enable-admin-api'),
-  [`${spec}.enableRemoteWriteReceiver`]: flagIfSet('web.enable-remote-write-receiver'),
-  [`${spec}.enableOTLPReceiver`]: flagIfSet('web.enable-otlp-receiver'),
+  [`${prometheusSpec}.enableAdminAPI`]: asSwitchFlag('web.enable-admin-api'),
+  [`${prometheusSpec}.enableRemoteWriteReceiver`]: asSwitchFlag('web.enable-remote-write-receiver'),
+  [`${prometheusSpec}.enableOTLPReceiver`]: asSwitchFlag('web.enable-otlp-receiver'),
 
   'alertmanager.enabled': 'alertmanager.enabled',
-  'alertmanager.config': configOfAlertmanager,
-  'alertmanager.stringConfig': configOfAlertmanager,
-  // Has no key of its own: `configOfAlertmanager` reads it
+  'alertmanager.config': convertAlertmanagerConfig,
+  'alertmanager.stringConfig': convertAlertmanagerConfig,
+  // Has no key of its own: `convertAlertmanagerConfig` reads it
   'alertmanager.tplConfig': () => [],
   'alertmanager.templateFiles': 'alertmanager.templates',
-  ...pod(alertmanagerSpec, 'alertmanager'),
-  ...claim(`${alertmanagerSpec}.storage`, 'alertmanager.persistence'),
-  ...ingress('alertmanager.ingress', 'alertmanager.ingress'),
-  ...same('alertmanager.podDisruptionBudget', 'alertmanager.podDisruptionBudget', 'enabled maxUnavailable'),
-  ...same('alertmanager.service', 'alertmanager.service', 'type nodePort annotations'),
+  ...podKeys(alertmanagerSpec, 'alertmanager'),
+  ...volumeClaimKeys(`${alertmanagerSpec}.storage`, 'alertmanager.persistence'),
+  ...ingressKeys('alertmanager.ingress', 'alertmanager.ingress'),
+  ...sameKeys('alertmanager.podDisruptionBudget', 'alertmanager.podDisruptionBudget', 'enabled maxUnavailable'),
+  ...sameKeys('alertmanager.service', 'alertmanager.service', 'type nodePort annotations'),
   'alertmanager.networkPolicy.enabled': 'networkPolicy.enabled',
   [`${alertmanagerSpec}.replicas`]: 'alertmanager.replicaCount',
-  [`${alertmanagerSpec}.retention`]: flag('alertmanager', 'data.retention'),
-  [`${alertmanagerSpec}.logLevel`]: flag('alertmanager', 'log.level'),
-  [`${alertmanagerSpec}.logFormat`]: flag('alertmanager', 'log.format'),
-  ...mounts(alertmanagerSpec, 'alertmanager', '/etc/alertmanager'),
-  [`${alertmanagerSpec}.additionalArgs`]: argumentsOf('alertmanager'),
+  [`${alertmanagerSpec}.retention`]: asFlag('alertmanager', 'data.retention'),
+  [`${alertmanagerSpec}.logLevel`]: asFlag('alertmanager', 'log.level'),
+  [`${alertmanagerSpec}.logFormat`]: asFlag('alertmanager', 'log.format'),
+  ...mountKeys(alertmanagerSpec, 'alertmanager', '/etc/alertmanager'),
+  [`${alertmanagerSpec}.additionalArgs`]: asFlags('alertmanager'),
   [`${alertmanagerSpec}.alertmanagerConfigMatcherStrategy.type`]: (type: string) => [
-    ['alertmanager.configs.anyNamespace', type === 'None'],
+    assign('alertmanager.configs.anyNamespace', type === 'None'),
   ],
-  [`${alertmanagerSpec}.alertmanagerConfigSelector.matchLabels`]: (labels: Readonly<Record<string, string>>) => [
-    [
-      'alertmanager.configs.selector',
-      Object.entries(labels)
-        .map((pair) => pair.join('='))
-        .join(','),
-    ],
-  ],
+  [`${alertmanagerSpec}.alertmanagerConfigSelector.matchLabels`]: (labels: Readonly<Record<string, string>>) => {
+    const pairs = Object.entries(labels).map((pair) => pair.join('='))
+    return [assign('alertmanager.configs.selector', pairs.join(','))]
+  },
 
   'nodeExporter.enabled': 'prometheus-node-exporter.enabled',
-  ...same(
+  ...sameKeys(
     'prometheus-node-exporter',
     'prometheus-node-exporter',
     'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName',
   ),
-  ...same('prometheus-node-exporter.image', 'prometheus-node-exporter.image', 'registry repository tag'),
+  ...sameKeys('prometheus-node-exporter.image', 'prometheus-node-exporter.image', 'registry repository tag'),
   'prometheus-node-exporter.service.port': 'prometheus-node-exporter.service.port',
   'kubeStateMetrics.enabled': 'kube-state-metrics.enabled',
-  ...same(
+  ...sameKeys(
     'kube-state-metrics',
     'kube-state-metrics',
     'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName',
   ),
-  ...same('kube-state-metrics.image', 'kube-state-metrics.image', 'registry repository tag'),
+  ...sameKeys('kube-state-metrics.image', 'kube-state-metrics.image', 'registry repository tag'),
   'kube-state-metrics.metricLabelsAllowlist': (names: readonly string[]) => [
-    ['kube-state-metrics.extraArgs', [`--metric-labels-allowlist=${names.join(',')}`]],
+    assign('kube-state-metrics.extraArgs', [`--metric-labels-allowlist=${names.join(',')}`]),
   ],
   'kube-state-metrics.metricAnnotationsAllowList': (names: readonly string[]) => [
-    ['kube-state-metrics.extraArgs', [`--metric-annotations-allowlist=${names.join(',')}`]],
+    assign('kube-state-metrics.extraArgs', [`--metric-annotations-allowlist=${names.join(',')}`]),
   ],
   'kubeControllerManager.enabled': 'kubeControllerManager.enabled',
   'kubeScheduler.enabled': 'kubeScheduler.enabled',
-  // In Helm, null removes a default, here a job
   'kubelet.enabled': (isOn: boolean) =>
-    isOn
-      ? []
-      : [
-          ['scrapeConfigs.kubernetes-nodes', null],
-          ['scrapeConfigs.kubernetes-nodes-cadvisor', null],
-        ],
-  'kubeApiServer.enabled': (isOn: boolean) => (isOn ? [] : [['scrapeConfigs.kubernetes-apiservers', null]]),
+    isOn ? [] : [removeJob('kubernetes-nodes'), removeJob('kubernetes-nodes-cadvisor')],
+  'kubeApiServer.enabled': (isOn: boolean) => (isOn ? [] : [removeJob('kubernetes-apiservers')]),
   'grafana.sidecar.dashboards.label': 'grafana.dashboards.label',
   'grafana.sidecar.dashboards.labelValue': asText('grafana.dashboards.labelValue'),
   'grafana.sidecar.datasources.label': 'grafana.datasource.label',
@@ -342,10 +356,10 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
 }
 
 const asInFile = (section: string): string => `write it as in prometheus.yml, under extraConfig.${section}`
-const selectors =
+const selectorsAdvice =
   'Promhive uses all resources; monitors.selector, monitors.namespaceSelector and monitors.prometheus select some of them'
 const noOperator = 'there is no operator'
-const ownGrafana =
+const grafanaAdvice =
   "use Grafana's own chart with these values; its sidecar finds the dashboards and the data source of Promhive's chart"
 
 /** Why a key has no counterpart, and what to do instead. */
@@ -356,25 +370,29 @@ export const leftOut: Readonly<Record<string, string>> = {
   prometheusOperator: noOperator,
   cleanPrometheusOperatorObjectNames: noOperator,
   'prometheus.enabled': 'the server is always there',
-  [`${spec}.image`]: 'the server is Promhive: image.repository and image.tag',
+  [`${prometheusSpec}.image`]: 'the server is Promhive: image.repository and image.tag',
   [`${alertmanagerSpec}.image`]: 'the Alertmanager is Promhive: image.repository and image.tag',
-  [`${spec}.version`]: 'the server is Promhive: image.tag',
+  [`${prometheusSpec}.version`]: 'the server is Promhive: image.tag',
   ...Object.fromEntries(
     ['rule', 'serviceMonitor', 'podMonitor', 'probe', 'scrapeConfig'].flatMap((kind) =>
-      ['Selector', 'NamespaceSelector', 'SelectorNilUsesHelmValues'].map((key) => [`${spec}.${kind}${key}`, selectors]),
+      ['Selector', 'NamespaceSelector', 'SelectorNilUsesHelmValues'].map((key) => [
+        `${prometheusSpec}.${kind}${key}`,
+        selectorsAdvice,
+      ]),
     ),
   ),
   [`${alertmanagerSpec}.alertmanagerConfigNamespaceSelector`]: 'alertmanager.configs.namespaces names namespaces',
-  [`${spec}.remoteWrite`]: asInFile('remote_write'),
-  [`${spec}.additionalRemoteWrite`]: asInFile('remote_write'),
-  [`${spec}.remoteRead`]: asInFile('remote_read'),
-  [`${spec}.additionalRemoteRead`]: asInFile('remote_read'),
-  [`${spec}.tracingConfig`]: asInFile('tracing'),
-  [`${spec}.additionalAlertManagerConfigs`]: `${asInFile('alerting.alertmanagers')}, with that of the chart`,
-  [`${spec}.thanos`]: "Thanos' sidecar is a container of server.sidecarContainers, beside --storage.whole-blocks.path",
-  [`${spec}.shards`]: 'nodes of a hive share the targets by themselves: hive.enabled, server.replicaCount',
-  [`${spec}.walCompression`]: 'the log of Promhive has no such choice',
-  [`${spec}.podAntiAffinity`]: 'pods run on different machines if possible; server.affinity can change this',
+  [`${prometheusSpec}.remoteWrite`]: asInFile('remote_write'),
+  [`${prometheusSpec}.additionalRemoteWrite`]: asInFile('remote_write'),
+  [`${prometheusSpec}.remoteRead`]: asInFile('remote_read'),
+  [`${prometheusSpec}.additionalRemoteRead`]: asInFile('remote_read'),
+  [`${prometheusSpec}.tracingConfig`]: asInFile('tracing'),
+  [`${prometheusSpec}.additionalAlertManagerConfigs`]: `${asInFile('alerting.alertmanagers')}, with that of the chart`,
+  [`${prometheusSpec}.thanos`]:
+    "Thanos' sidecar is a container of server.sidecarContainers, beside --storage.whole-blocks.path",
+  [`${prometheusSpec}.shards`]: 'nodes of a hive share the targets by themselves: hive.enabled, server.replicaCount',
+  [`${prometheusSpec}.walCompression`]: 'the log of Promhive has no such choice',
+  [`${prometheusSpec}.podAntiAffinity`]: 'pods run on different machines if possible; server.affinity can change this',
   [`${alertmanagerSpec}.podAntiAffinity`]:
     'pods run on different machines if possible; alertmanager.affinity can change this',
   'prometheus.serviceMonitor': 'the job `promhive` scrapes servers and Alertmanagers',
@@ -403,7 +421,7 @@ export const leftOut: Readonly<Record<string, string>> = {
   kubeDns: 'its Service has annotations, by which it is scraped',
   kubeEtcd: 'needs a job in extraScrapeConfigs',
   kubeProxy: 'needs a job in extraScrapeConfigs',
-  grafana: ownGrafana,
+  grafana: grafanaAdvice,
   thanosRuler: 'Promhive evaluates the rules itself',
   windowsMonitoring: 'use the separate chart of the exporter for Windows',
   'prometheus-windows-exporter': 'use the separate chart of the exporter for Windows',

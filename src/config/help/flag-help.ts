@@ -20,7 +20,7 @@ export type CommandHelp = Readonly<{
 
 export type FlagSection = Omit<FlagTopic, 'prefixes'> & Readonly<{ flags: readonly FlagSpec[] }>
 
-const columns = 80
+const lineWidth = 80
 const helpIndent = ' '.repeat(6)
 
 const builtInFlags = ['  -h, --help', `${helpIndent}Show this help.`, '  --version', `${helpIndent}Show the version.`]
@@ -32,7 +32,7 @@ export function printFlagHelp(program: string, help: CommandHelp, table: readonl
 
   const paragraphs = [
     [`usage: ${program} [<flags>]`],
-    ...about.split('\n\n').map((paragraph) => wrapWords(paragraph, columns)),
+    ...about.split('\n\n').map((paragraph) => wrapWords(paragraph, lineWidth)),
     ...(example === undefined ? [] : [['Example:', example.replace(/^/gm, '  ')]]),
     ...sections.map(({ title, flags }) => [`${title}:`, ...flags.flatMap(flagLines)]),
     ['Help:', ...builtInFlags],
@@ -49,7 +49,9 @@ export function flagsByTopic(topics: readonly FlagTopic[], table: readonly FlagS
   const longestFirst = topics
     .flatMap((topic) => topic.prefixes.map((prefix) => ({ topic, prefix })))
     .sort((a, b) => b.prefix.length - a.prefix.length)
-  const groups = Map.groupBy(table, ({ name }) => longestFirst.find(({ prefix }) => name.startsWith(prefix))?.topic)
+  const topicOf = ({ name }: FlagSpec): FlagTopic | undefined =>
+    longestFirst.find(({ prefix }) => name.startsWith(prefix))?.topic
+  const groups = Map.groupBy(table, topicOf)
 
   const sections = topics.map((topic) => ({ ...topic, flags: groups.get(topic) ?? [] }))
   const withoutTopic = groups.get(undefined)
@@ -57,9 +59,10 @@ export function flagsByTopic(topics: readonly FlagTopic[], table: readonly FlagS
 }
 
 function flagLines(flag: FlagSpec): string[] {
-  const isOn = flag.kind === 'bool' && flag.initial === 'true'
-  const help = isOn ? `${flag.help} On by default.` : flag.help
-  return [`  ${synopsis(flag)}`, ...wrapWords(help, columns - helpIndent.length).map((line) => helpIndent + line)]
+  const isOnByDefault = flag.kind === 'bool' && flag.initial === 'true'
+  const help = isOnByDefault ? `${flag.help} On by default.` : flag.help
+  const helpLines = wrapWords(help, lineWidth - helpIndent.length).map((line) => helpIndent + line)
+  return [`  ${synopsis(flag)}`, ...helpLines]
 }
 
 const placeholders: Partial<Record<FlagKind, string>> = {

@@ -25,43 +25,45 @@ const yamlFlags = [
 ] as const
 const directoryFlags = ['web.console.templates', 'web.console.libraries', 'web.user-assets', 'web.dashboards'] as const
 
-/** Matches the names of maps whose keys the user chooses. These are skipped: a label `log_file` names no file. */
+/** Matches the names of maps whose keys the user chooses. Such maps are skipped: a label `log_file` names no file. */
 const freeFormKey = /(^|_)(labels|annotations|params|details|fields|match|match_re|payload|users)$|^headers$/
 
 /** A text in a YAML file, with its key and the key of the section around it. */
 type Setting = Readonly<{ parent: string; key: string; text: string }>
 
 export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environment): NamedPaths {
-  const found: Record<keyof NamedPaths, string[]> = { files: [], certificates: [], globs: [], logs: [] }
+  const pathsByKind: Record<keyof NamedPaths, string[]> = { files: [], certificates: [], globs: [], logs: [] }
   // Relative paths in flags are skipped, because for a service they lead into its data directory
-  const valuesOf = (names: readonly (keyof ServeFlags)[]): string[] =>
+  const absolutePathsIn = (names: readonly (keyof ServeFlags)[]): string[] =>
     names
       .flatMap((name) => [flags[name]].flat().map(String))
       .filter(isAbsolute)
       .map((path) => resolve(path))
 
   // The loop also visits the scrape_config_files that it adds to this set
-  const yamlFiles = new Set(valuesOf(yamlFlags))
+  const yamlFiles = new Set(absolutePathsIn(yamlFlags))
   for (const file of yamlFiles) {
-    found.files.push(file)
+    pathsByKind.files.push(file)
     // A file that is missing or damaged counts as empty
-    const written = parseYaml(ifUsable(() => decodeText(source.readFile(file))) ?? '', file)
+    const text = ifUsable(() => decodeText(source.readFile(file))) ?? ''
+    const written = parseYaml(text, file)
     const { root } = flags['config.expand-env'] ? finishSteps(expandEnvironment(written, { file, env })) : written
 
-    for (const setting of settingsIn(root, '', '')) {
-      const kind = kindOf(setting)
+    for (const setting of settingsIn(root)) {
+      const kind = pathKindOf(setting)
       if (kind === null) continue
       const path = resolve(dirname(file), setting.text)
-      found[kind].push(path)
+      pathsByKind[kind].push(path)
       if (setting.key === 'scrape_config_files') for (const included of source.glob(path)) yamlFiles.add(included)
     }
   }
 
+  const directoryGlobs = absolutePathsIn(directoryFlags).map((path) => `${path}/**/*`)
   return {
-    files: [...new Set(found.files)],
-    certificates: [...new Set(found.certificates)],
-    globs: [...new Set([...found.globs, ...valuesOf(directoryFlags).map((path) => `${path}/**/*`)])],
-    logs: [...new Set(found.logs)].filter((path) => !path.startsWith('/dev/')),
+    files: [...new Set(pathsByKind.files)],
+    certificates: [...new Set(pathsByKind.certificates)],
+    globs: [...new Set([...pathsByKind.globs, ...directoryGlobs])],
+    logs: [...new Set(pathsByKind.logs)].filter((path) => !path.startsWith('/dev/')),
   }
 }
 
@@ -70,7 +72,8 @@ export function pathsToRead({ files, certificates, globs }: NamedPaths, { glob }
   return [...new Set([...files, ...certificates, ...globs.flatMap((pattern) => glob(pattern))])]
 }
 
-function kindOf({ parent, key }: Setting): keyof NamedPaths | null {
+/** Null if the setting does not name a path. */
+function pathKindOf({ parent, key }: Setting): keyof NamedPaths | null {
   if (['rule_files', 'scrape_config_files', 'templates'].includes(key)) return 'globs'
   if (key === 'files') return parent === 'file_sd_configs' ? 'globs' : 'files'
   if (key === 'cert_file' || key === 'key_file') return 'certificates'
@@ -78,7 +81,8 @@ function kindOf({ parent, key }: Setting): keyof NamedPaths | null {
   return key.endsWith('_file') ? 'files' : null
 }
 
-function* settingsIn(node: YamlNode, parent: string, key: string): Iterable<Setting> {
+/** All texts in `node`, which is the value of `key` in the section `parent`. The top level has neither name. */
+function* settingsIn(node: YamlNode, parent = '', key = ''): Iterable<Setting> {
   if (node.kind === 'scalar') {
     if (node.text !== '' && !isNull(node)) yield { parent, key, text: node.text }
   } else if (node.kind === 'list') {

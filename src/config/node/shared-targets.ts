@@ -10,22 +10,23 @@ import { unlessAbsent } from '../../core/base/file-errors.ts'
 import { formerNamesMarker, removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
 import { pathExists } from '../../core/ports/node/exists.ts'
 
-const fileBytesMax = 1 << 20
+const fileBytesMax = 2 ** 20
 
+/** A .yml file that is not hidden. */
 const isTargetName = (name: string): boolean => /^[^.].*\.yml$/.test(name)
 
 /** With equal times, the contents decide, so that all nodes choose the same version. */
 function isNewer(file: TargetFile, other: TargetFile | undefined): boolean {
   if (other === undefined) return true
-  return file.modifiedMs === other.modifiedMs
-    ? (file.base64 ?? '') > (other.base64 ?? '')
-    : file.modifiedMs > other.modifiedMs
+  if (file.modifiedMs !== other.modifiedMs) return file.modifiedMs > other.modifiedMs
+  return (file.base64 ?? '') > (other.base64 ?? '')
 }
 
 export class SharedTargets {
   /** The hash of the contents at the last `scan`; '' if the configuration has no directories of targets. */
   digest = ''
   readonly #root: string
+  /** The files of the last `scan`, by their path relative to `#root`. */
   #files = new Map<string, TargetFile>()
 
   /** @param root the directory of the configuration. */
@@ -35,7 +36,7 @@ export class SharedTargets {
 
   /** Tells `promhive add` and `promhive remove` that the directories are shared, and by which node. */
   mark(nodeName: string, formerNames: readonly string[] = []): void {
-    for (const directory of this.#directories) {
+    for (const directory of this.#existingDirectories) {
       updateMarker(join(this.#root, directory, formerNamesMarker), formerNames.join('\n'))
       updateMarker(join(this.#root, directory, sharedMarker), nodeName)
     }
@@ -43,49 +44,53 @@ export class SharedTargets {
 
   /** Reads all shared files, including the records of removals, and updates `digest`. */
   scan(): TargetFile[] {
-    const directories = this.#directories
-    const found = new Map<string, TargetFile>()
+    const directories = this.#existingDirectories
+    const newestByPath = new Map<string, TargetFile>()
     for (const directory of directories) {
       for (const name of readdirSync(join(this.#root, directory))) {
         const file = unlessAbsent(() => this.#read(`${directory}/${name}`))
-        if (file !== null && isNewer(file, found.get(file.path))) found.set(file.path, file)
+        if (file !== null && isNewer(file, newestByPath.get(file.path))) newestByPath.set(file.path, file)
       }
     }
 
-    const contents = Array.from(found.values(), ({ path, base64 }) => `${path} ${base64}`).sort()
+    const contents = Array.from(newestByPath.values(), ({ path, base64 }) => `${path} ${base64}`).sort()
     this.digest = directories.length === 0 ? '' : hash('sha256', contents.join('\n'))
-    this.#files = found
-    return [...found.values()]
+    this.#files = newestByPath
+    return [...newestByPath.values()]
   }
 
   /** Writes the files of another node that are newer than the local ones, and returns these files. */
-  merge(theirs: readonly TargetFile[]): TargetFile[] {
+  merge(remoteFiles: readonly TargetFile[]): TargetFile[] {
     this.scan()
-    const directories = this.#directories
-    const newer = theirs
+    const directories = this.#existingDirectories
+    const newer = remoteFiles
       .filter(({ path }) => directories.includes(dirname(path)) && isTargetName(basename(path)))
-      .filter((file) => file.base64 !== this.#files.get(file.path)?.base64 && isNewer(file, this.#files.get(file.path)))
+      .filter((file) => {
+        const localFile = this.#files.get(file.path)
+        return file.base64 !== localFile?.base64 && isNewer(file, localFile)
+      })
 
     for (const { path, base64, modifiedMs } of newer) {
-      const present = join(this.#root, path)
-      const removed = present + removedSuffix
-      // In this order, a crash cannot leave a target that is scraped although it counts as removed
-      rmSync(base64 === null ? present : removed, { force: true })
-      replace(base64 === null ? removed : present, Buffer.from(base64 ?? '', 'base64'), modifiedMs)
+      const activePath = join(this.#root, path)
+      const removedPath = activePath + removedSuffix
+      const isRemoved = base64 === null
+      // Delete first, so that a crash cannot leave both files: a target that is scraped although it counts as removed
+      rmSync(isRemoved ? activePath : removedPath, { force: true })
+      writeAtomically(isRemoved ? removedPath : activePath, Buffer.from(base64 ?? '', 'base64'), modifiedMs)
     }
     this.scan()
     return newer
   }
 
-  get #directories(): string[] {
+  get #existingDirectories(): string[] {
     return Object.values(targetDirectories).filter((directory) => pathExists(join(this.#root, directory)))
   }
 
   /** Null for files that are not shared. */
-  #read(stored: string): TargetFile | null {
-    const isRemoved = stored.endsWith(removedSuffix)
-    const path = isRemoved ? stored.slice(0, -removedSuffix.length) : stored
-    const stat = lstatSync(join(this.#root, stored))
+  #read(storedPath: string): TargetFile | null {
+    const isRemoved = storedPath.endsWith(removedSuffix)
+    const path = isRemoved ? storedPath.slice(0, -removedSuffix.length) : storedPath
+    const stat = lstatSync(join(this.#root, storedPath))
     if (!isTargetName(basename(path)) || !stat.isFile() || stat.size > fileBytesMax) return null
 
     const modifiedMs = Math.round(stat.mtimeMs)
@@ -95,12 +100,12 @@ export class SharedTargets {
 
 /** Writes the file if its text differs. A missing file counts as empty, so an empty text creates none. */
 function updateMarker(path: string, text: string): void {
-  const present = unlessAbsent(() => readFileSync(path, 'utf8')) ?? ''
-  if (present !== text) replace(path, Buffer.from(text))
+  const currentText = unlessAbsent(() => readFileSync(path, 'utf8')) ?? ''
+  if (currentText !== text) writeAtomically(path, Buffer.from(text))
 }
 
 /** Writes atomically, so that discovery never sees a part of the file. */
-function replace(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
+function writeAtomically(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
   const draft = join(dirname(path), `.draft-${process.pid}`)
   try {
     writeFileSync(draft, bytes, { flush: true })

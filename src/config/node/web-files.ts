@@ -29,8 +29,9 @@ export const webFiles = {
 /** The problem of a certificate and its key, or null. */
 export function checkKeyPair(cert: string, key: string): string | null {
   try {
+    const defaultMinVersion = ''
     // Created only to see whether it throws
-    createSecureContext({ cert, key, ciphers: ciphersAsInGo(DEFAULT_CIPHERS, '') })
+    createSecureContext({ cert, key, ciphers: ciphersAsInGo(DEFAULT_CIPHERS, defaultMinVersion) })
     return null
   } catch (thrown) {
     return messageOf(thrown)

@@ -44,8 +44,10 @@ export const azureConfig = struct('azure.Config', {
   msi_resource: field(text()),
 })
 
+const mebibyte = 2 ** 20
 /** Google's minimum size for each part of a multipart upload, except for the last part. */
-const partBytesMin = 5 << 20
+const partBytesMin = 5 * mebibyte
+const partBytesDefault = 16 * mebibyte
 
 export function checkGcs(value: ValueOf<typeof gcsConfig>, report: Report): void {
   if (value.bucket === '') report('bucket', 'missing Google Cloud Storage bucket name for stored blocks')
@@ -59,50 +61,54 @@ export function gcsOptions(value: ValueOf<typeof gcsConfig>) {
     serviceAccount: value.service_account,
     ...toTransport(value.http_config, retryPolicy(value.max_retries)),
     /** Larger objects are uploaded in parts of this size. */
-    partBytes: Math.max(value.chunk_size_bytes || 16 << 20, partBytesMin),
+    partBytes: Math.max(value.chunk_size_bytes || partBytesDefault, partBytesMin),
   }
 }
 
 export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): void {
-  const { storage_account_key: key, storage_connection_string: connection, user_assigned_id: machine } = value
-  // For each part of an application's login, whether it is missing
-  const application = [value.az_tenant_id === '', value.client_id === '', value.client_secret.isEmpty]
+  const { storage_account_key: key, storage_connection_string: connection, user_assigned_id: managedIdentity } = value
   if (value.container === '') report('container', 'no container specified')
   if (value.storage_account === '' && connection.isEmpty)
     report('storage_account', 'storage_account is required but not configured')
-  if (application.includes(true) && application.includes(false))
+
+  const hasWholeAppLogin = value.az_tenant_id !== '' && value.client_id !== '' && !value.client_secret.isEmpty
+  const hasPartOfAppLogin = value.az_tenant_id !== '' || value.client_id !== '' || !value.client_secret.isEmpty
+  if (hasPartOfAppLogin && !hasWholeAppLogin)
     report('client_id', 'az_tenant_id, client_id, and client_secret must be set together')
   if (!key.isEmpty && !connection.isEmpty)
     report('storage_account_key', 'storage_account_key and storage_connection_string cannot both be set')
-  if (machine !== '' && (!key.isEmpty || !connection.isEmpty || value.client_id !== ''))
+  const hasOtherLogin = !key.isEmpty || !connection.isEmpty || value.client_id !== ''
+  if (managedIdentity !== '' && hasOtherLogin)
     report(
       'user_assigned_id',
       'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id',
     )
-  const place = parseConnection(connection)
-  if (!connection.isEmpty && place === null)
+
+  // The account is '' if the string has no AccountName, and BlobEndpoint has no host name to derive it from
+  const location = parseConnection(connection)
+  if (!connection.isEmpty && location === null)
     report('storage_connection_string', 'needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature')
-  else if (place?.account === '')
+  else if (location?.account === '')
     report('storage_connection_string', 'BlobEndpoint must be a URL that begins with https:// or http://')
 }
 
 export function azureOptions(value: ValueOf<typeof azureConfig>) {
   const { storage_account: account, storage_account_key: accountKey, container, endpoint } = value
-  const place = parseConnection(value.storage_connection_string) ?? {
+  const location = parseConnection(value.storage_connection_string) ?? {
     account,
     service: `https://${account}.${endpoint || 'blob.core.windows.net'}`,
     accountKey,
     signedQuery: new Secret(''),
   }
   return {
-    account: place.account,
+    account: location.account,
     container,
     /** The URL of the container, without a trailing slash. */
-    url: `${place.service}/${container}`,
+    url: `${location.service}/${container}`,
     /** The account's key in Base64; if empty, requests have a signed query or a token. */
-    accountKey: place.accountKey,
+    accountKey: location.accountKey,
     /** A shared access signature, which is added to every URL. */
-    signedQuery: place.signedQuery,
+    signedQuery: location.signedQuery,
     /** The tenant of an application; if empty, credentials are searched in the same places as by Azure's own tools. */
     tenantId: value.az_tenant_id,
     clientId: value.client_id,
@@ -133,6 +139,7 @@ function azureRetries({
   }
 }
 
+/** `service` is the URL of the account's blob service, and `signedQuery` a shared access signature. */
 type Connection = Readonly<{ account: string; service: string; accountKey: Secret; signedQuery: Secret }>
 
 /**
@@ -140,27 +147,29 @@ type Connection = Readonly<{ account: string; service: string; accountKey: Secre
  * it is incomplete.
  */
 function parseConnection(connection: Secret): Connection | null {
-  const members = new Map(
-    connection
-      .reveal()
-      .split(';')
-      .filter((part) => part.includes('='))
-      .map((part) => [part.slice(0, part.indexOf('=')).trim(), part.slice(part.indexOf('=') + 1).trim()]),
-  )
-  const member = (name: string): string => members.get(name) ?? ''
-  const account = member('AccountName')
-  const key = member('AccountKey')
-  const signed = member('SharedAccessSignature')
-  const named = member('BlobEndpoint')
-  // It needs either an account with its key, or an endpoint with a signature
-  if (account === '' || key === '') if (named === '' || signed === '') return null
-  const service =
-    named ||
-    `${member('DefaultEndpointsProtocol') || 'https'}://${account}.blob.${member('EndpointSuffix') || 'core.windows.net'}`
+  const settings = new Map<string, string>()
+  for (const part of connection.reveal().split(';')) {
+    const equalsIndex = part.indexOf('=')
+    if (equalsIndex >= 0) settings.set(part.slice(0, equalsIndex).trim(), part.slice(equalsIndex + 1).trim())
+  }
+
+  const setting = (name: string): string => settings.get(name) ?? ''
+  const account = setting('AccountName')
+  const key = setting('AccountKey')
+  const signature = setting('SharedAccessSignature')
+  const blobEndpoint = setting('BlobEndpoint')
+  const hasAccountKey = account !== '' && key !== ''
+  const hasSignedEndpoint = blobEndpoint !== '' && signature !== ''
+  if (!hasAccountKey && !hasSignedEndpoint) return null
+
+  const protocol = setting('DefaultEndpointsProtocol') || 'https'
+  const domain = setting('EndpointSuffix') || 'core.windows.net'
+  const service = blobEndpoint || `${protocol}://${account}.blob.${domain}`
+  const accountInHost = URL.parse(service)?.hostname.split('.')[0] ?? ''
   return {
-    account: account || (URL.parse(service)?.hostname.split('.')[0] ?? ''),
+    account: account || accountInHost,
     service: service.replace(/\/+$/, ''),
     accountKey: new Secret(key),
-    signedQuery: new Secret(key === '' ? signed.replace(/^\?/, '') : ''),
+    signedQuery: new Secret(key === '' ? signature.replace(/^\?/, '') : ''),
   }
 }

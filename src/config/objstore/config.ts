@@ -45,6 +45,7 @@ import {
 import type { ConfigProblem } from '../../core/schema/problem.ts'
 import { field, Reader, struct, text, type Report, type Schema } from '../../core/schema/schema.ts'
 import { neverExpandedWarnings, otherSyntaxWarnings } from '../../core/schema/variables.ts'
+import { rootPath } from '../places.ts'
 
 /** The kind `S3` includes other clouds with the same protocol. `prefix` is '' or ends with a slash. */
 export type ObjstoreConfig =
@@ -57,42 +58,45 @@ export type ObjstoreConfig =
 
 const filesystemConfig = struct('filesystem.Config', { directory: field(text()) })
 
-const common = { type: field(text()), prefix: field(text()) }
-type ReadCloud = (root: Parameters<Schema<unknown>['read']>[0], reader: Reader) => ObjstoreConfig | null
+const commonFields = { type: field(text()), prefix: field(text()) }
+type ReadCloud = (root: YamlNode, reader: Reader) => ObjstoreConfig | null
 
 /**
  * Returns the function that reads the file of one kind. It reads the key `config` by the schema `section`, checks the
- * value, and converts it with `options`. Its result is null if there are problems.
+ * value, and converts it with `toOptions`. Its result is null if there are problems.
  */
-function cloud<Section extends object, Options extends object, Kind extends string>(
+function cloudReader<Section extends object, Options extends object, Kind extends string>(
   kind: Kind,
   section: Schema<Section> & { defaults(): Section },
   check: (value: Section, report: Report) => void,
-  options: (value: Section) => Options,
-): (...args: Parameters<ReadCloud>) => Readonly<{ kind: Kind; prefix: string } & Options> | null {
-  const file = struct('client.BucketConfig', { ...common, config: field(section, section.defaults()) })
+  toOptions: (value: Section) => Options,
+): (root: YamlNode, reader: Reader) => Readonly<{ kind: Kind; prefix: string } & Options> | null {
+  const file = struct('client.BucketConfig', { ...commonFields, config: field(section, section.defaults()) })
   return (root, reader) => {
-    const value = file.read(root, reader, '')
+    const value = file.read(root, reader, rootPath)
     if (value === undefined) return null
-    check(value.config, (where, message) =>
-      reader.problemIn(value, ['config', ...(typeof where === 'string' ? [where] : (where ?? []))], message),
-    )
-    return reader.problems.length > 0
-      ? null
-      : Object.freeze({ kind, prefix: prefixOf(value.prefix), ...options(value.config) })
+
+    check(value.config, (where, message) => {
+      // `where` is a key of the section, a path in it, or null for the whole section
+      const pathInSection = typeof where === 'string' ? [where] : (where ?? [])
+      reader.problemIn(value, ['config', ...pathInSection], message)
+    })
+    if (reader.problems.length > 0) return null
+    return Object.freeze({ kind, prefix: normalizePrefix(value.prefix), ...toOptions(value.config) })
   }
 }
 
-const clouds: Readonly<Record<string, ReadCloud>> = {
-  S3: cloud('S3', s3Config, checkS3, s3Options),
-  GCS: cloud('GCS', gcsConfig, checkGcs, gcsOptions),
-  AZURE: cloud('AZURE', azureConfig, checkAzure, azureOptions),
-  SWIFT: cloud('SWIFT', swiftConfig, checkSwift, swiftOptions),
-  COS: cloud('S3', cosConfig, checkCos, cosOptions),
-  ALIYUNOSS: cloud('S3', ossConfig, checkOss, ossOptions),
-  BOS: cloud('S3', bosConfig, checkBos, bosOptions),
-  OCI: cloud('OCI', ociConfig, checkOci, ociOptions),
-  OBS: cloud('S3', obsConfig, checkObs, obsOptions),
+/** The reader for each value of the key `type`. Several types use the protocol of S3, and so get the kind `S3`. */
+const cloudReaders: Readonly<Record<string, ReadCloud>> = {
+  S3: cloudReader('S3', s3Config, checkS3, s3Options),
+  GCS: cloudReader('GCS', gcsConfig, checkGcs, gcsOptions),
+  AZURE: cloudReader('AZURE', azureConfig, checkAzure, azureOptions),
+  SWIFT: cloudReader('SWIFT', swiftConfig, checkSwift, swiftOptions),
+  COS: cloudReader('S3', cosConfig, checkCos, cosOptions),
+  ALIYUNOSS: cloudReader('S3', ossConfig, checkOss, ossOptions),
+  BOS: cloudReader('S3', bosConfig, checkBos, bosOptions),
+  OCI: cloudReader('OCI', ociConfig, checkOci, ociOptions),
+  OBS: cloudReader('S3', obsConfig, checkObs, obsOptions),
 }
 
 /** For these types, Thanos ignores unknown keys in the section `config`. */
@@ -105,51 +109,56 @@ type Parsed = Readonly<{ config: ObjstoreConfig | null; problems: readonly Confi
 export function parseObjstoreConfig(source: string, path: string): Parsed & Readonly<{ warnings: readonly string[] }> {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems, warnings: [] }
+
   const { root } = tree
-  const type = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
-  const kind = type?.kind === 'scalar' && !isNull(type) ? type.text.toUpperCase() : ''
+  const typeNode = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
+  const kind = typeNode?.kind === 'scalar' && !isNull(typeNode) ? typeNode.text.toUpperCase() : ''
   const readWith = ({ ignoreUnknown }: Readonly<{ ignoreUnknown: boolean }>) => {
     const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
-    const parsed = read(kind, root, type ?? root, reader)
+    const parsed = readBucket(kind, root, typeNode ?? root, reader)
     return { ...parsed, warnings: [...neverExpandedWarnings(source, path), ...otherSyntaxWarnings(reader)] }
   }
-  // If the strict reading fails only within `config`, a lenient type is read again. The first problems become warnings.
+
+  // If a lenient type has problems only within `config`, read it again, and ignore unknown keys. If that succeeds, the
+  // problems of the first reading are only warnings
   const strict = readWith({ ignoreUnknown: false })
   const mayBeIgnored =
     lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
-  return strict.config === null && mayBeIgnored
-    ? { ...strict, config: readWith({ ignoreUnknown: true }).config }
-    : strict
+  if (strict.config !== null || !mayBeIgnored) return strict
+  return { ...strict, config: readWith({ ignoreUnknown: true }).config }
 }
 
-/** @param type the value of the key `type`, for the position of a problem. */
-function read(kind: string, root: YamlNode, type: YamlNode, reader: Reader): Parsed {
+/** @param typeNode the value of the key `type`, for the position of a problem. */
+function readBucket(kind: string, root: YamlNode, typeNode: YamlNode, reader: Reader): Parsed {
   const refuse = (): Parsed => ({ config: null, problems: reader.problems })
   if (kind === 'FILESYSTEM') {
-    const file = struct('client.BucketConfig', { ...common, config: field(filesystemConfig) })
-    const value = file.read(root, reader, '')
+    const file = struct('client.BucketConfig', { ...commonFields, config: field(filesystemConfig) })
+    const value = file.read(root, reader, rootPath)
     if (value !== undefined && value.config.directory === '')
       reader.problemIn(value, 'config', 'missing directory for filesystem bucket')
     if (value === undefined || reader.problems.length > 0) return refuse()
     return {
-      config: Object.freeze({ kind, directory: value.config.directory, prefix: prefixOf(value.prefix) }),
+      config: Object.freeze({ kind, directory: value.config.directory, prefix: normalizePrefix(value.prefix) }),
       problems: [],
     }
   }
-  const readCloud = clouds[kind]
+
+  const readCloud = cloudReaders[kind]
   if (readCloud !== undefined) {
     const config = readCloud(root, reader)
     return config === null ? refuse() : { config, problems: [] }
   }
+
   reader.problem(
-    type.at,
+    typeNode.at,
     'type',
-    `bucket with type ${quote(kind)} is not supported: ${Object.keys(clouds).join(', ')} and FILESYSTEM are`,
+    `bucket with type ${quote(kind)} is not supported: ${Object.keys(cloudReaders).join(', ')} and FILESYSTEM are`,
   )
   return refuse()
 }
 
-function prefixOf(prefix: string): string {
+/** Turns `/a/b` into `a/b/`. An empty prefix stays empty. */
+function normalizePrefix(prefix: string): string {
   const bare = prefix.replace(/^\/+|\/+$/g, '')
   return bare === '' ? '' : `${bare}/`
 }

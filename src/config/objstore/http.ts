@@ -1,4 +1,5 @@
 // `http_config` and retries of a bucket, which all clouds share. Source: thanos-io/objstore exthttp.HTTPConfig.
+// `field(type, default)` declares a key; durations are in ms.
 import { parseDuration } from '../../core/model/duration.ts'
 import { cloudHttpClientOptions, type HttpClientOptions } from '../../core/model/http-options.ts'
 import { tlsConfig, toTlsOptions } from '../../core/schema/http-client.ts'
@@ -29,12 +30,12 @@ export type BucketTransport = Readonly<{
 
 /** Thanos reads Prometheus' durations (`1d`); earlier versions of this program read only Go's (`1.5s`). */
 export function bucketDuration(): Schema<number> {
-  const go = goDuration()
+  const goSchema = goDuration()
   return {
-    ...go,
+    ...goSchema,
     read(node, reader, path) {
       const parsed = node.kind === 'scalar' ? parseDuration(node.text) : null
-      return parsed?.problem === null ? parsed.ms : go.read(node, reader, path)
+      return parsed?.problem === null ? parsed.ms : goSchema.read(node, reader, path)
     },
   }
 }
@@ -59,23 +60,34 @@ export const httpConfig = struct('exthttp.HTTPConfig', httpFields)
 const longestTimeoutMs = 600_000
 /** Go's default if `max_idle_conns_per_host` is 0. */
 const idlePerHostDefault = 2
+const readAttemptsDefault = 4
+const writeAttemptsDefault = 10
 
 /** @param attempts including the first; 0 or less: the default. */
 export function retryPolicy(attempts = 0): RetryPolicy {
-  const [readAttempts, writeAttempts] = attempts > 0 ? [attempts, attempts] : [4, 10]
-  return { readAttempts, writeAttempts, delayMs: 200, delayMsMax: 1_000, attemptTimeoutMs: 0 }
+  return {
+    readAttempts: attempts > 0 ? attempts : readAttemptsDefault,
+    writeAttempts: attempts > 0 ? attempts : writeAttemptsDefault,
+    delayMs: 200,
+    delayMsMax: 1_000,
+    attemptTimeoutMs: 0,
+  }
 }
 
 /** Converts a setting that counts retries to the `attempts` of `retryPolicy`. 0 stays 0, which selects the default. */
 export const attemptsOf = (retries: number): number => (retries > 0 ? retries + 1 : 0)
 
 /** Settings that some clouds have outside `http_config`. A timeout of 0 means none. */
-type More = Readonly<{ timeoutMs?: number; connectTimeoutMs?: number; trace?: boolean }>
+type ExtraSettings = Readonly<{ timeoutMs?: number; connectTimeoutMs?: number; trace?: boolean }>
 
-export function toTransport(value: ValueOf<typeof httpConfig>, retries: RetryPolicy, more: More = {}): BucketTransport {
-  const { timeoutMs = value.response_header_timeout, connectTimeoutMs = 0, trace = false } = more
+export function toTransport(
+  value: ValueOf<typeof httpConfig>,
+  retries: RetryPolicy,
+  extraSettings: ExtraSettings = {},
+): BucketTransport {
+  const { timeoutMs = value.response_header_timeout, connectTimeoutMs = 0, trace = false } = extraSettings
   const tls = toTlsOptions(value.tls_config)
-  const limit = (given: number): number => (given > 0 ? given : Infinity)
+  const unlimitedIfZero = (given: number): number => (given > 0 ? given : Infinity)
   return {
     http: {
       ...cloudHttpClientOptions,
@@ -83,10 +95,13 @@ export function toTransport(value: ValueOf<typeof httpConfig>, retries: RetryPol
       enableHttp2: false,
       tls: { ...tls, insecureSkipVerify: tls.insecureSkipVerify || value.insecure_skip_verify },
       connections: {
-        idleMs: limit(value.idle_conn_timeout),
-        idlePerHostMax: Math.min(limit(value.max_idle_conns), value.max_idle_conns_per_host || idlePerHostDefault),
-        connectTimeoutMs: limit(connectTimeoutMs),
-        handshakeTimeoutMs: limit(value.tls_handshake_timeout),
+        idleMs: unlimitedIfZero(value.idle_conn_timeout),
+        idlePerHostMax: Math.min(
+          unlimitedIfZero(value.max_idle_conns),
+          value.max_idle_conns_per_host || idlePerHostDefault,
+        ),
+        connectTimeoutMs: unlimitedIfZero(connectTimeoutMs),
+        handshakeTimeoutMs: unlimitedIfZero(value.tls_handshake_timeout),
       },
     },
     timeoutMs: timeoutMs > 0 ? timeoutMs : longestTimeoutMs,

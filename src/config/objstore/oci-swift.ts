@@ -20,6 +20,8 @@ export type OciOptions = Readonly<ReturnType<typeof ociOptions>>
 
 export type SwiftOptions = Readonly<ReturnType<typeof swiftOptions>>
 
+const mebibyte = 2 ** 20
+
 const ociHttpConfig = struct('oci.HTTPConfig', { ...httpFields, client_timeout: field(goDuration(), 90_000) })
 
 export const ociConfig = struct('oci.Config', {
@@ -58,7 +60,7 @@ export const swiftConfig = struct('swift.Config', {
   project_domain_name: field(text()),
   region_name: field(text()),
   container_name: field(text()),
-  large_object_chunk_size: field(int('int64'), 1 << 30),
+  large_object_chunk_size: field(int('int64'), 1024 * mebibyte),
   large_object_segments_container_name: field(text()),
   retries: field(int(), 3),
   connect_timeout: field(duration(), 10_000),
@@ -68,9 +70,10 @@ export const swiftConfig = struct('swift.Config', {
 })
 
 /** Limits the parts of a multipart upload, because each part is held in memory while it is sent. */
-const partBytesMax = 64 << 20
+const partBytesMax = 64 * mebibyte
 /** Oracle's minimum size for each part, except for the last one. */
-const ociPartBytesMin = 10 << 20
+const ociPartBytesMin = 10 * mebibyte
+const swiftVersionDefault = 3
 
 export function checkOci(value: ValueOf<typeof ociConfig>, report: Report): void {
   const provider = value.provider.toLowerCase()
@@ -79,16 +82,21 @@ export function checkOci(value: ValueOf<typeof ociConfig>, report: Report): void
     report('provider', 'this version of Promhive cannot use the identity of a workload in OKE')
   else if (!['default', 'instance-principal', 'raw'].includes(provider))
     report('provider', `unsupported OCI provider: ${value.provider}`)
-  if (provider === 'raw')
-    for (const name of ['tenancy_ocid', 'user_ocid', 'region', 'fingerprint', 'privatekey'] as const)
-      if (value[name] === '' || (name === 'privatekey' && value[name].isEmpty))
-        report(name, 'missing: the provider raw needs it')
+
+  if (provider === 'raw') {
+    const message = 'missing: the provider raw needs it'
+    for (const key of ['tenancy_ocid', 'user_ocid', 'region', 'fingerprint'] as const)
+      if (value[key] === '') report(key, message)
+    if (value.privatekey.isEmpty) report('privatekey', message)
+  }
+
   if (value.part_size !== 0 && value.part_size < ociPartBytesMin) report('part_size', 'must be at least 10 MiB')
 }
 
 export function ociOptions(value: ValueOf<typeof ociConfig>) {
   const delayMs = value.request_retry_interval * 1000
-  const retries = { ...retryPolicy(value.max_request_retries), ...(delayMs > 0 && { delayMs, delayMsMax: delayMs }) }
+  const policy = retryPolicy(value.max_request_retries)
+  const retries = delayMs > 0 ? { ...policy, delayMs, delayMsMax: delayMs } : policy
   return {
     bucket: value.bucket,
     /** `default` uses the same profile as Oracle's own tools. */
@@ -118,13 +126,15 @@ export function checkSwift(value: ValueOf<typeof swiftConfig>, report: Report): 
 
 /** The version of the authentication API: `auth_version`, or else the version in `auth_url`, or else 3. */
 function swiftVersion({ auth_version: version, auth_url: url }: ValueOf<typeof swiftConfig>): number {
-  return version || Number(/.*[^/]\/v(\d)(\.\d+)?(\/|$)/.exec(url)?.[1] ?? 3)
+  // The last part of the path that looks like `/v3` or `/v2.0`
+  const [, versionInUrl] = /.*[^/]\/v(\d)(\.\d+)?(\/|$)/.exec(url) ?? []
+  return version || Number(versionInUrl ?? swiftVersionDefault)
 }
 
 export function swiftOptions(value: ValueOf<typeof swiftConfig>) {
-  const hasDomain = [value.domain_id, value.domain_name, value.user_domain_id, value.user_domain_name].some(
-    (name) => name !== '',
-  )
+  const domainId = value.domain_id || value.user_domain_id
+  const domainName = value.domain_name || value.user_domain_name
+  const hasDomain = domainId !== '' || domainName !== ''
   return {
     container: value.container_name,
     authUrl: value.auth_url,
@@ -133,8 +143,8 @@ export function swiftOptions(value: ValueOf<typeof swiftConfig>) {
     username: value.username,
     userId: value.user_id,
     password: value.password,
-    domainId: value.domain_id || value.user_domain_id,
-    domainName: value.domain_name || value.user_domain_name,
+    domainId,
+    domainName,
     credentialId: value.application_credential_id,
     credentialName: value.application_credential_name,
     credentialSecret: value.application_credential_secret,

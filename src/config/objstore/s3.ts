@@ -38,6 +38,11 @@ export type S3Options = BucketTransport &
     checksum: 'md5' | 'sha256'
   }>
 
+const mebibyte = 2 ** 20
+/** S3's minimum size for each part of a multipart upload, except for the last part. */
+const partBytesMin = 5 * mebibyte
+const partBytesDefault = 64 * mebibyte
+
 export const s3Config = struct('s3.Config', {
   bucket: field(text()),
   endpoint: field(text()),
@@ -56,7 +61,7 @@ export const s3Config = struct('s3.Config', {
   bucket_lookup_type: field(text()),
   send_content_md5: field(bool(), true),
   disable_multipart: field(bool()),
-  part_size: field(int('uint64'), 64 << 20),
+  part_size: field(int('uint64'), partBytesDefault),
   sse_config: field(
     struct('s3.SSEConfig', {
       type: field(text()),
@@ -69,24 +74,25 @@ export const s3Config = struct('s3.Config', {
   max_retries: field(int()),
 })
 
-/** S3's minimum size for each part of a multipart upload, except for the last part. */
-const partBytesMin = 5 << 20
-const partBytesDefault = 64 << 20
-
 export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
   if (value.bucket === '') report('bucket', 'no s3 bucket in config file')
+  const hasPathOrSpace = /\/.|\s/.test(value.endpoint)
   if (value.endpoint === '') report('endpoint', 'no s3 endpoint in config file')
-  else if (/\/.|\s/.test(value.endpoint))
+  else if (hasPathOrSpace)
     report('endpoint', `${quote(redactUrl(value.endpoint))} is a host and a port, without a scheme or a path`)
-  if ((value.access_key === '') !== value.secret_key.isEmpty)
+
+  const hasAccessKey = value.access_key !== ''
+  const hasSecretKey = !value.secret_key.isEmpty
+  if (hasAccessKey !== hasSecretKey)
     report('access_key', 'access_key and secret_key belong together: one of them is missing')
-  if (value.aws_sdk_auth && value.access_key !== '')
-    report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
+  if (value.aws_sdk_auth && hasAccessKey) report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
+
   if (!['', 'auto', 'path', 'virtual-hosted', 'virtual-host'].includes(value.bucket_lookup_type))
     report('bucket_lookup_type', `${quote(value.bucket_lookup_type)} is none of auto, path, virtual-hosted`)
   if (value.part_size !== 0 && value.part_size < partBytesMin) report('part_size', 'must be at least 5 MiB')
   if (!['', 'v1', 'v2'].includes(value.list_objects_version))
     report('list_objects_version', `${quote(value.list_objects_version)} is neither v1 nor v2`)
+
   if (!['', 'SSE-S3', 'SSE-KMS', 'SSE-C'].includes(value.sse_config.type))
     report(['sse_config', 'type'], `${quote(value.sse_config.type)} is none of SSE-S3, SSE-KMS, SSE-C`)
   if (value.sse_config.type === 'SSE-C' && value.sse_config.encryption_key === '')
@@ -98,42 +104,57 @@ export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
 export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
   const { http_config: http, sse_config: sse, bucket } = value
   const endpoint = value.endpoint.replace(/\/$/, '')
-  const context = Object.keys(sse.kms_encryption_context).length === 0 ? '' : JSON.stringify(sse.kms_encryption_context)
-  // the same rule as in minio-go: AWS and Google have a host name for each bucket, others may not
-  const isInPath =
-    value.bucket_lookup_type === 'path' ||
-    (['', 'auto'].includes(value.bucket_lookup_type) &&
-      (bucket.includes('.') || !/(^|\.)(amazonaws\.com(\.cn)?|storage\.googleapis\.com|aliyuncs\.com)$/.test(endpoint)))
+  const isInPath = isBucketInPath(value.bucket_lookup_type, bucket, endpoint)
+  const scheme = value.insecure ? 'http' : 'https'
+  const hostAndPath = isInPath ? `${endpoint}/${bucket}` : `${bucket}.${endpoint}`
+  const metadataHeaders = Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text])
+
   return {
     name: `s3://${bucket}`,
-    url: `${value.insecure ? 'http' : 'https'}://${isInPath ? `${endpoint}/${bucket}` : `${bucket}.${endpoint}`}/`,
+    url: `${scheme}://${hostAndPath}/`,
     bucketInHost: isInPath ? '' : bucket,
-    account: accountOf(value.region, value.access_key, value.secret_key),
-    likelyRegion: regionOf(endpoint),
+    account: signingAccount(value.region, value.access_key, value.secret_key),
+    likelyRegion: regionInHost('aws', endpoint),
     dualStack: !value.disable_dualstack,
     sessionToken: value.session_token.reveal(),
     stsEndpoint: value.sts_endpoint,
     signatureVersion: value.signature_version2 ? 2 : 4,
     customerKeyFile: sse.type === 'SSE-C' ? sse.encryption_key : '',
     ...toTransport(http, retryPolicy(value.max_retries), { trace: value.trace.enable }),
-    putHeaders: {
-      ...Object.fromEntries(
-        Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text]),
-      ),
-      ...(sse.type === 'SSE-S3' && { 'x-amz-server-side-encryption': 'AES256' }),
-      ...(sse.type === 'SSE-KMS' && {
-        'x-amz-server-side-encryption': 'aws:kms',
-        'x-amz-server-side-encryption-aws-kms-key-id': sse.kms_key_id,
-        ...(context !== '' && { 'x-amz-server-side-encryption-context': Buffer.from(context).toString('base64') }),
-      }),
-    },
+    putHeaders: { ...Object.fromEntries(metadataHeaders), ...encryptionHeaders(sse) },
     partBytes: value.disable_multipart ? 0 : value.part_size || partBytesDefault,
     listsByMarker: value.list_objects_version === 'v1',
     checksum: value.send_content_md5 ? 'md5' : 'sha256',
   }
 }
 
-const accountOf = (region: string, accessKey: string, secretKey: Secret): SigV4Options => ({
+/** The endpoints of AWS, Google and Alibaba, which have a host name for each bucket. Other services may not. */
+const endpointWithBucketHosts = /(^|\.)(amazonaws\.com(\.cn)?|storage\.googleapis\.com|aliyuncs\.com)$/
+
+/** Whether the bucket's name belongs in the path of URLs, instead of in the host. The rule is that of minio-go. */
+function isBucketInPath(lookupType: string, bucket: string, endpoint: string): boolean {
+  const isAutomatic = lookupType === '' || lookupType === 'auto'
+  if (!isAutomatic) return lookupType === 'path'
+  return bucket.includes('.') || !endpointWithBucketHosts.test(endpoint)
+}
+
+/** The headers that ask for server-side encryption (SSE). Those for SSE-C need the key file, and are not made here. */
+function encryptionHeaders(sse: ValueOf<typeof s3Config>['sse_config']): Record<string, string> {
+  if (sse.type === 'SSE-S3') return { 'x-amz-server-side-encryption': 'AES256' }
+  if (sse.type !== 'SSE-KMS') return {}
+
+  const headers: Record<string, string> = {
+    'x-amz-server-side-encryption': 'aws:kms',
+    'x-amz-server-side-encryption-aws-kms-key-id': sse.kms_key_id,
+  }
+  if (Object.keys(sse.kms_encryption_context).length > 0) {
+    const context = JSON.stringify(sse.kms_encryption_context)
+    headers['x-amz-server-side-encryption-context'] = Buffer.from(context).toString('base64')
+  }
+  return headers
+}
+
+const signingAccount = (region: string, accessKey: string, secretKey: Secret): SigV4Options => ({
   ...toSigV4Options(sigv4Config.defaults()),
   region,
   accessKey,
@@ -141,9 +162,24 @@ const accountOf = (region: string, accessKey: string, secretKey: Secret): SigV4O
   serviceName: 's3',
 })
 
-/** AWS endpoints contain the region: `s3.eu-west-1.amazonaws.com`. */
-function regionOf(endpoint: string): string {
-  return /^s3(?:-fips)?[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
+/** For each cloud, a pattern whose first group is the region in a host name. */
+const regionPatterns = {
+  // s3.eu-west-1.amazonaws.com
+  aws: /^s3(?:-fips)?[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/,
+  // bucket.cos.ap-beijing.myqcloud.com
+  cos: /\.cos\.([a-z0-9-]+)\./,
+  // oss-cn-hangzhou.aliyuncs.com
+  oss: /^oss-([a-z0-9-]+?)(-internal)?\./,
+  // bj.bcebos.com
+  bos: /^([a-z]+)\.bcebos\.com$/,
+  // obs.cn-north-4.myhuaweicloud.com
+  obs: /^obs\.([a-z0-9-]+)\./,
+}
+
+/** '' if the host names no region. */
+function regionInHost(cloud: keyof typeof regionPatterns, host: string): string {
+  const [, region = ''] = regionPatterns[cloud].exec(host) ?? []
+  return region
 }
 
 const standardHeaders = [
@@ -157,9 +193,9 @@ const standardHeaders = [
 
 /** Standard headers of S3 are sent unchanged; other names become user metadata. */
 function metadataHeader(name: string): string {
-  const lower = name.toLowerCase()
-  const isKnown = lower.startsWith('x-amz-') || standardHeaders.includes(lower)
-  return isKnown ? lower : `x-amz-meta-${lower}`
+  const lowerCaseName = name.toLowerCase()
+  const isStandard = lowerCaseName.startsWith('x-amz-') || standardHeaders.includes(lowerCaseName)
+  return isStandard ? lowerCaseName : `x-amz-meta-${lowerCaseName}`
 }
 
 /** Tencent's Cloud Object Storage. */
@@ -188,11 +224,11 @@ export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
   const { scheme, host } = parseEndpoint(
     value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`,
   )!
-  const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
-  const place = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
-  return compatibleOptions(
-    place,
-    accountOf(region, value.secret_id, value.secret_key),
+  const region = value.region || regionInHost('cos', host)
+  const location = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
+  return s3CompatibleOptions(
+    location,
+    signingAccount(region, value.secret_id, value.secret_key),
     value.http_config,
     value.max_retries,
   )
@@ -207,7 +243,7 @@ export const ossConfig = struct('oss.Config', {
 })
 
 export function checkOss(value: ValueOf<typeof ossConfig>, report: Report): void {
-  checkNamed(value, report)
+  checkBucketAndEndpoint(value, report)
   if (value.access_key_id === '' || value.access_key_secret.isEmpty)
     report('access_key_id', 'aliyun oss access_key_id or access_key_secret is not present in config file')
 }
@@ -215,14 +251,14 @@ export function checkOss(value: ValueOf<typeof ossConfig>, report: Report): void
 export function ossOptions({
   bucket,
   endpoint,
-  access_key_id: id,
+  access_key_id: accessKeyId,
   access_key_secret: secret,
 }: ValueOf<typeof ossConfig>): S3Options {
   const { scheme, host } = parseEndpoint(endpoint)!
-  const region = /^oss-([a-z0-9-]+?)(-internal)?\./.exec(host)?.[1] ?? ''
-  return compatibleOptions(
+  const region = regionInHost('oss', host)
+  return s3CompatibleOptions(
     { name: `oss://${bucket}`, url: `${scheme}://${bucket}.${host}/` },
-    accountOf(region, id, secret),
+    signingAccount(region, accessKeyId, secret),
     httpConfig.defaults(),
   )
 }
@@ -236,21 +272,22 @@ export const bosConfig = struct('bos.Config', {
 })
 
 export function checkBos(value: ValueOf<typeof bosConfig>, report: Report): void {
-  checkNamed(value, report)
+  checkBucketAndEndpoint(value, report)
   checkKeys(value, report)
 }
 
 export function bosOptions({
   bucket,
   endpoint,
-  access_key: id,
+  access_key: accessKeyId,
   secret_key: secret,
 }: ValueOf<typeof bosConfig>): S3Options {
   const { scheme, host } = parseEndpoint(endpoint)!
-  const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
+  const region = regionInHost('bos', host)
   // Baidu serves S3's protocol on a separate host, whose name has the prefix `s3.`
-  const place = { name: `bos://${bucket}`, url: `${scheme}://${region === '' ? host : `s3.${host}`}/${bucket}/` }
-  return compatibleOptions(place, accountOf(region, id, secret), httpConfig.defaults())
+  const s3Host = region === '' ? host : `s3.${host}`
+  const location = { name: `bos://${bucket}`, url: `${scheme}://${s3Host}/${bucket}/` }
+  return s3CompatibleOptions(location, signingAccount(region, accessKeyId, secret), httpConfig.defaults())
 }
 
 /** Huawei's Object Storage Service. */
@@ -264,17 +301,17 @@ export const obsConfig = struct('obs.Config', {
 })
 
 export function checkObs(value: ValueOf<typeof obsConfig>, report: Report): void {
-  checkNamed(value, report)
+  checkBucketAndEndpoint(value, report)
   checkKeys(value, report)
 }
 
 export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsConfig>): S3Options {
   const { scheme, host } = parseEndpoint(endpoint)!
-  const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
-  const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
-  return compatibleOptions(
-    place,
-    accountOf(region, value.access_key, value.secret_key),
+  const region = regionInHost('obs', host)
+  const location = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
+  return s3CompatibleOptions(
+    location,
+    signingAccount(region, value.access_key, value.secret_key),
     value.http_config,
     attemptsOf(value.max_retries),
   )
@@ -282,18 +319,22 @@ export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsCon
 
 type Endpoint = Readonly<{ scheme: string; host: string }>
 
+/** An optional scheme, then a name or a bracketed IPv6 address with an optional port, then an optional slash. */
+const endpointPattern = /^(?:(https?):\/\/)?((?:[^/\s:]+|\[[\da-fA-F:.]+\])(?::\d+)?)\/?$/
+
 /** Null if the text is neither a host nor a URL without a path. */
 function parseEndpoint(endpoint: string): Endpoint | null {
-  const [, scheme = 'https', host] =
-    /^(?:(https?):\/\/)?((?:[^/\s:]+|\[[\da-fA-F:.]+\])(?::\d+)?)\/?$/.exec(endpoint) ?? []
+  const [, scheme = 'https', host] = endpointPattern.exec(endpoint) ?? []
   return host === undefined ? null : { scheme, host }
 }
 
 const endpointProblem = (endpoint: string): string =>
   `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
 
-/** Checks that the bucket and a valid endpoint are given. */
-function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
+function checkBucketAndEndpoint(
+  { bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>,
+  report: Report,
+): void {
   if (bucket === '') report('bucket', 'missing')
   if (parseEndpoint(endpoint) === null) report('endpoint', endpoint === '' ? 'missing' : endpointProblem(endpoint))
 }
@@ -306,14 +347,14 @@ function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, 
  * The options for another cloud that is accessed with S3's protocol.
  * @param attempts of each request, including the first; 0 for the default.
  */
-function compatibleOptions(
-  place: Pick<S3Options, 'name' | 'url'>,
+function s3CompatibleOptions(
+  location: Pick<S3Options, 'name' | 'url'>,
   account: SigV4Options,
   http: ValueOf<typeof httpConfig>,
   attempts = 0,
 ): S3Options {
   return {
-    ...place,
+    ...location,
     bucketInHost: '',
     account: { ...account, region: account.region || 'us-east-1' },
     likelyRegion: '',

@@ -1,11 +1,11 @@
 // Watches the AlertmanagerConfigs on the API server, and provides the sections that they add to alertmanager.yml.
-// An unusable one is left out and reported.
+// An unusable one is left out and reported. Assets are the Secrets and ConfigMaps that a resource names. A `Collection`
+// keeps an up-to-date copy of the objects at one path of the API.
 import { messageOf } from '../../core/base/errors.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
-import { kubernetesAccess, type Access } from '../../ingest/discovery/kubernetes/access.ts'
+import type { Access } from '../../ingest/discovery/kubernetes/access.ts'
 import { Collection, type CollectionOptions, type RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
-import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import { compareText } from '../../core/model/labels.ts'
 import type { Timer } from '../../core/ports/clock.ts'
 import {
@@ -13,6 +13,7 @@ import {
   type AlertmanagerConfigSpec,
   type AlertmanagerSections,
 } from './alertmanager-sections.ts'
+import { apiServerAccess, namespacePath, namespacesToWatch } from './api-server.ts'
 import { AssetWatches, NotReadYet } from './assets.ts'
 import { reportRejected, type EventPorts } from './events.ts'
 import { checkFileAccess, type FileAccess } from './file-access.ts'
@@ -41,8 +42,8 @@ type Entry = {
   resource: Readonly<{ namespace: string; name: string; uid: string; generation: number; spec: AlertmanagerConfigSpec }>
   sections: AlertmanagerSections | null
   state: State
-  /** The last reported problem, with the resource's `metadata.generation`. */
-  reported: string | null
+  /** The last reported problem, preceded by the resource's `metadata.generation`, so that each is reported once. */
+  reportedRejection: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string | null
   /** Secrets and ConfigMaps that the resource names. */
@@ -58,37 +59,33 @@ export class AlertmanagerConfigs {
   readonly #options: AlertmanagerConfigOptions
   readonly #ports: AlertmanagerConfigPorts
   /** Checks sections together with the configuration file. Returns the problem, or null. */
-  readonly #check: (sections: readonly AlertmanagerSections[]) => string | null
-  readonly #changed: () => void
+  readonly #checkSections: (sections: readonly AlertmanagerSections[]) => string | null
+  readonly #onChange: () => void
   readonly #access: Access
   readonly #eventPorts: EventPorts
   readonly #assets: AssetWatches
   readonly #entries = new Map<string, Entry>()
   readonly #lists: Collection<Entry['resource']>[] = []
   readonly #gauge: Numbers
-  readonly #first = Promise.withResolvers<void>()
+  readonly #firstRead = Promise.withResolvers<void>()
   /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
-  readonly #unread = new Map<string, 'pending' | 'failed'>()
+  readonly #unreadNamespaces = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
-  /** The sections at the last call of `#changed`, as JSON; null if they have changed since. */
-  #reported: string | null = null
+  /** The sections at the last call of `#onChange`, as JSON; null if they have changed since. */
+  #announcedJson: string | null = null
 
   constructor(
     options: AlertmanagerConfigOptions,
     ports: AlertmanagerConfigPorts,
     check: (sections: readonly AlertmanagerSections[]) => string | null,
-    changed: () => void,
+    onChange: () => void,
   ) {
     this.#options = options
     this.#ports = ports
-    this.#check = check
-    this.#changed = changed
-    const everywhere = { ownNamespace: false, names: [] }
-    const { kubeconfigFile } = options
-    this.#access = kubernetesAccess(
-      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere },
-      ports,
-    )
+    this.#checkSections = check
+    this.#onChange = onChange
+
+    this.#access = apiServerAccess(options.kubeconfigFile, ports)
     const { clock, log, userAgent, hostname: reporter } = ports
     this.#eventPorts = {
       client: ports.kubernetes.client(this.#access),
@@ -99,9 +96,10 @@ export class AlertmanagerConfigs {
       reporter,
     }
     this.#assets = new AssetWatches(
-      ({ path, field, ...rest }) => this.#collection(path, { ...rest, selector: { label: '', field } }),
-      () => this.#schedule(),
+      ({ path, field, ...callbacks }) => this.#createCollection(path, { ...callbacks, selector: { label: '', field } }),
+      () => this.#scheduleRefresh(),
     )
+
     const help = 'Resources of prometheus-operator that were found, by what became of them: used, rejected, waiting.'
     this.#gauge = ports.registry.gauge('promhive_kubernetes_monitors', help, ['kind', 'state'])
   }
@@ -109,40 +107,30 @@ export class AlertmanagerConfigs {
   start(): void {
     const { version, plural } = resourcePaths[kind]
     const { namespaces, selector } = this.#options
-    // The namespace '' stands for all of them
-    for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
-      const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
-      this.#unread.set(namespace, 'pending')
-      // `maybeUnknown`: a cluster without this kind of resource counts as having none. `now` is undefined for a
-      // deleted resource.
-      const list = this.#collection<Entry['resource']>(`apis/${version}/${within}${plural}`, {
+    for (const namespace of namespacesToWatch(namespaces)) {
+      this.#unreadNamespaces.set(namespace, 'pending')
+      const list = this.#createCollection<Entry['resource']>(`apis/${version}/${namespacePath(namespace)}${plural}`, {
         selector: { label: selector, field: '' },
         read: readConfig,
+        // A cluster without this kind of resource counts as having none
         maybeUnknown: true,
-        changed: (_, key, __, now) => {
-          const known = this.#entries.get(key)
-          if (now === undefined) this.#entries.delete(key)
-          else if (known !== undefined) known.resource = now
-          else
-            this.#entries.set(key, {
-              resource: now,
-              sections: null,
-              state: 'waiting',
-              reported: null,
-              fileWarning: null,
-              assets: new Set(),
-            })
-          this.#schedule()
+        // `resource` is undefined if it was deleted
+        changed: (_change, key, _previous, resource) => {
+          const entry = this.#entries.get(key)
+          if (resource === undefined) this.#entries.delete(key)
+          else if (entry !== undefined) entry.resource = resource
+          else this.#entries.set(key, newEntry(resource))
+          this.#scheduleRefresh()
         },
         synced: () => {
-          this.#unread.delete(namespace)
-          this.#schedule()
+          this.#unreadNamespaces.delete(namespace)
+          this.#scheduleRefresh()
         },
         failed: () => {
           // A namespace without permissions must not hold back the others
-          if (this.#unread.get(namespace) !== 'pending') return
-          this.#unread.set(namespace, 'failed')
-          this.#schedule()
+          if (this.#unreadNamespaces.get(namespace) !== 'pending') return
+          this.#unreadNamespaces.set(namespace, 'failed')
+          this.#scheduleRefresh()
         },
       })
       this.#lists.push(list)
@@ -152,77 +140,92 @@ export class AlertmanagerConfigs {
 
   /** Resolves when all resources have been read for the first time. */
   get first(): Promise<void> {
-    return this.#first.promise
+    return this.#firstRead.promise
   }
 
   /** Sections of all usable resources, in the order of their names. */
   sections(): readonly AlertmanagerSections[] {
-    return [...this.#entries].sort(([a], [b]) => compareText(a, b)).flatMap(([, { sections }]) => sections ?? [])
+    return this.#sortedEntries().flatMap(({ sections }) => sections ?? [])
   }
 
   /** Checks all resources again, because the configuration file has changed. */
   refresh(): void {
-    for (const [, entry] of [...this.#entries].sort(([a], [b]) => compareText(a, b))) this.#derive(entry)
-    if (JSON.stringify(this.sections()) !== this.#reported) this.#reported = null
-    // Stops watching the Secrets and ConfigMaps that no resource names any more
-    this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
+    for (const entry of this.#sortedEntries()) this.#convert(entry)
+    if (JSON.stringify(this.sections()) !== this.#announcedJson) this.#announcedJson = null
+
+    const namedAssets = [...this.#entries.values()].flatMap(({ assets }) => [...assets])
+    this.#assets.stopAllExcept(new Set(namedAssets))
+
     for (const state of ['used', 'rejected', 'waiting'] as const)
-      this.#gauge.labels(kind, state).set([...this.#entries.values()].filter((entry) => entry.state === state).length)
+      this.#gauge.labels(kind, state).set(this.#countInState(state))
   }
 
   stop(): void {
     this.#timer?.cancel()
     for (const list of this.#lists) list.stop()
-    this.#assets.keep(new Set())
+    this.#assets.stopAllExcept(new Set())
     this.#ports.kubernetes.release(this.#access)
   }
 
-  #schedule(): void {
-    if ([...this.#unread.values()].includes('pending')) return
+  #sortedEntries(): Entry[] {
+    return [...this.#entries].sort(([a], [b]) => compareText(a, b)).map(([, entry]) => entry)
+  }
+
+  #countInState(state: State): number {
+    return [...this.#entries.values()].filter((entry) => entry.state === state).length
+  }
+
+  /** Refreshes after a delay, and calls `#onChange` if the sections have changed. Waits for the first lists. */
+  #scheduleRefresh(): void {
+    if ([...this.#unreadNamespaces.values()].includes('pending')) return
     this.#timer ??= this.#ports.clock.after(settleMs, () => {
       this.#timer = null
       this.refresh()
-      if (this.#reported === null) {
-        this.#reported = JSON.stringify(this.sections())
-        this.#changed()
+      if (this.#announcedJson === null) {
+        this.#announcedJson = JSON.stringify(this.sections())
+        this.#onChange()
       }
-      if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting'))
-        this.#first.resolve()
+      if (this.#unreadNamespaces.size === 0 && this.#countInState('waiting') === 0) this.#firstRead.resolve()
     })
   }
 
   /** Converts a resource, sets its state, and reports a new problem. While it waits, it keeps its old sections. */
-  #derive(entry: Entry): void {
-    const { resource, sections: before } = entry
+  #convert(entry: Entry): void {
+    const { resource, sections: previousSections } = entry
     const { namespace, name } = resource
     const assets = new Set<string>()
     entry.state = 'used'
-    let why: string | null = null
+    let problem: string | null = null
+
     try {
       const warning = checkFileAccess(resource, this.#options.fileAccess)
       if (warning !== null && warning !== entry.fileWarning)
         this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
       entry.fileWarning = warning
-      const sections = alertmanagerSections(resource, this.#options.isEnforced, this.#assets.of(namespace, assets))
-      why = this.#check([sections])
-      entry.sections = why === null ? sections : null
+
+      // The reader adds the id of each Secret and ConfigMap that it is asked for to `assets`
+      const assetReader = this.#assets.readerFor(namespace, assets)
+      const sections = alertmanagerSections(resource, this.#options.isEnforced, assetReader)
+      problem = this.#checkSections([sections])
+      entry.sections = problem === null ? sections : null
     } catch (thrown) {
       const isWaiting = thrown instanceof NotReadYet
-      entry.sections = isWaiting ? before : null
+      entry.sections = isWaiting ? previousSections : null
       if (isWaiting) entry.state = 'waiting'
-      else why = messageOf(thrown)
+      else problem = messageOf(thrown)
     }
     entry.assets = assets
-    if (why !== null) entry.state = 'rejected'
-    const rejection = why === null ? null : `${resource.generation} ${why}`
-    if (why !== null && rejection !== entry.reported) {
-      this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
-      void reportRejected({ kind, ...resource }, why, this.#eventPorts)
+    if (problem !== null) entry.state = 'rejected'
+
+    const rejection = problem === null ? null : `${resource.generation} ${problem}`
+    if (problem !== null && rejection !== entry.reportedRejection) {
+      this.#ports.log.warn({ kind, namespace, name, err: problem }, 'Cannot use a resource of prometheus-operator')
+      void reportRejected({ kind, ...resource }, problem, this.#eventPorts)
     }
-    if (entry.state !== 'waiting') entry.reported = rejection
+    if (entry.state !== 'waiting') entry.reportedRejection = rejection
   }
 
-  #collection<T>(
+  #createCollection<T>(
     path: string,
     options: Pick<CollectionOptions<T>, 'selector' | 'read' | 'synced' | 'failed'> & Partial<CollectionOptions<T>>,
   ) {
@@ -239,6 +242,10 @@ export class AlertmanagerConfigs {
       ...options,
     })
   }
+}
+
+function newEntry(resource: Entry['resource']): Entry {
+  return { resource, sections: null, state: 'waiting', reportedRejection: null, fileWarning: null, assets: new Set() }
 }
 
 function readConfig(raw: RawObject): Entry['resource'] {

@@ -2,11 +2,18 @@
 // separately, so that the service account needs rights only for these.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Collection, RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
-import type { Assets, KeyOf } from './resource.ts'
+import type { Assets, KeyReference } from './resource.ts'
 
 type Values = Readonly<Record<string, string>>
-/** `synced`: the API server has answered at least once. `problem`: why it has not. */
-type Watched = { readonly collection: Collection<Values>; synced: boolean; problem: string | null }
+type AssetKind = 'secrets' | 'configmaps'
+type Watched = {
+  /** An up-to-date copy of the one object, under the key `namespace/name`. */
+  readonly collection: Collection<Values>
+  /** Whether the API server has answered at least once. */
+  isSynced: boolean
+  /** Why the API server has not answered yet; null if no request has failed. */
+  problem: string | null
+}
 type RawAsset = RawObject & Readonly<{ data?: Values }>
 
 /** Thrown while a Secret or ConfigMap is still being read, which is no mistake in the resource. */
@@ -23,74 +30,75 @@ export type WatchAsset = (options: {
 }) => Collection<Values>
 
 export class AssetWatches {
-  /** By `secrets/namespace/name`. */
+  /** By id, such as `secrets/namespace/name`. */
   readonly #watched = new Map<string, Watched>()
-  readonly #open: WatchAsset
-  readonly #changed: (id: string) => void
+  readonly #createWatch: WatchAsset
+  readonly #onChange: (id: string) => void
 
-  constructor(open: WatchAsset, changed: (id: string) => void) {
-    this.#open = open
-    this.#changed = changed
+  constructor(createWatch: WatchAsset, onChange: (id: string) => void) {
+    this.#createWatch = createWatch
+    this.#onChange = onChange
   }
 
   /**
    * Returns the functions with which a resource in the namespace reads Secrets and ConfigMaps.
-   * @param used collects the ids of all that they are asked for, to be passed to `keep`.
+   * @param usedIds gets the id of each asset that these functions are asked for, to be passed to `stopAllExcept`.
    */
-  of(namespace: string, used: Set<string>): Assets {
+  readerFor(namespace: string, usedIds: Set<string>): Assets {
     return {
-      secret: (of) => this.#value('secrets', namespace, of, used),
-      configMap: (of) => this.#value('configmaps', namespace, of, used),
+      secret: (reference) => this.#readValue('secrets', namespace, reference, usedIds),
+      configMap: (reference) => this.#readValue('configmaps', namespace, reference, usedIds),
     }
   }
 
-  /** Stops watching all Secrets and ConfigMaps except the `used` ones. */
-  keep(used: ReadonlySet<string>): void {
+  stopAllExcept(usedIds: ReadonlySet<string>): void {
     for (const [id, { collection }] of this.#watched) {
-      if (used.has(id)) continue
+      if (usedIds.has(id)) continue
       collection.stop()
       this.#watched.delete(id)
     }
   }
 
-  #value(kind: 'secrets' | 'configmaps', namespace: string, of: KeyOf | undefined, used: Set<string>): string {
-    const { name = '', key = '' } = of ?? {}
+  /** Starts a watch at the first call for an asset, and throws `NotReadYet` until the API server has answered. */
+  #readValue(kind: AssetKind, namespace: string, reference: KeyReference | undefined, usedIds: Set<string>): string {
+    const { name = '', key = '' } = reference ?? {}
+    const kindName = kind === 'secrets' ? 'Secret' : 'ConfigMap'
     if (name === '' || key === '')
-      throw new PromhiveError(
-        'CONFIG_INVALID',
-        `the name and the key of a ${kind === 'secrets' ? 'Secret' : 'ConfigMap'} are missing`,
-      )
+      throw new PromhiveError('CONFIG_INVALID', `the name and the key of a ${kindName} are missing`)
+
     const id = `${kind}/${namespace}/${name}`
-    const what = `${kind === 'secrets' ? 'Secret' : 'ConfigMap'} ${namespace}/${name}`
-    used.add(id)
+    const description = `${kindName} ${namespace}/${name}`
+    usedIds.add(id)
     const watched = this.#watched.get(id) ?? this.#watch(id, kind, namespace, name)
     const values = watched.collection.get(`${namespace}/${name}`)
+
     if (values !== undefined && Object.hasOwn(values, key)) return values[key]!
-    if (values !== undefined) throw new PromhiveError('CONFIG_INVALID', `${what} has no key "${key}"`)
-    if (watched.problem !== null) throw new PromhiveError('CONFIG_INVALID', `cannot read ${what}: ${watched.problem}`)
-    if (watched.synced) throw new PromhiveError('CONFIG_INVALID', `${what} does not exist`)
-    throw new NotReadYet(`${what} is being read`)
+    if (values !== undefined) throw new PromhiveError('CONFIG_INVALID', `${description} has no key "${key}"`)
+    if (watched.problem !== null)
+      throw new PromhiveError('CONFIG_INVALID', `cannot read ${description}: ${watched.problem}`)
+    if (watched.isSynced) throw new PromhiveError('CONFIG_INVALID', `${description} does not exist`)
+    throw new NotReadYet(`${description} is being read`)
   }
 
-  #watch(id: string, kind: 'secrets' | 'configmaps', namespace: string, name: string): Watched {
-    const notify = (): void => this.#changed(id)
+  #watch(id: string, kind: AssetKind, namespace: string, name: string): Watched {
+    const notify = (): void => this.#onChange(id)
     const watched: Watched = {
-      synced: false,
+      isSynced: false,
       problem: null,
-      collection: this.#open({
+      collection: this.#createWatch({
         path: `api/v1/namespaces/${encodeURIComponent(namespace)}/${kind}`,
         field: `metadata.name=${name}`,
         read: kind === 'secrets' ? readSecret : ({ data = {} }: RawAsset) => data,
         changed: notify,
         synced() {
-          watched.synced = true
+          watched.isSynced = true
           watched.problem = null
           notify()
         },
-        failed(why) {
-          // known content stays valid while the API server cannot be reached
-          if (watched.synced || watched.problem === why) return
-          watched.problem = why
+        failed(problem) {
+          // Content that has been read stays valid while the API server cannot be reached
+          if (watched.isSynced || watched.problem === problem) return
+          watched.problem = problem
           notify()
         },
       }),

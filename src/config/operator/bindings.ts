@@ -8,6 +8,7 @@ import { crc32c } from '../../core/base/crc32c.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { messageOf } from '../../core/base/errors.ts'
 import { pause } from '../../core/ports/pause.ts'
+import { responseError } from './api-server.ts'
 import type { EventPorts } from './events.ts'
 import { resourcePaths } from './kinds.ts'
 import type { Binding, Resource } from './resource.ts'
@@ -15,7 +16,7 @@ import type { Binding, Resource } from './resource.ts'
 /** The owner of the bindings: a Prometheus resource, or the workload that replaces it. */
 export type Workload = Readonly<{ namespace: string; name: string }>
 /** A `binding` of null is to be removed. */
-type Wanted = Readonly<{ resource: Resource; binding: Binding | null }>
+type PendingWrite = Readonly<{ resource: Resource; binding: Binding | null }>
 
 const timeoutMs = 10_000
 const retryMs = 30_000
@@ -31,10 +32,9 @@ export class Bindings {
   readonly #workload: Workload
   readonly #ports: EventPorts
   /** The bindings that still have to be written, by the id of their resource. */
-  readonly #wanted = new Map<string, Wanted>()
-  /** The kinds of resources for which a failure has been logged. */
-  readonly #reported = new Set<string>()
-  #writing = false
+  readonly #pendingWrites = new Map<string, PendingWrite>()
+  readonly #kindsWithLoggedFailure = new Set<string>()
+  #isWriting = false
   readonly #stopped = new AbortController()
 
   constructor(workload: Workload, ports: EventPorts) {
@@ -42,82 +42,95 @@ export class Bindings {
     this.#ports = ports
   }
 
-  /**
-   * Schedules a write, unless the resource's status already has the right binding.
-   * @param rejected why the resource is not used; '' if it is used; null if it is not selected, and so has no binding.
-   */
-  want(id: string, resource: Resource, rejected: string | null): void {
-    const binding =
-      rejected === null
-        ? null
-        : {
-            isAccepted: rejected === '',
-            message: rejected.slice(0, messageCharactersMax),
-            generation: resource.generation,
-          }
-    if (isSame(resource.binding, binding)) this.#wanted.delete(id)
-    else this.#wanted.set(id, { resource, binding })
-    if (this.#wanted.size > 0 && !this.#writing) void this.#write()
+  /** For a selected resource. `rejection` says why it is not used, and is '' if it is used. */
+  scheduleBinding(id: string, resource: Resource, rejection: string): void {
+    const message = rejection.slice(0, messageCharactersMax)
+    this.#schedule(id, {
+      resource,
+      binding: { isAccepted: rejection === '', message, generation: resource.generation },
+    })
   }
 
+  /** For a resource that is not selected, and so must have no binding. */
+  scheduleRemoval(id: string, resource: Resource): void {
+    this.#schedule(id, { resource, binding: null })
+  }
+
+  /** Schedules a write, unless the resource's status already has the right binding. */
+  #schedule(id: string, { resource, binding }: PendingWrite): void {
+    if (isSameBinding(resource.binding, binding)) this.#pendingWrites.delete(id)
+    else this.#pendingWrites.set(id, { resource, binding })
+    if (this.#pendingWrites.size > 0 && !this.#isWriting) void this.#writePending()
+  }
+
+  /** Cancels the write for a resource that was deleted. */
   forget(id: string): void {
-    this.#wanted.delete(id)
+    this.#pendingWrites.delete(id)
   }
 
   stop(): void {
     this.#stopped.abort()
   }
 
-  async #write(): Promise<void> {
+  async #writePending(): Promise<void> {
     const { clock, reporter } = this.#ports
-    this.#writing = true
+    this.#isWriting = true
     const { signal } = this.#stopped
-    while (this.#wanted.size > 0 && !signal.aborted) {
+    while (this.#pendingWrites.size > 0 && !signal.aborted) {
       // `reporter` is the host's name, so each node has its own delay
-      await pause(clock, crc32c(utf8Bytes(reporter)) % staggerMsMax, signal)
-      for (const [id, wanted] of this.#wanted) {
+      const staggerMs = crc32c(utf8Bytes(reporter)) % staggerMsMax
+      await pause(clock, staggerMs, signal)
+
+      for (const [id, pending] of this.#pendingWrites) {
         if (signal.aborted) return
-        if ((await this.#apply(wanted)) === 'retry') await pause(clock, retryMs, signal)
-        else if (this.#wanted.get(id) === wanted) this.#wanted.delete(id)
+        const outcome = await this.#apply(pending)
+        if (outcome === 'retry') await pause(clock, retryMs, signal)
+        // Keep the entry if a newer binding was scheduled during the request
+        else if (this.#pendingWrites.get(id) === pending) this.#pendingWrites.delete(id)
       }
     }
-    this.#writing = false
+    this.#isWriting = false
   }
 
-  async #apply(wanted: Wanted): Promise<'done' | 'retry'> {
+  async #apply(pending: PendingWrite): Promise<'done' | 'retry'> {
     // A binding is only removed when no field manager owns it, so the older manager must release it too. If this
     // removes the binding of another installation, that installation writes it again
-    if (wanted.binding === null && (await this.#patch(wanted, olderManager)) === 'retry') return 'retry'
-    return this.#patch(wanted, managerOf(this.#workload))
+    if (pending.binding === null) {
+      const outcome = await this.#patch(pending, olderManager)
+      if (outcome === 'retry') return outcome
+    }
+    return this.#patch(pending, fieldManagerOf(this.#workload))
   }
 
   /**
    * Uses server-side apply, which replaces earlier bindings of this field manager and leaves those of others unchanged.
    */
-  async #patch({ resource, binding }: Wanted, manager: string): Promise<'done' | 'retry'> {
+  async #patch({ resource, binding }: PendingWrite, manager: string): Promise<'done' | 'retry'> {
     const { client, server, userAgent, log } = this.#ports
     const { kind, namespace, name } = resource
     const { version, plural } = resourcePaths[kind]
-    const status = { bindings: binding === null ? [] : [this.#bindingOf(binding)] }
+    const status = { bindings: binding === null ? [] : [this.#toStatusEntry(binding)] }
     let outcome: 'done' | 'retry' = 'retry'
+
     try {
-      // `bodyBytesMax: 0` leaves the size of the response to the client's own limit
+      const path = `apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}`
       const response = await client.request({
         method: 'PATCH',
-        url: `${server}/apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}/status?fieldManager=${encodeURIComponent(manager)}&force=true`,
+        url: `${server}/${path}/status?fieldManager=${encodeURIComponent(manager)}&force=true`,
         headers: { 'content-type': 'application/apply-patch+yaml', 'user-agent': userAgent },
         body: utf8Bytes(JSON.stringify({ apiVersion: version, kind, metadata: { name, namespace }, status })),
         timeoutMs,
+        // 0 leaves the size of the response to the client's own limit
         bodyBytesMax: 0,
       })
-      if (response.status < 500 && response.status !== 429) outcome = 'done'
+      const isTemporaryFailure = response.status >= 500 || response.status === 429
+      if (!isTemporaryFailure) outcome = 'done'
       // 404: the resource is gone, or its definition has no such status yet
-      if (response.status >= 300 && response.status !== 404)
-        throw new Error(`server answered ${response.status}: ${new TextDecoder().decode(response.body).slice(0, 200)}`)
+      if (response.status >= 300 && response.status !== 404) throw responseError(response)
     } catch (thrown) {
       // logged once for each kind, because usually a right is missing for the whole kind
-      if (this.#reported.has(kind)) return outcome
-      this.#reported.add(kind)
+      if (this.#kindsWithLoggedFailure.has(kind)) return outcome
+      this.#kindsWithLoggedFailure.add(kind)
       log.warn(
         { kind, namespace, name, err: messageOf(thrown) },
         'Cannot write the status of resources of prometheus-operator',
@@ -126,32 +139,33 @@ export class Bindings {
     return outcome
   }
 
-  #bindingOf({ isAccepted, message, generation }: Binding): object {
+  #toStatusEntry({ isAccepted, message, generation }: Binding): object {
     const condition = {
       type: 'Accepted',
       status: isAccepted ? 'True' : 'False',
-      lastTransitionTime: `${new Date(this.#ports.clock.nowMs()).toISOString().slice(0, 19)}Z`,
+      // Without the fraction of a second
+      lastTransitionTime: new Date(this.#ports.clock.nowMs()).toISOString().replace(/\.\d+Z$/, 'Z'),
       observedGeneration: generation,
       ...(!isAccepted && { reason: 'InvalidConfiguration', message }),
     }
-    return { ...keyOf(this.#workload), conditions: [condition] }
+    return { ...workloadReference(this.#workload), conditions: [condition] }
   }
 }
 
 /** Each installation has its own field manager. With a shared one, they would keep removing each other's bindings. */
-function managerOf({ namespace, name }: Workload): string {
+function fieldManagerOf({ namespace, name }: Workload): string {
   const manager = `promhive/${namespace}/${name}`
   return manager.length <= managerCharactersMax ? manager : `promhive/${namespace}/${crc32c(utf8Bytes(name))}`
 }
 
-const keyOf = ({ namespace, name }: Workload) => ({
+const workloadReference = ({ namespace, name }: Workload) => ({
   group: 'monitoring.coreos.com',
   resource: 'prometheuses',
   name,
   namespace,
 })
 
-function isSame(a: Binding | null, b: Binding | null): boolean {
+function isSameBinding(a: Binding | null, b: Binding | null): boolean {
   if (a === null || b === null) return a === b
   return a.isAccepted === b.isAccepted && a.message === b.message && a.generation === b.generation
 }
@@ -166,12 +180,12 @@ type RawBinding = Readonly<{
 /** The binding for this workload in the status of a resource; null if there is none. */
 export function readBinding(status: unknown, workload: Workload): Binding | null {
   const { bindings = [] } = (status ?? {}) as Readonly<{ bindings?: readonly RawBinding[] }>
-  const own = bindings.find(
+  const workloadBinding = bindings.find(
     ({ resource, name, namespace }) =>
       resource === 'prometheuses' && name === workload.name && namespace === workload.namespace,
   )
-  if (own === undefined) return null
-  const accepted = own.conditions?.find(({ type }) => type === 'Accepted')
+  if (workloadBinding === undefined) return null
+  const accepted = workloadBinding.conditions?.find(({ type }) => type === 'Accepted')
   return {
     isAccepted: accepted?.status === 'True',
     message: accepted?.message ?? '',

@@ -1,10 +1,14 @@
 // Dashboards in ConfigMaps, which other charts provide for the sidecar of Grafana's chart.
 // They are found by the same label, and their folder by the same annotation.
-import { kubernetesAccess, type Access } from '../../ingest/discovery/kubernetes/access.ts'
+import type { Access } from '../../ingest/discovery/kubernetes/access.ts'
 import { Collection, type RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
-import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import { compareText } from '../../core/model/labels.ts'
+import { apiServerAccess, namespacePath, namespacesToWatch } from './api-server.ts'
+
+const bytesMaxDefault = 64 * 2 ** 20
+/** Begins the path of each listed file. */
+const pathPrefix = 'ConfigMap '
 
 export type DashboardMapOptions = Readonly<{
   /** Label selector as in `kubectl --selector`: `grafana_dashboard`, or `grafana_dashboard=1`. */
@@ -25,7 +29,7 @@ type DashboardMap = Readonly<{
   files: Readonly<Record<string, string>>
   bytes: number
 }>
-type Listed = Readonly<{
+type ListedFile = Readonly<{
   path: string
   namespace: string
   folder: string
@@ -45,42 +49,38 @@ export class DashboardMaps {
   /** Why ConfigMaps cannot be read, by namespace. */
   readonly #problems = new Map<string, string>()
   readonly #bytesMax: number
-  #versions = 0
-  #bytes = 0
+  #lastVersion = 0
+  #totalBytes = 0
 
   /** @param bytesMax limit for all ConfigMaps together, so that nobody can fill the memory by writing ConfigMaps. */
   constructor(
     { selector, namespaces, kubeconfigFile }: DashboardMapOptions,
     ports: Omit<DiscoveryPorts, 'trouble'>,
-    bytesMax: number = 64 << 20,
+    bytesMax: number = bytesMaxDefault,
   ) {
     this.#ports = ports
     this.#bytesMax = bytesMax
-    const everywhere = { ownNamespace: false, names: [] }
-    this.#access = kubernetesAccess(
-      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere },
-      ports,
-    )
+    this.#access = apiServerAccess(kubeconfigFile, ports)
     const { clock, log, userAgent } = ports
     const client = ports.kubernetes.client(this.#access)
-    // One watch for each namespace, where '' stands for all of them. Its keys are `namespace/name`.
-    this.#collections = (namespaces.length === 0 ? [''] : namespaces).map((namespace) => {
-      const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
+
+    // A `Collection` watches the API server, and keeps a copy of each ConfigMap under the key `namespace/name`
+    this.#collections = namespacesToWatch(namespaces).map((namespace) => {
       return new Collection<DashboardMap>({
         client,
         clock,
         log,
         userAgent,
-        url: `${this.#access.server}/api/v1/${within}configmaps`,
+        url: `${this.#access.server}/api/v1/${namespacePath(namespace)}configmaps`,
         selector: { label: selector, field: '' },
         metadataOnly: false,
-        read: (raw) => this.#read(raw),
-        changed: (_, __, before, now) => {
-          this.#bytes += (now?.bytes ?? 0) - (before?.bytes ?? 0)
+        read: (raw) => this.#toDashboardMap(raw),
+        changed: (_change, _key, previous, current) => {
+          this.#totalBytes += (current?.bytes ?? 0) - (previous?.bytes ?? 0)
         },
         synced: () => void this.#problems.delete(namespace),
         recovered: () => void this.#problems.delete(namespace),
-        failed: (why) => void this.#problems.set(namespace, why),
+        failed: (problem) => void this.#problems.set(namespace, problem),
       })
     })
   }
@@ -98,47 +98,50 @@ export class DashboardMaps {
    * One file for each key: `ConfigMap shop/dashboards/orders.json`.
    * Throws if no ConfigMaps are known because the API server does not respond.
    */
-  list(): readonly Listed[] {
+  list(): readonly ListedFile[] {
     const [problem] = this.#problems.values()
-    const found = this.#collections.flatMap((collection) => [...collection.entries()])
-    if (problem !== undefined && found.length === 0) throw new Error(problem)
+    const maps = this.#collections.flatMap((collection) => [...collection.entries()])
+    if (problem !== undefined && maps.length === 0) throw new Error(problem)
+
     // Oldest first: if several dashboards have the same uid, the oldest keeps it, on all nodes and after a restart
-    found.sort(([a, one], [b, other]) => compareText(one.createdAt, other.createdAt) || compareText(a, b))
-    return found.flatMap(([key, { folder, version, files, bytes }]) =>
+    maps.sort(([keyA, a], [keyB, b]) => compareText(a.createdAt, b.createdAt) || compareText(keyA, keyB))
+    return maps.flatMap(([key, { folder, version, files, bytes }]) =>
       Object.entries(files).map(([name, text]) => ({
-        path: `${prefix}${key}/${name}`,
+        path: `${pathPrefix}${key}/${name}`,
         namespace: key.slice(0, key.indexOf('/')),
         folder,
         sizeBytes: text.length,
         version: String(version),
+        // A ConfigMap that exceeded the limit has 0 bytes
         ...(bytes === 0 && { problem: `ConfigMaps with dashboards have more than ${this.#bytesMax} bytes together` }),
       })),
     )
   }
 
+  /** The text of a file, by the path that `list` gave it. Null if there is no such file. */
   read(path: string): string | null {
     const [, key = '', name = ''] = /^ConfigMap ([^/]+\/[^/]+)\/(.+)$/.exec(path) ?? []
-    const files = this.#get(key)?.files ?? {}
+    const files = this.#findMap(key)?.files ?? {}
     return Object.hasOwn(files, name) ? files[name]! : null
   }
 
-  #get(key: string): DashboardMap | undefined {
+  #findMap(key: string): DashboardMap | undefined {
     return this.#collections.map((collection) => collection.get(key)).find((map) => map !== undefined)
   }
 
-  #read({ metadata, data = {} }: RawConfigMap): DashboardMap {
+  #toDashboardMap({ metadata, data = {} }: RawConfigMap): DashboardMap {
     const files = Object.fromEntries(Object.entries(data).filter(([name]) => /\.json$/i.test(name)))
     const bytes = Object.values(files).reduce((sum, text) => sum + text.length, 0)
-    const replaced = this.#get(`${metadata?.namespace}/${metadata?.name}`)
-    const isKept = this.#bytes - (replaced?.bytes ?? 0) + bytes <= this.#bytesMax
+    const replaced = this.#findMap(`${metadata?.namespace}/${metadata?.name}`)
+    const otherMapsBytes = this.#totalBytes - (replaced?.bytes ?? 0)
+    const fitsLimit = otherMapsBytes + bytes <= this.#bytesMax
+    this.#lastVersion++
     return {
       folder: metadata?.annotations?.['grafana_folder'] ?? '',
       createdAt: metadata?.creationTimestamp ?? '',
-      version: ++this.#versions,
-      files: isKept ? files : Object.fromEntries(Object.keys(files).map((name) => [name, ''])),
-      bytes: isKept ? bytes : 0,
+      version: this.#lastVersion,
+      files: fitsLimit ? files : Object.fromEntries(Object.keys(files).map((name) => [name, ''])),
+      bytes: fitsLimit ? bytes : 0,
     }
   }
 }
-
-const prefix = 'ConfigMap '

@@ -6,12 +6,16 @@ import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import type { HttpClient } from '../../core/ports/http.ts'
+import { responseError } from './api-server.ts'
 import { apiVersionOf } from './kinds.ts'
 import type { Resource } from './resource.ts'
 
 const timeoutMs = 10_000
 /** The longest note an event may have. */
 const noteCharactersMax = 1000
+/** An event's name begins with that of the resource, which is cut to leave room for a suffix. */
+const resourceNameCharactersMax = 230
+const reporterCharactersMax = 128
 
 export type EventPorts = Readonly<{
   client: HttpClient
@@ -29,20 +33,21 @@ type Rejected = Pick<Resource, 'namespace' | 'name' | 'uid' | 'generation'> &
 
 export async function reportRejected(
   { kind, namespace, name, uid, generation }: Rejected,
-  why: string,
+  problem: string,
   ports: EventPorts,
 ): Promise<void> {
   const { client, clock, log, server, userAgent, reporter } = ports
-  const note = `Promhive cannot use it: ${why}`.slice(0, noteCharactersMax)
+  const note = `Promhive cannot use it: ${problem}`.slice(0, noteCharactersMax)
   // `generation` changes with the resource's spec, so each edit, and each new problem, gets an event of its own
-  const number = crc32c(utf8Bytes(`${uid} ${generation} ${note}`))
+  const checksum = crc32c(utf8Bytes(`${uid} ${generation} ${note}`))
     .toString(16)
     .padStart(8, '0')
-  // The resource's name is cut to leave room for the suffix, and `eventTime` is padded to microseconds
+
   const event = {
     apiVersion: 'events.k8s.io/v1',
     kind: 'Event',
-    metadata: { name: `${name.slice(0, 230)}.promhive.${number}`, namespace },
+    metadata: { name: `${name.slice(0, resourceNameCharactersMax)}.promhive.${checksum}`, namespace },
+    // The API needs microseconds
     eventTime: new Date(clock.nowMs()).toISOString().replace('Z', '000Z'),
     type: 'Warning',
     reason: 'InvalidConfiguration',
@@ -50,21 +55,21 @@ export async function reportRejected(
     note,
     regarding: { apiVersion: apiVersionOf(kind), kind, namespace, name, uid },
     reportingController: 'promhive',
-    reportingInstance: reporter.slice(0, 128),
+    reportingInstance: reporter.slice(0, reporterCharactersMax),
   }
+
   try {
-    // `bodyBytesMax: 0` leaves the size of the response to the client's own limit
-    const { status, body } = await client.request({
+    const response = await client.request({
       method: 'POST',
       url: `${server}/apis/events.k8s.io/v1/namespaces/${encodeURIComponent(namespace)}/events`,
       headers: { 'content-type': 'application/json', 'user-agent': userAgent },
       body: utf8Bytes(JSON.stringify(event)),
       timeoutMs,
+      // 0 leaves the size of the response to the client's own limit
       bodyBytesMax: 0,
     })
     // 409: the event exists already, from another node or from before a restart
-    if (status >= 300 && status !== 409)
-      throw new Error(`server answered ${status}: ${new TextDecoder().decode(body).slice(0, 200)}`)
+    if (response.status >= 300 && response.status !== 409) throw responseError(response)
   } catch (thrown) {
     log.warn(
       { kind, namespace, name, err: messageOf(thrown) },

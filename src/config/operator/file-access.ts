@@ -11,8 +11,8 @@ export type FileAccess = Readonly<{
 }>
 
 /**
- * Matches the keys of the configuration files whose values are paths. A resource's fields are tested in snake case.
- * A pattern is needed, because most fields are converted to such keys without a list of known ones.
+ * Matches the names of fields whose values are paths, after conversion to snake case. A list of names would not do:
+ * most fields of a resource are copied to the configuration without this program knowing them by name.
  */
 const pathKey = /(?:^|_)(?:files?|file_path|key_path)$/
 /** Maps whose keys the user chooses, such as a label `log_file`. */
@@ -35,7 +35,7 @@ export function checkFileAccess(
   access: FileAccess,
 ): string | null {
   if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return null
-  const fields = fileFields(spec, '').join(', ')
+  const fields = fileFields(spec).join(', ')
   if (fields === '') return null
   if (access.namespaces.length === 0)
     return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
@@ -46,14 +46,14 @@ export function checkFileAccess(
 }
 
 /** The fields that name files, such as `endpoints[0].bearerTokenFile`. */
-function fileFields(value: unknown, place: string): string[] {
-  if (Array.isArray(value)) return value.flatMap((item: unknown, i) => fileFields(item, `${place}[${i}]`))
+function fileFields(value: unknown, parentPath = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap((item: unknown, i) => fileFields(item, `${parentPath}[${i}]`))
   if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, inner]: [string, unknown]) => {
-    if (userMaps.has(key) || inner === null || inner === '') return []
-    const field = place === '' ? key : `${place}.${key}`
+  return Object.entries(value).flatMap(([key, child]: [string, unknown]) => {
+    if (userMaps.has(key) || child === null || child === '') return []
+    const field = parentPath === '' ? key : `${parentPath}.${key}`
     // A Unix socket, such as Docker's, is a file of the pod too
-    const isSocket = key === 'host' && typeof inner === 'string' && /^\s*unix:/i.test(inner)
-    return isSocket || pathKey.test(snakeCase(key)) ? [field] : fileFields(inner, field)
+    const isSocket = key === 'host' && typeof child === 'string' && /^\s*unix:/i.test(child)
+    return isSocket || pathKey.test(snakeCase(key)) ? [field] : fileFields(child, field)
   })
 }

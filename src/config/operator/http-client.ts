@@ -1,15 +1,13 @@
 // Converts the HTTP client settings of resources (authentication, TLS, proxies) to keys of prometheus.yml.
-// The result contains the values from Secrets and ConfigMaps, which `assets` reads. A `KeyOf` names one of their keys.
-//
-// `given` removes the keys that are not set. `sameFields` copies fields with their names in snake case. `within` adds a
-// field's name to the message of an error.
+// The result contains the values from Secrets and ConfigMaps, which `assets` reads. A `Section` is a part of
+// prometheus.yml, and a scrape class is a named set of defaults in the Prometheus resource.
 import {
-  eitherOf,
-  given,
-  sameFields,
-  within,
+  readSecretOrConfigMap,
+  withoutUnset,
+  snakeCaseFields,
+  withErrorPrefix,
   type Assets,
-  type KeyOf,
+  type KeyReference,
   type SecretOrConfigMap,
   type Section,
 } from './resource.ts'
@@ -17,7 +15,7 @@ import {
 export type TlsConfig = Readonly<{
   ca?: SecretOrConfigMap
   cert?: SecretOrConfigMap
-  keySecret?: KeyOf
+  keySecret?: KeyReference
   caFile?: string
   certFile?: string
   keyFile?: string
@@ -26,17 +24,17 @@ export type TlsConfig = Readonly<{
   minVersion?: string
   maxVersion?: string
 }>
-export type Authorization = Readonly<{ type?: string; credentials?: KeyOf; credentialsFile?: string }>
+export type Authorization = Readonly<{ type?: string; credentials?: KeyReference; credentialsFile?: string }>
 type ProxyConfig = {
   readonly proxyUrl?: string
   readonly noProxy?: string
   readonly proxyFromEnvironment?: boolean
-  readonly proxyConnectHeader?: Readonly<Record<string, readonly KeyOf[]>>
+  readonly proxyConnectHeader?: Readonly<Record<string, readonly KeyReference[]>>
 }
 type OAuth2 = Readonly<
   {
     clientId: SecretOrConfigMap
-    clientSecret: KeyOf
+    clientSecret: KeyReference
     tokenUrl: string
     scopes?: readonly string[]
     endpointParams?: Readonly<Record<string, string>>
@@ -49,12 +47,12 @@ export type HttpClient = Readonly<
     /** Both spellings exist. */
     enableHttp2?: boolean
     enableHTTP2?: boolean
-    basicAuth?: Readonly<{ username: KeyOf; password: KeyOf }>
+    basicAuth?: Readonly<{ username: KeyReference; password: KeyReference }>
     authorization?: Authorization
     oauth2?: OAuth2
     tlsConfig?: TlsConfig
     bearerTokenFile?: string
-    bearerTokenSecret?: KeyOf
+    bearerTokenSecret?: KeyReference
   } & ProxyConfig
 >
 /** Settings of a scrape class for jobs that do not have their own. */
@@ -64,38 +62,38 @@ export function httpClient(client: HttpClient, assets: Assets, defaults: ClientD
   const { basicAuth, oauth2, bearerTokenSecret } = client
   const authorization = mergedAuthorization(client.authorization, defaults.authorization)
   const tls = mergedTls(client.tlsConfig, defaults.tlsConfig)
-  return given({
+  return withoutUnset({
     follow_redirects: client.followRedirects,
     enable_http2: client.enableHttp2 ?? client.enableHTTP2,
-    ...proxy(client, assets),
+    ...proxySection(client, assets),
     basic_auth:
       basicAuth &&
-      within('basicAuth', () => ({
-        username: within('username', () => assets.secret(basicAuth.username)),
-        password: within('password', () => assets.secret(basicAuth.password)),
+      withErrorPrefix('basicAuth', () => ({
+        username: withErrorPrefix('username', () => assets.secret(basicAuth.username)),
+        password: withErrorPrefix('password', () => assets.secret(basicAuth.password)),
       })),
-    authorization: authorization && within('authorization', () => authorizationSection(authorization, assets)),
-    oauth2:
-      oauth2 &&
-      within('oauth2', () =>
-        given({
-          client_id: eitherOf(oauth2.clientId, assets),
-          client_secret: assets.secret(oauth2.clientSecret),
-          ...sameFields(oauth2, 'tokenUrl', 'scopes', 'endpointParams'),
-          tls_config: oauth2.tlsConfig && tlsSection(oauth2.tlsConfig, assets),
-          ...proxy(oauth2, assets),
-        }),
-      ),
-    tls_config: tls && within('tlsConfig', () => tlsSection(tls, assets)),
+    authorization: authorization && withErrorPrefix('authorization', () => authorizationSection(authorization, assets)),
+    oauth2: oauth2 && withErrorPrefix('oauth2', () => oauth2Section(oauth2, assets)),
+    tls_config: tls && withErrorPrefix('tlsConfig', () => tlsSection(tls, assets)),
     bearer_token_file: client.bearerTokenFile,
     bearer_token: bearerTokenSecret?.name
-      ? within('bearerTokenSecret', () => assets.secret(bearerTokenSecret))
+      ? withErrorPrefix('bearerTokenSecret', () => assets.secret(bearerTokenSecret))
       : undefined,
   })
 }
 
+function oauth2Section(oauth2: OAuth2, assets: Assets): Section {
+  return withoutUnset({
+    client_id: readSecretOrConfigMap(oauth2.clientId, assets),
+    client_secret: assets.secret(oauth2.clientSecret),
+    ...snakeCaseFields(oauth2, 'tokenUrl', 'scopes', 'endpointParams'),
+    tls_config: oauth2.tlsConfig && tlsSection(oauth2.tlsConfig, assets),
+    ...proxySection(oauth2, assets),
+  })
+}
+
 function authorizationSection({ type, credentials, credentialsFile }: Authorization, assets: Assets): Section {
-  return given({
+  return withoutUnset({
     type: (type ?? '').trim() || 'Bearer',
     credentials: credentials && assets.secret(credentials),
     credentials_file: credentialsFile,
@@ -103,52 +101,64 @@ function authorizationSection({ type, credentials, credentialsFile }: Authorizat
 }
 
 function tlsSection(tls: TlsConfig, assets: Assets): Section {
-  return given({
-    ...sameFields(tls, 'insecureSkipVerify', 'serverName', 'minVersion', 'maxVersion', 'caFile', 'certFile', 'keyFile'),
-    ca: tls.ca && eitherOf(tls.ca, assets),
-    cert: tls.cert && eitherOf(tls.cert, assets),
+  return withoutUnset({
+    ...snakeCaseFields(
+      tls,
+      'insecureSkipVerify',
+      'serverName',
+      'minVersion',
+      'maxVersion',
+      'caFile',
+      'certFile',
+      'keyFile',
+    ),
+    ca: tls.ca && readSecretOrConfigMap(tls.ca, assets),
+    cert: tls.cert && readSecretOrConfigMap(tls.cert, assets),
     key: tls.keySecret && assets.secret(tls.keySecret),
   })
 }
 
-function proxy(of: ProxyConfig, assets: Assets): Section {
-  const headers = of.proxyConnectHeader
+function proxySection(config: ProxyConfig, assets: Assets): Section {
+  const headers = config.proxyConnectHeader
   return {
-    ...sameFields(of, 'proxyUrl', 'noProxy', 'proxyFromEnvironment'),
-    proxy_connect_header:
-      headers &&
-      within('proxyConnectHeader', () =>
-        Object.fromEntries(
-          Object.entries(headers).map(([name, values]) => [name, values.map((value) => assets.secret(value))]),
-        ),
-      ),
+    ...snakeCaseFields(config, 'proxyUrl', 'noProxy', 'proxyFromEnvironment'),
+    proxy_connect_header: headers && withErrorPrefix('proxyConnectHeader', () => readHeaders(headers, assets)),
   }
+}
+
+function readHeaders(headers: Readonly<Record<string, readonly KeyReference[]>>, assets: Assets): Section {
+  return Object.fromEntries(
+    Object.entries(headers).map(([name, values]) => [name, values.map((value) => assets.secret(value))]),
+  )
 }
 
 const isEmpty = (value: object | undefined): boolean => value === undefined || Object.keys(value).length === 0
 
-/** The job's `own` settings. Those of its scrape class (`general`) fill in only if the job has no credentials. */
+/** The settings of the scrape class fill in only if the job has no credentials. */
 function mergedAuthorization(
-  own: Authorization | undefined,
-  general: Authorization | undefined,
+  jobSettings: Authorization | undefined,
+  classSettings: Authorization | undefined,
 ): Authorization | undefined {
-  if (isEmpty(own) || general === undefined) return isEmpty(own) ? general : own
-  if (own!.credentials !== undefined || own!.credentialsFile !== undefined) return own
-  return { ...general, ...own }
+  if (isEmpty(jobSettings)) return classSettings
+  if (classSettings === undefined) return jobSettings
+
+  const hasCredentials = jobSettings!.credentials !== undefined || jobSettings!.credentialsFile !== undefined
+  return hasCredentials ? jobSettings : { ...classSettings, ...jobSettings }
 }
 
 /** TLS settings of the job, with files of the scrape class for those that the job does not set. */
-function mergedTls(own: TlsConfig | undefined, general: TlsConfig | undefined): TlsConfig | undefined {
-  if (isEmpty(own) || general === undefined) return isEmpty(own) ? (general ?? own) : own
-  const { ca, cert, keySecret, caFile, certFile, keyFile } = own!
-  return {
-    ...own,
-    ...(ca === undefined && caFile === undefined && general.caFile !== undefined && { caFile: general.caFile }),
-    ...(cert === undefined &&
-      certFile === undefined &&
-      general.certFile !== undefined && { certFile: general.certFile }),
-    ...(keySecret === undefined &&
-      keyFile === undefined &&
-      general.keyFile !== undefined && { keyFile: general.keyFile }),
-  }
+function mergedTls(jobSettings: TlsConfig | undefined, classSettings: TlsConfig | undefined): TlsConfig | undefined {
+  if (isEmpty(jobSettings)) return classSettings ?? jobSettings
+  if (classSettings === undefined) return jobSettings
+
+  const { ca, cert, keySecret, caFile, certFile, keyFile } = jobSettings!
+  const lacksCa = ca === undefined && caFile === undefined
+  const lacksCert = cert === undefined && certFile === undefined
+  const lacksKey = keySecret === undefined && keyFile === undefined
+
+  const merged = { ...jobSettings }
+  if (lacksCa && classSettings.caFile !== undefined) merged.caFile = classSettings.caFile
+  if (lacksCert && classSettings.certFile !== undefined) merged.certFile = classSettings.certFile
+  if (lacksKey && classSettings.keyFile !== undefined) merged.keyFile = classSettings.keyFile
+  return merged
 }

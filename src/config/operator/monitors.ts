@@ -1,23 +1,24 @@
 // Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without
 // the rules that divide targets between shards. Source: prometheus-operator pkg/prometheus/promcfg.go.
 //
-// `copy`, `copyGiven` and `set` make relabelling rules: they copy a label, copy it only if it has a value, or set it to
-// a text. A scrape class is a named set of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
+// A `Section` is a part of prometheus.yml, such as the relabelling rules that `copyLabel` and `setLabel` return. A
+// scrape class is a named set of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { sanitized } from '../../ingest/discovery/meta-labels.ts'
 import type { Assets, Resource, Section } from './resource.ts'
 import {
-  copy,
-  copyGiven,
-  dropFinished,
+  copyLabel,
+  copyLabelIfSet,
+  dropFinishedPods,
   endpointSection,
-  jobSection,
-  keepJobName,
+  limitAndProtocolKeys,
+  saveJobName,
   kubernetesSection,
-  relabeling,
+  makeJobSection,
+  relabelSections,
   roleSelectors,
   scrapeClassOf,
-  set,
+  setLabel,
   type EndpointSpec,
   type JobSection,
   type JobSpec,
@@ -55,36 +56,37 @@ export function serviceMonitorJobs(
   const { spec, namespace, name } = resource
   const { prometheus } = settings
   const scrapeClass = scrapeClassOf(spec, prometheus)
-  const slices = (spec.serviceDiscoveryRole ?? prometheus.serviceDiscoveryRole) === 'EndpointSlice'
-  const role = slices ? 'endpointslice' : 'endpoints'
-  const meta = slices ? '__meta_kubernetes_endpointslice' : '__meta_kubernetes_endpoint'
-  // A rule that sets `label` to the name of the object behind an address, if that is of this kind
-  const addressOf = (kind: string, label: string): Section => ({
-    source_labels: [`${meta}_address_target_kind`, `${meta}_address_target_name`],
+  const usesSlices = (spec.serviceDiscoveryRole ?? prometheus.serviceDiscoveryRole) === 'EndpointSlice'
+  const role = usesSlices ? 'endpointslice' : 'endpoints'
+  const metaPrefix = usesSlices ? '__meta_kubernetes_endpointslice' : '__meta_kubernetes_endpoint'
+  // A rule that sets `label` to the name of the object behind an address, if that object is of the given kind
+  const targetNameRule = (kind: string, label: string): Section => ({
+    source_labels: [`${metaPrefix}_address_target_kind`, `${metaPrefix}_address_target_name`],
     separator: ';',
     regex: `${kind};(.*)`,
     replacement: '${1}',
     target_label: label,
   })
+
   return (spec.endpoints ?? []).map((endpoint, i) =>
-    at(`endpoints[${i}]`, () => {
+    makeJobSection(`endpoints[${i}]`, () => {
       if (prometheus.arbitraryFSAccessThroughSMs?.deny === true) refuseFiles(endpoint)
       const rules = [
-        keepJobName,
+        saveJobName,
         ...selectionRules(spec, 'service'),
-        ...portRules(endpoint, `${meta}_port_name`),
-        addressOf('Node', 'node'),
-        addressOf('Pod', 'pod'),
-        copy('__meta_kubernetes_namespace', 'namespace'),
-        copy('__meta_kubernetes_service_name', 'service'),
-        copy('__meta_kubernetes_pod_name', 'pod'),
-        copy('__meta_kubernetes_pod_container_name', 'container'),
-        ...(endpoint.filterRunning === false ? [] : [dropFinished]),
-        ...(spec.targetLabels ?? []).map((key) => copyGiven(serviceLabel(key), sanitized(key))),
-        ...podTargetLabels(spec, settings),
-        { ...copy('__meta_kubernetes_service_name', 'job'), replacement: '${1}' },
-        ...(spec.jobLabel ? [copyGiven(serviceLabel(spec.jobLabel), 'job')] : []),
-        ...endpointLabel(endpoint),
+        ...portRules(endpoint, `${metaPrefix}_port_name`),
+        targetNameRule('Node', 'node'),
+        targetNameRule('Pod', 'pod'),
+        copyLabel('__meta_kubernetes_namespace', 'namespace'),
+        copyLabel('__meta_kubernetes_service_name', 'service'),
+        copyLabel('__meta_kubernetes_pod_name', 'pod'),
+        copyLabel('__meta_kubernetes_pod_container_name', 'container'),
+        ...(endpoint.filterRunning === false ? [] : [dropFinishedPods]),
+        ...(spec.targetLabels ?? []).map((key) => copyLabelIfSet(serviceLabel(key), sanitized(key))),
+        ...podTargetLabelRules(spec, settings),
+        { ...copyLabel('__meta_kubernetes_service_name', 'job'), replacement: '${1}' },
+        ...(spec.jobLabel ? [copyLabelIfSet(serviceLabel(spec.jobLabel), 'job')] : []),
+        ...endpointLabelRules(endpoint),
       ]
       return {
         job_name: `serviceMonitor/${namespace}/${name}/${i}`,
@@ -95,8 +97,8 @@ export function serviceMonitorJobs(
             ...roleSelectors(spec.selectorMechanism, spec.selector ?? {}, [role, 'service']),
           }),
         ],
-        ...relabeling(resource, scrapeClass, settings, rules, endpoint),
-        ...jobSection(spec, scrapeClass, prometheus),
+        ...relabelSections(resource, scrapeClass, settings, rules, endpoint),
+        ...limitAndProtocolKeys(spec, scrapeClass, prometheus),
       }
     }),
   )
@@ -110,19 +112,19 @@ export function podMonitorJobs(
   const { spec, namespace, name } = resource
   const scrapeClass = scrapeClassOf(spec, settings.prometheus)
   return (spec.podMetricsEndpoints ?? []).map((endpoint, i) =>
-    at(`podMetricsEndpoints[${i}]`, () => {
+    makeJobSection(`podMetricsEndpoints[${i}]`, () => {
       const rules = [
-        keepJobName,
-        ...(endpoint.filterRunning === false ? [] : [dropFinished]),
+        saveJobName,
+        ...(endpoint.filterRunning === false ? [] : [dropFinishedPods]),
         ...selectionRules(spec, 'pod'),
         ...portRules(endpoint, '__meta_kubernetes_pod_container_port_name'),
-        copy('__meta_kubernetes_namespace', 'namespace'),
-        copy('__meta_kubernetes_pod_container_name', 'container'),
-        copy('__meta_kubernetes_pod_name', 'pod'),
-        ...podTargetLabels(spec, settings),
-        set('job', `${namespace}/${name}`),
-        ...(spec.jobLabel ? [copyGiven(podLabel(spec.jobLabel), 'job')] : []),
-        ...endpointLabel(endpoint),
+        copyLabel('__meta_kubernetes_namespace', 'namespace'),
+        copyLabel('__meta_kubernetes_pod_container_name', 'container'),
+        copyLabel('__meta_kubernetes_pod_name', 'pod'),
+        ...podTargetLabelRules(spec, settings),
+        setLabel('job', `${namespace}/${name}`),
+        ...(spec.jobLabel ? [copyLabelIfSet(podLabel(spec.jobLabel), 'job')] : []),
+        ...endpointLabelRules(endpoint),
       ]
       return {
         job_name: `podMonitor/${namespace}/${name}/${i}`,
@@ -133,26 +135,16 @@ export function podMonitorJobs(
             ...roleSelectors(spec.selectorMechanism, spec.selector ?? {}, ['pod']),
           }),
         ],
-        ...relabeling(resource, scrapeClass, settings, rules, endpoint),
-        ...jobSection(spec, scrapeClass, settings.prometheus),
+        ...relabelSections(resource, scrapeClass, settings, rules, endpoint),
+        ...limitAndProtocolKeys(spec, scrapeClass, settings.prometheus),
       }
     }),
   )
 }
 
-/** Creates the job of an endpoint; errors name the endpoint. */
-export function at(place: string, make: () => Section): JobSection {
-  try {
-    return { at: place, job: make() }
-  } catch (thrown) {
-    if (thrown instanceof Error && place !== '') thrown.message = `${place}: ${thrown.message}`
-    throw thrown
-  }
-}
-
 /**
- * Rules that keep the selected services or pods; none with `RoleSelector`, where the API server selects them. They are
- * made in both cases, because that throws for an invalid selector.
+ * Rules that keep the selected services or pods; none with `RoleSelector`, where the API server selects them.
+ * `selectorRules` is called in both cases, because it throws for an invalid selector.
  */
 function selectionRules({ selector = {}, selectorMechanism }: MonitorSpec, resource: 'service' | 'pod'): Section[] {
   const rules = selectorRules(resource, selector)
@@ -169,26 +161,31 @@ function portRules({ port = '', portNumber = 0, targetPort = '' }: Port, nameLab
   return targetPort === 0 ? [] : keep('__meta_kubernetes_pod_container_port_number', String(targetPort))
 }
 
-function endpointLabel({ port = '', targetPort = '' }: Port): Section[] {
+function endpointLabelRules({ port = '', targetPort = '' }: Port): Section[] {
   const value = port === '' ? String(targetPort) : port
-  return value === '' ? [] : [set('endpoint', value)]
+  return value === '' ? [] : [setLabel('endpoint', value)]
 }
 
-function podTargetLabels({ podTargetLabels: own = [] }: MonitorSpec, { prometheus }: MonitorSettings): Section[] {
-  return [...own, ...(prometheus.podTargetLabels ?? [])].map((key) => copyGiven(podLabel(key), sanitized(key)))
+function podTargetLabelRules(
+  { podTargetLabels: monitorKeys = [] }: MonitorSpec,
+  { prometheus }: MonitorSettings,
+): Section[] {
+  const keys = [...monitorKeys, ...(prometheus.podTargetLabels ?? [])]
+  return keys.map((key) => copyLabelIfSet(podLabel(key), sanitized(key)))
 }
 
 function attachMetadataSection(
-  { attachMetadata: own }: MonitorSpec,
-  { attachMetadata: general }: Readonly<{ attachMetadata?: { node?: boolean } }>,
+  { attachMetadata: monitorSetting }: MonitorSpec,
+  { attachMetadata: classSetting }: Readonly<{ attachMetadata?: { node?: boolean } }>,
 ): Section {
-  const attach = own ?? general
+  const attach = monitorSetting ?? classSetting
   return attach === undefined ? {} : { attach_metadata: { node: attach.node === true } }
 }
 
 function refuseFiles({ bearerTokenFile = '', tlsConfig = {} }: EndpointSpec): void {
   const { caFile = '', certFile = '', keyFile = '' } = tlsConfig
-  if (bearerTokenFile + caFile + certFile + keyFile === '') return
+  const namesNoFile = [bearerTokenFile, caFile, certFile, keyFile].every((path) => path === '')
+  if (namesNoFile) return
   throw new PromhiveError(
     'CONFIG_INVALID',
     'it names files, which arbitraryFSAccessThroughSMs of the Prometheus resource denies',

@@ -4,8 +4,8 @@ import type { Resource, Section } from './resource.ts'
 import type { MonitorSettings } from './settings.ts'
 
 /**
- * Relabelling rules, followed by one that sets the enforced namespace label, if the settings require it,
- * so that earlier rules cannot change it.
+ * Converts relabelling rules for prometheus.yml. If a namespace label is enforced, appends a rule that sets it. That
+ * rule comes last, so that no other rule can change the label.
  * @param field the name of the resource's field that has the rules, for messages.
  */
 export function withNamespaceLabel(
@@ -15,7 +15,8 @@ export function withNamespaceLabel(
   field = 'relabelings',
 ): Section[] {
   const label = enforcedNamespaceLabel(resource, prometheus)
-  return relabelRules(label === '' ? rules : [...rules, { targetLabel: label, replacement: resource.namespace }], field)
+  if (label === '') return relabelRules(rules, field)
+  return relabelRules([...rules, { targetLabel: label, replacement: resource.namespace }], field)
 }
 
 /** Name of the label; '' if none is enforced, or this resource is exempt. */
@@ -23,10 +24,12 @@ export function enforcedNamespaceLabel(
   { kind, namespace, name }: Resource,
   settings: MonitorSettings['prometheus'],
 ): string {
-  // An entry without a name exempts all resources of its kind in its namespace
-  const excepted = (settings.excludedFromEnforcement ?? []).some(
-    (one) =>
-      one.resource === `${kind.toLowerCase()}s` && one.namespace === namespace && ['', name].includes(one.name ?? ''),
-  )
-  return excepted ? '' : (settings.enforcedNamespaceLabel ?? '')
+  const pluralKind = `${kind.toLowerCase()}s`
+  const isExempt = (settings.excludedFromEnforcement ?? []).some((exemption) => {
+    if (exemption.resource !== pluralKind || exemption.namespace !== namespace) return false
+    // An entry without a name exempts all resources of its kind in its namespace
+    const exemptName = exemption.name ?? ''
+    return exemptName === '' || exemptName === name
+  })
+  return isExempt ? '' : (settings.enforcedNamespaceLabel ?? '')
 }

@@ -1,22 +1,22 @@
 // Converts a Probe to a scrape job of a prober, such as the blackbox exporter. The probed targets come from a list or
 // from ingresses.
 //
-// `copy` and `set` make relabelling rules, and `given` removes the keys that are not set. A scrape class is a named set
-// of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
+// A `Section` is a part of prometheus.yml, such as the relabelling rules that `copyLabel` and `setLabel` return. A
+// scrape class is a named set of defaults in the Prometheus resource. `assets` reads Secrets and ConfigMaps.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
-import { at } from './monitors.ts'
 import type { Relabeling } from './relabeling.ts'
-import { given, type Assets, type Resource, type Section } from './resource.ts'
+import { withoutUnset, type Assets, type Resource, type Section } from './resource.ts'
 import {
-  copy,
-  honorTimestamps,
-  jobSection,
-  keepJobName,
+  copyLabel,
+  limitAndProtocolKeys,
+  saveJobName,
   kubernetesSection,
-  relabeling,
+  makeJobSection,
+  relabelSections,
   scrapeClassOf,
-  set,
+  setLabel,
+  wholeResource,
   type JobSection,
   type JobSpec,
   type NamespaceSelector,
@@ -55,27 +55,31 @@ export function probeJobs(resource: Resource<ProbeSpec>, settings: MonitorSettin
   const { staticConfig, ingress } = targets
   const scrapeClass = scrapeClassOf(spec, prometheus)
   if (prober === undefined || !isAddress(prober.url)) {
-    throw wrong(`prober.url "${prober?.url ?? ''}" is neither a host nor host:port`)
+    throw invalidConfig(`prober.url "${prober?.url ?? ''}" is neither a host nor host:port`)
   }
   if (staticConfig === undefined && ingress === undefined)
-    throw wrong('targets: either staticConfig or ingress is required')
+    throw invalidConfig('targets: either staticConfig or ingress is required')
+
   const params = Object.fromEntries((spec.params ?? []).map((param) => [param.name, param.values ?? []]))
   const { proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader } = prober
-  const proxy = given({ proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader })
-  const own = { relabelings: (staticConfig ?? ingress)?.relabelingConfigs ?? [], metricRelabelings }
-  const rules = [
-    keepJobName,
-    ...(spec.jobName ? [set('job', spec.jobName)] : []),
-    ...(staticConfig !== undefined ? [copy('__address__', '__param_target')] : ingressRules(ingress?.selector ?? {})),
-    copy('__param_target', 'instance'),
-    set('__address__', prober.url),
+  const proxy = withoutUnset({ proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader })
+  const relabelingsField = `targets.${staticConfig === undefined ? 'ingress' : 'staticConfig'}.relabelingConfigs`
+  const probeRelabelings = { relabelings: (staticConfig ?? ingress)?.relabelingConfigs ?? [], metricRelabelings }
+  const generatedRules = [
+    saveJobName,
+    ...(spec.jobName ? [setLabel('job', spec.jobName)] : []),
+    ...(staticConfig !== undefined
+      ? [copyLabel('__address__', '__param_target')]
+      : ingressRules(ingress?.selector ?? {})),
+    copyLabel('__param_target', 'instance'),
+    setLabel('__address__', prober.url),
   ]
-  // `at` notes which part of the resource a job comes from, for error messages; '' is the whole resource
+
   return [
-    at('', () => ({
+    makeJobSection(wholeResource, () => ({
       job_name: `probe/${namespace}/${name}`,
-      ...given({
-        honor_timestamps: honorTimestamps(true, prometheus),
+      ...withoutUnset({
+        honor_timestamps: prometheus.overrideHonorTimestamps !== true,
         metrics_path: prober.path ?? '/probe',
         scheme: prober.scheme?.toLowerCase(),
         scrape_interval: spec.interval,
@@ -86,15 +90,8 @@ export function probeJobs(resource: Resource<ProbeSpec>, settings: MonitorSettin
       ...(staticConfig !== undefined
         ? { static_configs: [{ targets: staticConfig.static ?? [], labels: { namespace, ...staticConfig.labels } }] }
         : { kubernetes_sd_configs: [kubernetesSection('ingress', ingress?.namespaceSelector, resource, settings)] }),
-      ...relabeling(
-        resource,
-        scrapeClass,
-        settings,
-        rules,
-        own,
-        `targets.${staticConfig === undefined ? 'ingress' : 'staticConfig'}.relabelingConfigs`,
-      ),
-      ...jobSection(spec, scrapeClass, prometheus),
+      ...relabelSections(resource, scrapeClass, settings, generatedRules, probeRelabelings, relabelingsField),
+      ...limitAndProtocolKeys(spec, scrapeClass, prometheus),
     })),
   ]
 }
@@ -109,21 +106,27 @@ function ingressRules(selector: LabelSelector): Section[] {
       target_label: '__param_target',
       replacement: '${1}://${2}${3}',
     },
-    copy('__meta_kubernetes_namespace', 'namespace'),
-    copy('__meta_kubernetes_ingress_name', 'ingress'),
-    copy('__address__', '__tmp_ingress_address'),
+    copyLabel('__meta_kubernetes_namespace', 'namespace'),
+    copyLabel('__meta_kubernetes_ingress_name', 'ingress'),
+    copyLabel('__address__', '__tmp_ingress_address'),
   ]
 }
 
+const bracketedIpv6 = String.raw`\[[\da-fA-F:.]+\]`
+/** Without brackets, nothing may follow the address, because a port could not be told from its last group. */
+const bareIpv6 = String.raw`[\da-fA-F]*:[\da-fA-F:.]+(?!.)`
+const nameOrIpv4 = String.raw`[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_.])?`
+const hostAndPort = new RegExp(String.raw`^(?:${bracketedIpv6}|${bareIpv6}|${nameOrIpv4})(?::(\d{1,5}))?$`)
+const portMax = 65_535
+
 /** Whether a text is an address such as `example.org`, `10.0.0.1:9115` or `[::1]:9115`, and not a URL. */
 function isAddress(text: string): boolean {
-  const match =
-    /^(?:\[[\da-fA-F:.]+\]|[\da-fA-F]*:[\da-fA-F:.]+(?!.)|[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_.])?)(?::(\d{1,5}))?$/.exec(
-      text,
-    )
-  return match !== null && (match[1] === undefined || (Number(match[1]) > 0 && Number(match[1]) < 65_536))
+  const match = hostAndPort.exec(text)
+  if (match === null) return false
+  const [, port] = match
+  return port === undefined || (Number(port) > 0 && Number(port) <= portMax)
 }
 
-function wrong(message: string): PromhiveError {
+function invalidConfig(message: string): PromhiveError {
   return new PromhiveError('CONFIG_INVALID', message)
 }

@@ -1,6 +1,5 @@
-// Converts the relabelling rules of prometheus-operator's resources to the keys of prometheus.yml. `given` removes the
-// keys that are undefined or empty.
-import { given, type Section } from './resource.ts'
+// Converts the relabelling rules of prometheus-operator's resources to the keys of prometheus.yml.
+import { withoutUnset, type Section } from './resource.ts'
 
 export type Relabeling = Readonly<{
   sourceLabels?: readonly string[]
@@ -13,8 +12,8 @@ export type Relabeling = Readonly<{
 }>
 
 /**
- * Position of each rule in its resource, such as `relabelings[0]`, for messages. In the job it differs, because
- * generated rules come first.
+ * Position of each rule in its resource, such as `relabelings[0]`, for messages. Its index in the job is higher,
+ * because generated rules come first.
  */
 const places = new WeakMap<Section, string>()
 export const placeOf = (rule: Section | undefined): string | undefined =>
@@ -37,14 +36,14 @@ function sectionOf({
   action,
 }: Relabeling): Section {
   return {
-    ...given({
+    ...withoutUnset({
       source_labels: sourceLabels.length > 0 ? sourceLabels : undefined,
       target_label: targetLabel,
       regex,
       modulus: modulus === 0 ? undefined : modulus,
       action: action?.toLowerCase(),
     }),
-    // these fields have a meaning when they are empty
+    // `withoutUnset` would remove these two fields if they are '', but '' is a meaningful value for them
     ...(separator !== undefined && { separator }),
     ...(replacement !== undefined && { replacement }),
   }

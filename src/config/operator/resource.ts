@@ -2,7 +2,7 @@
 // them. The API server has validated them against their CRDs; any remaining error affects only the resource itself.
 import type { RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 
-/** A section of prometheus.yml, with the names of the file. */
+/** A part of prometheus.yml, with keys as that file spells them. */
 export type Section = Readonly<Record<string, unknown>>
 
 export const monitorKinds = ['ServiceMonitor', 'PodMonitor', 'Probe', 'ScrapeConfig', 'PrometheusRule'] as const
@@ -35,7 +35,7 @@ type RawResource = RawObject &
 export function readResource(
   kind: MonitorKind,
   raw: RawObject,
-  bindingOf: (status: unknown) => Binding | null,
+  readBinding: (status: unknown) => Binding | null,
 ): Resource {
   const { metadata, spec = {}, status } = raw as RawResource
   const {
@@ -46,24 +46,27 @@ export function readResource(
     generation = 0,
     creationTimestamp: createdAt = '',
   } = metadata ?? {}
-  return { kind, namespace, name, uid, createdAt, labels, generation, spec, binding: bindingOf(status) }
+  return { kind, namespace, name, uid, createdAt, labels, generation, spec, binding: readBinding(status) }
 }
 
 /** A key of a Secret or a ConfigMap in the namespace of the resource that names it. */
-export type KeyOf = Readonly<{ name?: string; key: string }>
-export type SecretOrConfigMap = Readonly<{ secret?: KeyOf; configMap?: KeyOf }>
+export type KeyReference = Readonly<{ name?: string; key: string }>
+export type SecretOrConfigMap = Readonly<{ secret?: KeyReference; configMap?: KeyReference }>
 
 /** Reads keys of Secrets and ConfigMaps. Throws with the reason if a key cannot be read. */
-export type Assets = Readonly<{ secret: (of: KeyOf) => string; configMap: (of: KeyOf) => string }>
+export type Assets = Readonly<{
+  secret: (reference: KeyReference) => string
+  configMap: (reference: KeyReference) => string
+}>
 
 /** The value from the Secret, or else from the ConfigMap; '' if neither is named. */
-export function eitherOf(of: SecretOrConfigMap, assets: Assets): string {
-  if (of.secret !== undefined) return assets.secret(of.secret)
-  return of.configMap === undefined ? '' : assets.configMap(of.configMap)
+export function readSecretOrConfigMap(source: SecretOrConfigMap, assets: Assets): string {
+  if (source.secret !== undefined) return assets.secret(source.secret)
+  return source.configMap === undefined ? '' : assets.configMap(source.configMap)
 }
 
-/** Removes keys that are not set. */
-export function given(section: Section): Section {
+/** Removes the keys whose values are undefined, null or ''. */
+export function withoutUnset(section: Section): Section {
   return Object.fromEntries(
     Object.entries(section).filter(([, value]) => value !== undefined && value !== null && value !== ''),
   )
@@ -74,17 +77,19 @@ export const snakeCase = (key: string): string =>
   key.replace(/(?<=[a-z\d])[A-Z]+/g, (capitals) => `_${capitals}`).toLowerCase()
 
 /** Copies fields to a section, with their names in snake case: `scrapeInterval` becomes `scrape_interval`. */
-export function sameFields<T extends object>(of: T, ...keys: readonly (keyof T & string)[]): Section {
-  return Object.fromEntries(keys.map((key) => [snakeCase(key), of[key]]))
+export function snakeCaseFields<T extends object>(source: T, ...keys: readonly (keyof T & string)[]): Section {
+  return Object.fromEntries(keys.map((key) => [snakeCase(key), source[key]]))
 }
 
 /** Calls `make`. If it throws, prefixes the error's message with `place`, as in `endpoints[0]: tlsConfig: …`. */
-export function within<T>(place: string, make: () => T): T {
+export function withErrorPrefix<T>(place: string, make: () => T): T {
   try {
     return make()
   } catch (thrown) {
-    if (thrown instanceof Error)
-      thrown.message = `${place}${thrown.message.startsWith('[') ? '' : ': '}${thrown.message}`
+    if (thrown instanceof Error) {
+      const startsWithIndex = thrown.message.startsWith('[')
+      thrown.message = startsWithIndex ? `${place}${thrown.message}` : `${place}: ${thrown.message}`
+    }
     throw thrown
   }
 }

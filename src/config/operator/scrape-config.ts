@@ -2,28 +2,28 @@
 // camel case: `azureSDConfigs[].subscriptionID` is `azure_sd_configs[].subscription_id`.
 // If a field refers to a key of a Secret, the job gets the value of that key, which `assets` reads.
 //
-// `given` removes the keys that are not set, and `sameFields` copies fields with their names in snake case. `at` and
-// `within` add the place in the resource to the message of an error; '' is the whole resource.
+// A `Section` is a part of prometheus.yml. A scrape class is a named set of defaults in the Prometheus resource.
 import { httpClient, type HttpClient } from './http-client.ts'
-import { at } from './monitors.ts'
 import { withNamespaceLabel } from './namespace-label.ts'
 import { relabelRules, type Relabeling } from './relabeling.ts'
 import {
-  given,
-  sameFields,
+  withoutUnset,
+  snakeCaseFields,
   snakeCase,
-  within,
+  withErrorPrefix,
   type Assets,
-  type KeyOf,
+  type KeyReference,
   type Resource,
   type Section,
 } from './resource.ts'
 import {
   classField,
   honorTimestamps,
-  jobSection,
-  keepJobName,
+  limitAndProtocolKeys,
+  saveJobName,
+  makeJobSection,
   scrapeClassOf,
+  wholeResource,
   type JobSection,
   type JobSpec,
 } from './scrape-job.ts'
@@ -64,18 +64,19 @@ export function scrapeConfigJobs(
   const { spec, namespace, name } = resource
   const { prometheus } = settings
   const scrapeClass = scrapeClassOf(spec, prometheus)
-  // prometheus-operator leaves the label of the namespace out where a ScrapeConfig has no rules of its own
-  const relabelings =
-    (spec.relabelings ?? []).length > 0 ? withNamespaceLabel(resource, settings, spec.relabelings) : []
+  // As in prometheus-operator, targets get the enforced namespace label only if the ScrapeConfig has relabelling rules
+  const hasRelabelings = (spec.relabelings ?? []).length > 0
+  const relabelings = hasRelabelings ? withNamespaceLabel(resource, settings, spec.relabelings) : []
+
   return [
-    at('', () => ({
+    makeJobSection(wholeResource, () => ({
       job_name: `scrapeConfig/${namespace}/${name}`,
-      ...given({
+      ...withoutUnset({
         honor_timestamps:
           spec.honorTimestamps === undefined ? undefined : honorTimestamps(spec.honorTimestamps, prometheus),
         honor_labels:
           spec.honorLabels === undefined ? undefined : spec.honorLabels && prometheus.overrideHonorLabels !== true,
-        ...sameFields(
+        ...snakeCaseFields(
           spec,
           'trackTimestampsStaleness',
           'metricsPath',
@@ -90,9 +91,9 @@ export function scrapeConfigJobs(
       }),
       ...httpClient(spec, assets, scrapeClass),
       ...discoverySections(spec, settings, assets),
-      ...jobSection(spec, scrapeClass, prometheus),
+      ...limitAndProtocolKeys(spec, scrapeClass, prometheus),
       relabel_configs: [
-        keepJobName,
+        saveJobName,
         ...relabelRules(scrapeClass.relabelings, classField(scrapeClass, 'relabelings')),
         ...(spec.jobName === undefined ? [] : [{ target_label: 'job', replacement: spec.jobName }]),
         ...relabelings,
@@ -110,8 +111,8 @@ function discoverySections(spec: ScrapeConfigSpec, settings: MonitorSettings, as
   for (const [key, list] of Object.entries(spec)) {
     if (!key.endsWith('SDConfigs')) continue
     const mechanism = key.slice(0, -'SDConfigs'.length).toLowerCase()
-    sections[`${mechanism}_sd_configs`] = (list as unknown as readonly Discovery[]).map((one, i) =>
-      within(`${key}[${i}]`, () => discoverySection(mechanism, one, settings, assets)),
+    sections[`${mechanism}_sd_configs`] = (list as unknown as readonly Discovery[]).map((item, i) =>
+      withErrorPrefix(`${key}[${i}]`, () => discoverySection(mechanism, item, settings, assets)),
     )
   }
   return sections
@@ -120,21 +121,24 @@ function discoverySections(spec: ScrapeConfigSpec, settings: MonitorSettings, as
 function discoverySection(mechanism: string, written: Discovery, settings: MonitorSettings, assets: Assets): Section {
   const section: Record<string, unknown> = {}
   for (const [key, value] of Object.entries(written))
-    if (!clientKeys.has(key)) section[snakeCase(key)] = valueOf(key, value, assets)
+    if (!clientKeys.has(key)) section[snakeCase(key)] = convertValue(key, value, assets)
+
   if (mechanism === 'consul' && written['tokenRef'] !== undefined) {
     section['token'] = section['token_ref']
     delete section['token_ref']
   }
-  // an access key needs both of its parts
-  if (
-    ['ec2', 'lightsail'].includes(mechanism) &&
-    (section['access_key'] === undefined) !== (section['secret_key'] === undefined)
-  ) {
+
+  // A login to AWS needs both keys, so a single one is dropped
+  const isAws = mechanism === 'ec2' || mechanism === 'lightsail'
+  const hasAccessKey = section['access_key'] !== undefined
+  const hasSecretKey = section['secret_key'] !== undefined
+  if (isAws && hasAccessKey !== hasSecretKey) {
     delete section['access_key']
     delete section['secret_key']
   }
+
   if (mechanism === 'kubernetes') {
-    // The setting attaches the metadata of a pod's node, and these roles have no pods
+    // `attach_metadata` adds the metadata of a pod's node, and these roles have no pods
     if (['node', 'service', 'ingress'].includes(String(section['role']))) delete section['attach_metadata']
     // Without a server of its own, discovery reaches the API server in the same way as this program
     if (section['api_server'] === undefined) Object.assign(section, settings.access)
@@ -142,21 +146,22 @@ function discoverySection(mechanism: string, written: Discovery, settings: Monit
   return { ...section, ...httpClient(written, assets) }
 }
 
-function valueOf(key: string, value: unknown, assets: Assets): unknown {
-  if (isKeyOf(value)) return assets.secret(value)
+function convertValue(key: string, value: unknown, assets: Assets): unknown {
+  if (isKeyReference(value)) return assets.secret(value)
   if (typeof value === 'string') {
-    if (key === 'service') return snakeCase(value) // of OVHcloud: VPS, DedicatedServer
+    // OVHcloud's services are written as VPS and DedicatedServer
+    if (key === 'service') return snakeCase(value)
     return key === 'role' || key === 'scheme' ? value.toLowerCase() : value
   }
   if (key === 'namespaces')
-    return Object.fromEntries(Object.entries(value as object).map(([name, inner]) => [snakeCase(name), inner]))
+    return Object.fromEntries(Object.entries(value as object).map(([name, child]) => [snakeCase(name), child]))
   if (key === 'selectors')
-    return (value as readonly { role?: string }[]).map((one) => ({ ...one, role: one.role?.toLowerCase() }))
+    return (value as readonly { role?: string }[]).map((item) => ({ ...item, role: item.role?.toLowerCase() }))
   return value
 }
 
 /** Whether a value refers to a key of a Secret. */
-function isKeyOf(value: unknown): value is KeyOf {
+function isKeyReference(value: unknown): value is KeyReference {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
   const keys = Object.keys(value)
   return keys.includes('key') && keys.every((key) => ['key', 'name', 'optional'].includes(key))

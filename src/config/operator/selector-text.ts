@@ -3,38 +3,49 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { LabelSelector } from './selector.ts'
 
-const key = String.raw`(?:[a-z0-9][-a-z0-9.]*/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?`
-const value = String.raw`[-A-Za-z0-9_.]*`
-/** One term and the comma after it: `!key`, `key`, `key=value` (also `==` and `!=`), or `key in (…)` (also `notin`). */
-const term = new RegExp(
-  String.raw`\s*(?:!\s*(?<absent>${key})|(?<key>${key})\s*(?:(?<sign>==?|!=)\s*(?<value>${value})|\s(?<set>in|notin)\s*\((?<values>[^()]*)\))?)\s*(?:,(?=.)|$)`,
-  'y',
-)
+type Expression = { key: string; operator: string; values?: string[] }
+
+/** A label's key, with an optional prefix: `tier` or `example.org/tier`. */
+const labelKey = String.raw`(?:[a-z0-9][-a-z0-9.]*/)?[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?`
+/** `!key` */
+const absence = String.raw`!\s*(?<absentKey>${labelKey})`
+/** `=value`, `==value` or `!=value` */
+const comparison = String.raw`(?<sign>==?|!=)\s*(?<value>[-A-Za-z0-9_.]*)`
+/** ` in (…)` or ` notin (…)` */
+const membership = String.raw`\s(?<setOperator>in|notin)\s*\((?<valueList>[^()]*)\)`
+/** A key alone, or with a comparison or a membership. */
+const keyWithCondition = String.raw`(?<key>${labelKey})\s*(?:${comparison}|${membership})?`
+/** A comma that is not the last character, or the end of the text. */
+const termEnd = String.raw`(?:,(?=.)|$)`
+/** One term and the comma after it. It is sticky, so it matches only at its `lastIndex`. */
+const term = new RegExp(String.raw`\s*(?:${absence}|${keyWithCondition})\s*${termEnd}`, 'y')
 
 /** Throws CONFIG_INVALID with the part that cannot be read. */
 export function parseSelector(text: string): LabelSelector {
-  const matchExpressions: { key: string; operator: string; values?: string[] }[] = []
-  const rest = text.trim()
-  for (let at = 0; at < rest.length; at = term.lastIndex) {
-    term.lastIndex = at
-    const found = term.exec(rest)?.groups
-    if (found === undefined) {
+  const matchExpressions: Expression[] = []
+  const trimmed = text.trim()
+  for (let offset = 0; offset < trimmed.length; offset = term.lastIndex) {
+    term.lastIndex = offset
+    const groups = term.exec(trimmed)?.groups
+    if (groups === undefined) {
+      const unreadable = trimmed.slice(offset)
       throw new PromhiveError(
         'CONFIG_INVALID',
-        `"${rest.slice(at)}" is no label selector: write a=b, a!=b, a in (b,c), a notin (b), a or !a, with commas`,
+        `"${unreadable}" is no label selector: write a=b, a!=b, a in (b,c), a notin (b), a or !a, with commas`,
       )
     }
-    if (found['absent'] !== undefined) matchExpressions.push({ key: found['absent'], operator: 'DoesNotExist' })
-    else if (found['sign'] !== undefined) {
-      matchExpressions.push({
-        key: found['key']!,
-        operator: found['sign'] === '!=' ? 'NotIn' : 'In',
-        values: [found['value'] ?? ''],
-      })
-    } else if (found['set'] !== undefined) {
-      const values = found['values']!.split(',').map((one) => one.trim())
-      matchExpressions.push({ key: found['key']!, operator: found['set'] === 'in' ? 'In' : 'NotIn', values })
-    } else matchExpressions.push({ key: found['key']!, operator: 'Exists' })
+    matchExpressions.push(toExpression(groups))
   }
   return { matchExpressions }
+}
+
+/** Converts the named groups of one match of `term`. */
+function toExpression(groups: Readonly<Record<string, string | undefined>>): Expression {
+  const { absentKey, key, sign, value, setOperator, valueList } = groups
+  if (absentKey !== undefined) return { key: absentKey, operator: 'DoesNotExist' }
+  if (sign !== undefined) return { key: key!, operator: sign === '!=' ? 'NotIn' : 'In', values: [value ?? ''] }
+  if (setOperator === undefined) return { key: key!, operator: 'Exists' }
+
+  const values = valueList!.split(',').map((item) => item.trim())
+  return { key: key!, operator: setOperator === 'in' ? 'In' : 'NotIn', values }
 }

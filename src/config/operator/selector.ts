@@ -20,37 +20,40 @@ type Requirement = Readonly<{
  * All requirements of a selector: its labels sorted by key, then its expressions in their order. Throws for an unknown
  * operator.
  */
-function requirements({ matchLabels = {}, matchExpressions = [] }: LabelSelector): Requirement[] {
-  const found: Requirement[] = Object.entries(matchLabels)
+function requirementsOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): Requirement[] {
+  const result: Requirement[] = Object.entries(matchLabels)
     .sort(([a], [b]) => compareText(a, b))
     .map(([key, value]) => ({ key, operator: 'In', values: [value] }))
   for (const { key, operator, values = [] } of matchExpressions) {
-    const sets = operator === 'In' || operator === 'NotIn'
-    if (!sets && operator !== 'Exists' && operator !== 'DoesNotExist')
-      throw wrong(`"${operator}" is not a valid label selector operator`)
-    if (sets && values.length === 0) throw wrong(`for 'in', 'notin' operators, values set can't be empty: ${key}`)
-    if (!sets && values.length > 0) throw wrong(`values set must be empty for exists and does not exist: ${key}`)
-    found.push({ key, operator, values })
+    const takesValues = operator === 'In' || operator === 'NotIn'
+    if (!takesValues && operator !== 'Exists' && operator !== 'DoesNotExist')
+      throw invalidConfig(`"${operator}" is not a valid label selector operator`)
+    if (takesValues && values.length === 0)
+      throw invalidConfig(`for 'in', 'notin' operators, values set can't be empty: ${key}`)
+    if (!takesValues && values.length > 0)
+      throw invalidConfig(`values set must be empty for exists and does not exist: ${key}`)
+    result.push({ key, operator, values })
   }
-  return found
+  return result
 }
 
-function wrong(message: string): PromhiveError {
+function invalidConfig(message: string): PromhiveError {
   return new PromhiveError('CONFIG_INVALID', message)
 }
 
 export function selects(selector: LabelSelector, labels: Readonly<Record<string, string>>): boolean {
-  return requirements(selector).every(({ key, operator, values }) => {
+  return requirementsOf(selector).every(({ key, operator, values }) => {
     const value = Object.hasOwn(labels, key) ? labels[key] : undefined
     if (operator === 'Exists') return value !== undefined
     if (operator === 'DoesNotExist') return value === undefined
-    return (value !== undefined && values.includes(value)) === (operator === 'In')
+    const isListed = value !== undefined && values.includes(value)
+    return operator === 'In' ? isListed : !isListed
   })
 }
 
 /** `app=web,tier in (a,b),!legacy` */
 export function selectorText(selector: LabelSelector): string {
-  return requirements(selector)
+  return requirementsOf(selector)
     .toSorted((a, b) => compareText(a.key, b.key))
     .map(({ key, operator, values }) => {
       if (operator === 'Exists') return key
@@ -66,17 +69,14 @@ export function selectorText(selector: LabelSelector): string {
  * As in prometheus-operator, the values are used as regular expressions.
  */
 export function selectorRules(resource: 'service' | 'pod' | 'ingress', selector: LabelSelector): Section[] {
-  return requirements(selector).map(({ key, operator, values }) => {
+  return requirementsOf(selector).map(({ key, operator, values }) => {
     // As in discovery's labels, characters that a label name cannot have become underscores
     const name = sanitized(key)
-    const present = `__meta_kubernetes_${resource}_labelpresent_${name}`
+    const presenceLabel = `__meta_kubernetes_${resource}_labelpresent_${name}`
     const action = operator === 'In' || operator === 'Exists' ? 'keep' : 'drop'
-    return values.length === 0
-      ? { action, source_labels: [present], regex: 'true' }
-      : {
-          action,
-          source_labels: [`__meta_kubernetes_${resource}_label_${name}`, present],
-          regex: `(${values.join('|')});true`,
-        }
+    if (values.length === 0) return { action, source_labels: [presenceLabel], regex: 'true' }
+
+    const valueLabel = `__meta_kubernetes_${resource}_label_${name}`
+    return { action, source_labels: [valueLabel, presenceLabel], regex: `(${values.join('|')});true` }
   })
 }

@@ -1,9 +1,9 @@
 // Settings for all resources: selectors, limits and defaults. They come from a Prometheus resource of
-// prometheus-operator, if one is named. A `Section` is a part of prometheus.yml. `given` removes the keys that are not
-// set, and `sameFields` copies fields with their names in snake case.
+// prometheus-operator, if one is named. A `Section` is a part of prometheus.yml. An enforced limit, such as
+// `enforcedSampleLimit`, is an upper bound for the limit of that name in all resources.
 import type { Authorization, HttpClient, TlsConfig } from './http-client.ts'
 import type { Relabeling } from './relabeling.ts'
-import { given, sameFields, type MonitorKind, type Resource, type Section } from './resource.ts'
+import { withoutUnset, snakeCaseFields, type MonitorKind, type Resource, type Section } from './resource.ts'
 import { selects, selectorText, type LabelSelector } from './selector.ts'
 import { readSize } from '../../core/schema/quantity.ts'
 
@@ -108,22 +108,27 @@ export function whyUnselected(
   if (selection === null) return `the Prometheus resource has no ${selectorKeys[kind]}Selector`
   if (!selects(selection.labels, labels))
     return `its labels do not match the selector ${selectorText(selection.labels)}`
+
   if (selection.namespaces === null)
     return namespace === settings.namespace ? '' : `only those in namespace ${settings.namespace} are selected`
-  const match = selects(selection.namespaces, labelsOfNamespace(namespace))
-  return match ? '' : `the labels of its namespace do not match the selector ${selectorText(selection.namespaces)}`
+  const isNamespaceSelected = selects(selection.namespaces, labelsOfNamespace(namespace))
+  return isNamespaceSelected
+    ? ''
+    : `the labels of its namespace do not match the selector ${selectorText(selection.namespaces)}`
 }
 
 /** The `global` section with the settings of a Prometheus resource. */
 export function globalSection(spec: PrometheusSpec): Section {
   const limits = Object.entries(limitKeys).map(([key, name]) => {
-    const own = spec[key as LimitKey] ?? 0
-    const most = enforced(spec, key as LimitKey)
-    return [name, own > 0 && most > 0 ? Math.min(own, most) : own || most || undefined]
+    // 0 means that a limit is not set
+    const limit = spec[key as LimitKey] ?? 0
+    const enforcedMax = enforcedLimit(spec, key as LimitKey)
+    if (limit > 0 && enforcedMax > 0) return [name, Math.min(limit, enforcedMax)]
+    return [name, limit || enforcedMax || undefined]
   })
-  return given({
+  return withoutUnset({
     scrape_interval: spec.scrapeInterval ?? '30s',
-    ...sameFields(spec, 'scrapeTimeout', 'scrapeProtocols', 'scrapeNativeHistograms'),
+    ...snakeCaseFields(spec, 'scrapeTimeout', 'scrapeProtocols', 'scrapeNativeHistograms'),
     body_size_limit: bodySizeLimit(spec.bodySizeLimit, spec),
     ...Object.fromEntries(limits),
     ...nameSchemes(spec),
@@ -139,61 +144,62 @@ const escapingSchemes: Readonly<Record<string, string>> = {
   Values: 'values',
 }
 
-export function nameSchemes(of: Readonly<{ nameValidationScheme?: string; nameEscapingScheme?: string }>): Section {
+export function nameSchemes(spec: Readonly<{ nameValidationScheme?: string; nameEscapingScheme?: string }>): Section {
   return {
-    metric_name_validation_scheme: of.nameValidationScheme?.toLowerCase(),
-    metric_name_escaping_scheme: of.nameEscapingScheme && escapingSchemes[of.nameEscapingScheme],
+    metric_name_validation_scheme: spec.nameValidationScheme?.toLowerCase(),
+    metric_name_escaping_scheme: spec.nameEscapingScheme && escapingSchemes[spec.nameEscapingScheme],
   }
 }
 
 /** The upper bound for a limit, such as `enforcedSampleLimit` for `sampleLimit`; 0 if there is none. */
-function enforced(spec: PrometheusSpec, key: LimitKey): number {
-  return (
-    spec[
-      `enforced${key[0]!.toUpperCase()}${key.slice(1)}` as keyof EnforcedLimits & `enforced${Capitalize<LimitKey>}`
-    ] ?? 0
-  )
+function enforcedLimit(spec: PrometheusSpec, key: LimitKey): number {
+  const capitalizedKey = (key[0]!.toUpperCase() + key.slice(1)) as Capitalize<LimitKey>
+  return spec[`enforced${capitalizedKey}`] ?? 0
 }
 
 /**
  * Limits of a job: its own, but not above the enforced ones. A job without limits inherits those of the global section.
  */
-export function limitSection(own: Limits, spec: PrometheusSpec): Section {
+export function limitSection(jobLimits: Limits, spec: PrometheusSpec): Section {
   const section: Record<string, unknown> = {}
   for (const [key, name] of Object.entries(limitKeys)) {
-    const value = own[key as LimitKey] ?? 0
-    const most = enforced(spec, key as LimitKey)
-    if (value > 0) section[name] = most > 0 ? Math.min(value, most) : value
+    const value = jobLimits[key as LimitKey] ?? 0
+    const enforcedMax = enforcedLimit(spec, key as LimitKey)
+    if (value > 0) section[name] = enforcedMax > 0 ? Math.min(value, enforcedMax) : value
   }
-  section['body_size_limit'] = bodySizeLimit(own.bodySizeLimit, spec)
-  return given(section)
+  section['body_size_limit'] = bodySizeLimit(jobLimits.bodySizeLimit, spec)
+  return withoutUnset(section)
 }
 
 /** The lower of a size and the enforced one; 0 means no limit. An invalid size is kept, so that it is reported. */
-function bodySizeLimit(own: string | undefined, spec: PrometheusSpec): string {
-  const size = own ?? ''
-  const most = spec.enforcedBodySizeLimit ?? ''
-  return size === '' || limitBytes(size) > limitBytes(most) ? most : size
+function bodySizeLimit(requested: string | undefined, spec: PrometheusSpec): string {
+  const size = requested ?? ''
+  const enforcedMax = spec.enforcedBodySizeLimit ?? ''
+  return size === '' || limitBytes(size) > limitBytes(enforcedMax) ? enforcedMax : size
 }
 
 /** Infinity for 0. NaN for an invalid text, so that every comparison with it is false. */
 function limitBytes(text: string): number {
   const size = readSize(text)
-  return typeof size === 'number' ? size || Infinity : NaN
+  if (typeof size !== 'number') return NaN
+  return size || Infinity
 }
 
-export function histogramSection(own: Histograms): Section {
+export function histogramSection(histograms: Histograms): Section {
   return {
-    scrape_native_histograms: own.scrapeNativeHistograms,
-    always_scrape_classic_histograms: own.scrapeClassicHistograms,
-    convert_classic_histograms_to_nhcb: own.convertClassicHistogramsToNHCB,
-    native_histogram_bucket_limit: own.nativeHistogramBucketLimit,
+    scrape_native_histograms: histograms.scrapeNativeHistograms,
+    always_scrape_classic_histograms: histograms.scrapeClassicHistograms,
+    convert_classic_histograms_to_nhcb: histograms.convertClassicHistogramsToNHCB,
+    native_histogram_bucket_limit: histograms.nativeHistogramBucketLimit,
     native_histogram_min_bucket_factor:
-      own.nativeHistogramMinBucketFactor === undefined ? undefined : quantity(own.nativeHistogramMinBucketFactor),
+      histograms.nativeHistogramMinBucketFactor === undefined
+        ? undefined
+        : parseQuantity(histograms.nativeHistogramMinBucketFactor),
   }
 }
 
 /** Parses a quantity of Kubernetes: `1.1` or `1100m`. */
-function quantity(value: number | string): number {
-  return typeof value === 'string' && value.endsWith('m') ? Number(value.slice(0, -1)) / 1000 : Number(value)
+function parseQuantity(value: number | string): number {
+  const isInThousandths = typeof value === 'string' && value.endsWith('m')
+  return isInThousandths ? Number(value.slice(0, -1)) / 1000 : Number(value)
 }

@@ -8,20 +8,21 @@
 // After a change, only the resources that it affects are converted again.
 //
 // To derive is to convert a resource. Assets are the Secrets and ConfigMaps that it names. A binding is the entry in
-// its status that says whether this program uses it. The namespace '' of a watch stands for all namespaces.
+// its status that says whether this program uses it. A `Collection` keeps an up-to-date copy of the objects at one path
+// of the API.
 import { messageOf } from '../../core/base/errors.ts'
 import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
 import { sameValue } from '../../core/base/secret.ts'
 import type { ScrapeJob } from '../scrape-config.ts'
-import { kubernetesAccess, type Access } from '../../ingest/discovery/kubernetes/access.ts'
+import type { Access } from '../../ingest/discovery/kubernetes/access.ts'
 import { Collection, type CollectionOptions, type RawObject } from '../../ingest/discovery/kubernetes/collection.ts'
 import type { DiscoveryPorts } from '../../ingest/discovery/mechanism.ts'
-import { defaultHttpClientOptions } from '../../core/model/http-options.ts'
 import { compareText } from '../../core/model/labels.ts'
 import type { Timer } from '../../core/ports/clock.ts'
 import type { HttpClient } from '../../core/ports/http.ts'
 import type { RuleGroup } from '../../alerting/rules/options.ts'
 import type { MonitorsStatus, MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
+import { allNamespaces, apiServerAccess, namespacePath, namespacesToWatch } from './api-server.ts'
 import { AssetWatches, NotReadYet } from './assets.ts'
 import { Bindings, readBinding, type Workload } from './bindings.ts'
 import { derive, type Derived, type DeriveOptions } from './derive.ts'
@@ -62,9 +63,10 @@ type Entry = {
   /** Its jobs and groups; null if it is not used. While it waits for a Secret, the previous ones. */
   derived: Derived | null
   state: MonitorStatus['state']
+  /** Why the resource is not used; '' if it is. */
   reason: string
-  /** The resource's generation and the message of the last Kubernetes event about it; '' if it is not rejected. */
-  reported: string
+  /** The resource's generation and the message of the last Kubernetes event about it; null if it is not rejected. */
+  reportedRejection: string | null
   /** The last logged warning that the resource names files of the pod (file-access.ts). */
   fileWarning: string | null
   /** Secrets and ConfigMaps that the resource names. */
@@ -77,6 +79,11 @@ const retryMs = 5_000
 /** How long resources are converted before the event loop gets a turn. */
 const sliceMs = 5
 
+/** The key in `#problems` for a Prometheus resource that does not exist. */
+const missingPrometheusKey = ''
+/** The `namespace` of settings that come from flags, and not from a Prometheus resource. */
+const noPrometheusResource = ''
+
 /** States in the order of the status page. */
 const states: readonly MonitorStatus['state'][] = ['rejected', 'waiting', 'used', 'unselected']
 
@@ -84,7 +91,7 @@ export class Monitors {
   readonly #options: MonitorOptions
   readonly #ports: MonitorPorts
   readonly #checks: Omit<DeriveOptions, 'settings' | 'global'>
-  readonly #changed: (work: MonitorWork) => Promise<void>
+  readonly #onChange: (work: MonitorWork) => Promise<void>
   readonly #client: HttpClient
   readonly #access: Access
   readonly #assets: AssetWatches
@@ -93,22 +100,22 @@ export class Monitors {
   readonly #bindings: Bindings
   readonly #entries = new Map<string, Entry>()
   /** The ids of the resources that have to be converted again. */
-  readonly #dirty = new Set<string>()
+  readonly #dirtyIds = new Set<string>()
   readonly #watches: Collection<unknown>[] = []
-  /** By kind and namespace: why a list cannot be read. The key '' is for a missing Prometheus resource. */
+  /** By kind and namespace: why a list cannot be read. */
   readonly #problems = new Map<string, MonitorsStatus['problems'][number]>()
   /** The labels of each namespace. They are only watched once a selector needs them. */
-  #namespaces: Collection<Readonly<Record<string, string>>> | null = null
+  #namespaceLabels: Collection<Readonly<Record<string, string>>> | null = null
   #settings: MonitorSettings | null = null
   #fileGlobal: Section
   /** Number of lists that have not been read yet. No jobs or groups are provided before all have been read. */
-  #waitingFor = 0
+  #unreadListCount = 0
   readonly #gauge: Numbers
   #timer: Timer | null = null
-  #working = false
-  /** Whether there are changes that have not been passed to `#changed` yet. */
-  #unsent = true
-  #stopped = false
+  #isConverting = false
+  /** Whether there are changes that have not been passed to `#onChange` yet. */
+  #hasUnsentChanges = true
+  #isStopped = false
 
   /**
    * @param global the `global` section of the configuration file, which jobs inherit where no Prometheus resource is
@@ -119,29 +126,26 @@ export class Monitors {
     global: Section,
     checks: Omit<DeriveOptions, 'settings' | 'global'>,
     ports: MonitorPorts,
-    changed: (work: MonitorWork) => Promise<void>,
+    onChange: (work: MonitorWork) => Promise<void>,
   ) {
     this.#options = options
     this.#fileGlobal = global
     this.#checks = checks
     this.#ports = ports
-    this.#changed = changed
-    const { kubeconfigFile } = options
-    const namespaces = { ownNamespace: false, names: [] }
-    const access = kubernetesAccess(
-      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces },
-      ports,
-    )
+    this.#onChange = onChange
+
+    const access = apiServerAccess(options.kubeconfigFile, ports)
     this.#client = ports.kubernetes.client(access)
     this.#access = access
     const { clock, log, userAgent, hostname: reporter } = ports
     this.#eventPorts = { client: this.#client, server: access.server, clock, log, userAgent, reporter }
+
     const [namespace = '', name = ''] = options.prometheus.split('/')
     this.#workload = options.prometheus === '' ? ports.workload : { namespace, name }
     this.#bindings = new Bindings(this.#workload, this.#eventPorts)
     this.#assets = new AssetWatches(
-      ({ path, field, ...rest }) => this.#collection(path, { ...rest, selector: { label: '', field } }),
-      (id) => this.#touch((entry) => entry.assets.has(id)),
+      ({ path, field, ...callbacks }) => this.#createCollection(path, { ...callbacks, selector: { label: '', field } }),
+      (id) => this.#markDirty((entry) => entry.assets.has(id)),
     )
     this.#gauge = ports.registry.gauge(
       'promhive_kubernetes_monitors',
@@ -162,17 +166,17 @@ export class Monitors {
           [`${kind}NamespaceSelector`, namespaceSelector],
         ]),
       )
-      // The selectors of the flags take the form of a Prometheus resource. The namespace '' says that there is none.
-      this.#applySettings(spec as PrometheusSpec, '')
+      // The selectors of the flags take the form of a Prometheus resource's spec
+      this.#applySettings(spec as PrometheusSpec, noPrometheusResource)
     }
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
     this.#bindings.stop()
     for (const watch of this.#watches) watch.stop()
-    this.#assets.keep(new Set())
+    this.#assets.stopAllExcept(new Set())
     this.#ports.kubernetes.release(this.#access)
   }
 
@@ -180,7 +184,7 @@ export class Monitors {
   inherit(global: Section): void {
     if (JSON.stringify(global) === JSON.stringify(this.#fileGlobal)) return
     this.#fileGlobal = global
-    this.#touch(() => true)
+    this.#markDirty(() => true)
   }
 
   /** Status of all resources, without the numbers of targets, which only the scrape pools know. */
@@ -195,12 +199,15 @@ export class Monitors {
       targets: 0,
       ruleGroups: derived?.groups.length ?? 0,
     }))
-    const key = (of: MonitorStatus): string => `${states.indexOf(of.state)} ${of.kind} ${of.namespace}/${of.name}`
-    return { problems: [...this.#problems.values()], resources: resources.sort((a, b) => compareText(key(a), key(b))) }
+
+    const sortKey = ({ state, kind, namespace, name }: MonitorStatus): string =>
+      `${states.indexOf(state)} ${kind} ${namespace}/${name}`
+    resources.sort((a, b) => compareText(sortKey(a), sortKey(b)))
+    return { problems: [...this.#problems.values()], resources }
   }
 
   /** Updates the metrics with the current number of resources. */
-  #count(): void {
+  #updateGauge(): void {
     const counts = new Map<string, number>()
     for (const { resource, state } of this.#entries.values()) {
       const key = `${resource.kind} ${state}`
@@ -211,7 +218,7 @@ export class Monitors {
     }
   }
 
-  #collection<T>(
+  #createCollection<T>(
     path: string,
     options: Pick<CollectionOptions<T>, 'selector' | 'read' | 'synced' | 'failed'> & Partial<CollectionOptions<T>>,
   ) {
@@ -225,40 +232,41 @@ export class Monitors {
       metadataOnly: false,
       changed: () => {},
       ...options,
-      failed: (why) => {
+      failed: (problem) => {
         countFailure()
-        options.failed(why)
+        options.failed(problem)
       },
     })
   }
 
   /** Watches a list. No jobs or groups are provided until the list has been read or has failed. */
-  #list<T>(
+  #watchList<T>(
     kind: string,
     namespace: string,
     path: string,
     options: Pick<CollectionOptions<T>, 'read' | 'changed'> & Partial<CollectionOptions<T>>,
   ): Collection<T> {
-    this.#waitingFor++
-    let waiting = true
-    const done = (): void => {
-      if (waiting) this.#waitingFor--
-      waiting = false
+    this.#unreadListCount++
+    let isUnread = true
+    const markRead = (): void => {
+      if (isUnread) this.#unreadListCount--
+      isUnread = false
       this.#schedule(settleMs)
     }
+
     const id = `${kind} ${namespace}`
-    const collection = this.#collection<T>(path, {
+    const collection = this.#createCollection<T>(path, {
       selector: { label: '', field: '' },
       ...options,
       synced: () => {
         this.#problems.delete(id)
         options.synced?.()
-        done()
+        markRead()
       },
       recovered: () => void this.#problems.delete(id),
       failed: (message) => {
         this.#problems.set(id, { kind, namespace, message })
-        done()
+        markRead()
       },
     })
     this.#watches.push(collection as Collection<unknown>)
@@ -268,64 +276,56 @@ export class Monitors {
 
   #watchKind(kind: MonitorKind): void {
     const { version, plural } = resourcePaths[kind]
-    const { namespaces } = this.#options
-    for (const namespace of namespaces.length === 0 ? [''] : namespaces) {
-      const within = namespace === '' ? '' : `namespaces/${encodeURIComponent(namespace)}/`
-      // `maybeUnknown`: a cluster without this kind of resource counts as having none. `now` is undefined for a
-      // deleted resource.
-      this.#list<Resource>(kind, namespace, `apis/${version}/${within}${plural}`, {
+    for (const namespace of namespacesToWatch(this.#options.namespaces)) {
+      this.#watchList<Resource>(kind, namespace, `apis/${version}/${namespacePath(namespace)}${plural}`, {
         read: (raw) => readResource(kind, raw, (status) => readBinding(status, this.#workload)),
+        // A cluster without this kind of resource counts as having none
         maybeUnknown: true,
-        changed: (_, key, __, now) => {
-          const id = `${kind}/${key}`
-          const known = this.#entries.get(id)
-          if (
-            known !== undefined &&
-            now !== undefined &&
-            !this.#dirty.has(id) &&
-            differsOnlyInStatus(known.resource, now)
-          ) {
-            // Usually this program's own status write, which needs no new conversion
-            known.resource = now
-            return this.#updateBinding(id, known)
-          }
-          if (now === undefined) {
-            this.#entries.delete(id)
-            this.#bindings.forget(id)
-          } else if (known !== undefined) known.resource = now
-          else
-            this.#entries.set(id, {
-              resource: now,
-              derived: null,
-              state: 'waiting',
-              reason: '',
-              reported: '',
-              fileWarning: null,
-              assets: new Set(),
-            })
-          this.#dirty.add(id)
-          this.#schedule(settleMs)
-        },
+        changed: (_change, key, _previous, resource) => this.#updateEntry(`${kind}/${key}`, resource),
       })
     }
   }
 
+  /** Records a change on the API server, and schedules its conversion. `resource` is undefined if it was deleted. */
+  #updateEntry(id: string, resource: Resource | undefined): void {
+    const entry = this.#entries.get(id)
+    if (resource === undefined) {
+      this.#entries.delete(id)
+      this.#bindings.forget(id)
+    } else if (entry === undefined) {
+      this.#entries.set(id, newEntry(resource))
+    } else {
+      // Usually, a change of only the status is this program's own write
+      const needsNoConversion = !this.#dirtyIds.has(id) && differsOnlyInStatus(entry.resource, resource)
+      entry.resource = resource
+      if (needsNoConversion) return this.#updateBinding(id, entry)
+    }
+
+    this.#dirtyIds.add(id)
+    this.#schedule(settleMs)
+  }
+
   #watchPrometheus(id: string): void {
     const [namespace = '', name = ''] = id.split('/')
-    const take = (spec: PrometheusSpec | undefined): void => {
+    const applySpec = (spec: PrometheusSpec | undefined): void => {
       if (spec === undefined)
-        this.#problems.set('', { kind: 'Prometheus', namespace, message: `${id} does not exist: nothing is selected` })
-      else this.#problems.delete('')
+        this.#problems.set(missingPrometheusKey, {
+          kind: 'Prometheus',
+          namespace,
+          message: `${id} does not exist: nothing is selected`,
+        })
+      else this.#problems.delete(missingPrometheusKey)
       this.#applySettings(spec ?? {}, namespace)
     }
+
     const path = `apis/monitoring.coreos.com/v1/namespaces/${encodeURIComponent(namespace)}/prometheuses`
-    const collection = this.#list<PrometheusSpec>('Prometheus', namespace, path, {
+    const collection = this.#watchList<PrometheusSpec>('Prometheus', namespace, path, {
       selector: { label: '', field: `metadata.name=${name}` },
       maybeUnknown: true,
       read: (raw) => (raw as RawObject & { spec?: PrometheusSpec }).spec ?? {},
-      changed: (_, __, ___, now) => take(now),
+      changed: (_change, _key, _previous, spec) => applySpec(spec),
       synced: () => {
-        if (collection.size === 0) take(undefined)
+        if (collection.size === 0) applySpec(undefined)
       },
     })
   }
@@ -333,114 +333,130 @@ export class Monitors {
   #applySettings(prometheus: PrometheusSpec, namespace: string): void {
     const { kubeconfigFile } = this.#options
     this.#settings = { prometheus, namespace, access: kubeconfigFile === '' ? {} : { kubeconfig_file: kubeconfigFile } }
-    const selectors = monitorKinds.map((kind) => selectionOf(kind, this.#settings!)?.namespaces ?? {})
-    const byLabels = selectors.some(
-      ({ matchLabels = {}, matchExpressions = [] }) => Object.keys(matchLabels).length + matchExpressions.length > 0,
-    )
-    if (byLabels && this.#namespaces === null) {
-      this.#namespaces = this.#list('Namespace', '', 'api/v1/namespaces', {
+
+    const namespaceSelectors = monitorKinds.map((kind) => selectionOf(kind, this.#settings!)?.namespaces ?? {})
+    const needsNamespaceLabels = namespaceSelectors.some(hasRequirements)
+    if (needsNamespaceLabels && this.#namespaceLabels === null) {
+      this.#namespaceLabels = this.#watchList('Namespace', allNamespaces, 'api/v1/namespaces', {
         metadataOnly: true,
         read: ({ metadata }) => metadata?.labels ?? {},
-        changed: (_, changed) => this.#touch(({ resource }) => resource.namespace === changed),
+        changed: (_change, name) => this.#markDirty(({ resource }) => resource.namespace === name),
       })
     }
-    this.#touch(() => true)
+    this.#markDirty(() => true)
   }
 
   /** Schedules the affected resources to be converted again. */
-  #touch(isAffected: (entry: Entry) => boolean): void {
-    for (const [id, entry] of this.#entries) if (isAffected(entry)) this.#dirty.add(id)
+  #markDirty(isAffected: (entry: Entry) => boolean): void {
+    for (const [id, entry] of this.#entries) if (isAffected(entry)) this.#dirtyIds.add(id)
     this.#schedule(settleMs)
   }
 
+  /** Schedules `#convertDirty`, once the settings and all lists are known. */
   #schedule(afterMs: number): void {
-    if (this.#stopped || this.#working || this.#waitingFor > 0 || this.#settings === null) return
+    if (this.#isStopped || this.#isConverting) return
+    if (this.#unreadListCount > 0 || this.#settings === null) return
     this.#timer ??= this.#ports.clock.after(afterMs, () => {
       this.#timer = null
-      void this.#work()
+      void this.#convertDirty()
     })
   }
 
-  async #work(): Promise<void> {
+  /** Converts the changed resources, and passes the jobs and groups of all resources to `#onChange`. */
+  async #convertDirty(): Promise<void> {
     const { clock, log } = this.#ports
-    this.#working = true
-    let failed = false
+    this.#isConverting = true
+    let hasFailed = false
     try {
       let sliceEndMs = clock.monotonicMs() + sliceMs
       // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back
       // all results
-      for (const id of Array.from(this.#dirty)) {
+      for (const id of Array.from(this.#dirtyIds)) {
         // New settings have started a watch of the namespaces. The next round begins when that list has been read
-        if (this.#waitingFor > 0) break
-        this.#dirty.delete(id)
-        if (this.#refresh(id)) this.#unsent = true
+        if (this.#unreadListCount > 0) break
+        this.#dirtyIds.delete(id)
+        const hasChanged = this.#convert(id)
+        if (hasChanged) this.#hasUnsentChanges = true
+
         if (clock.monotonicMs() < sliceEndMs) continue
         await clock.sleep(0)
-        if (this.#stopped) return
+        if (this.#isStopped) return
         sliceEndMs = clock.monotonicMs() + sliceMs
       }
-      // Stops watching the Secrets and ConfigMaps that no resource names any more
-      this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
-      this.#count()
-      if (this.#unsent && this.#waitingFor === 0) {
-        this.#unsent = false
-        await this.#changed(this.#result())
+
+      const namedAssets = [...this.#entries.values()].flatMap(({ assets }) => [...assets])
+      this.#assets.stopAllExcept(new Set(namedAssets))
+      this.#updateGauge()
+      if (this.#hasUnsentChanges && this.#unreadListCount === 0) {
+        this.#hasUnsentChanges = false
+        await this.#onChange(this.#collectWork())
       }
     } catch (thrown) {
-      failed = true
-      this.#unsent = true
+      hasFailed = true
+      this.#hasUnsentChanges = true
       log.error({ err: messageOf(thrown) }, 'Cannot apply the configuration from the resources of prometheus-operator')
     }
-    this.#working = false
-    if (this.#dirty.size > 0 || this.#unsent) this.#schedule(failed ? retryMs : settleMs)
+
+    this.#isConverting = false
+    if (this.#dirtyIds.size > 0 || this.#hasUnsentChanges) this.#schedule(hasFailed ? retryMs : settleMs)
   }
 
-  #result(): MonitorWork {
+  #collectWork(): MonitorWork {
     // sorted, so that all nodes of a hive have the same jobs in the same order
-    const all = [...this.#entries].sort(([a], [b]) => compareText(a, b)).flatMap(([, { derived }]) => derived ?? [])
+    const sortedEntries = [...this.#entries].sort(([a], [b]) => compareText(a, b))
+    const allDerived = sortedEntries.flatMap(([, { derived }]) => derived ?? [])
     return {
-      jobs: all.flatMap(({ jobs }) => jobs),
-      groups: all.flatMap(({ groups }) => groups),
-      yaml: all.map(({ yaml }) => yaml).join(''),
+      jobs: allDerived.flatMap(({ jobs }) => jobs),
+      groups: allDerived.flatMap(({ groups }) => groups),
+      yaml: allDerived.map(({ yaml }) => yaml).join(''),
     }
   }
 
   /** Converts a resource again. Returns whether the result has changed. */
-  #refresh(id: string): boolean {
+  #convert(id: string): boolean {
     const entry = this.#entries.get(id)
+    // The resource was deleted
     if (entry === undefined) return true
-    const { resource, derived: before } = entry
+
+    const { resource, derived: previous } = entry
     const settings = this.#settings!
     const assets = new Set<string>()
     entry.state = 'used'
     entry.reason = ''
     entry.derived = null
+
     try {
-      const unselected = whyUnselected(resource, settings, (namespace) => this.#namespaces?.get(namespace) ?? {})
-      entry.reason = unselected
-      if (unselected !== '') entry.state = 'unselected'
+      entry.reason = whyUnselected(resource, settings, (namespace) => this.#namespaceLabels?.get(namespace) ?? {})
+      if (entry.reason !== '') entry.state = 'unselected'
       else {
         if (resource.kind !== 'PrometheusRule') this.#checkFiles(entry)
-        const global = settings.namespace === '' ? this.#fileGlobal : globalSection(settings.prometheus)
-        const now = derive(resource, this.#assets.of(resource.namespace, assets), { ...this.#checks, settings, global })
-        entry.derived = before !== null && sameValue(before, now) ? before : now
+        const global =
+          settings.namespace === noPrometheusResource ? this.#fileGlobal : globalSection(settings.prometheus)
+        // The reader adds the id of each Secret and ConfigMap that it is asked for to `assets`
+        const assetReader = this.#assets.readerFor(resource.namespace, assets)
+        const derived = derive(resource, assetReader, { ...this.#checks, settings, global })
+        const isUnchanged = previous !== null && sameValue(previous, derived)
+        entry.derived = isUnchanged ? previous : derived
       }
     } catch (thrown) {
       entry.reason = messageOf(thrown)
       entry.state = thrown instanceof NotReadYet ? 'waiting' : 'rejected'
-      if (entry.state === 'waiting') entry.derived = before
+      if (entry.state === 'waiting') entry.derived = previous
     }
     entry.assets = assets
     this.#updateBinding(id, entry)
-    // a new event for each generation of the resource, because Kubernetes deletes events after an hour
-    const rejection = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : ''
-    if (rejection !== '' && rejection !== entry.reported) this.#report(resource, entry.reason)
-    if (entry.state !== 'waiting') entry.reported = rejection
-    return entry.derived !== before
+
+    // There is a new event for each generation of the resource, because Kubernetes deletes events after an hour
+    const rejection = entry.state === 'rejected' ? `${resource.generation} ${entry.reason}` : null
+    if (rejection !== null && rejection !== entry.reportedRejection) this.#reportRejection(resource, entry.reason)
+    if (entry.state !== 'waiting') entry.reportedRejection = rejection
+    return entry.derived !== previous
   }
 
   #updateBinding(id: string, { resource, state, reason }: Entry): void {
-    if (state !== 'waiting') this.#bindings.want(id, resource, state === 'unselected' ? null : reason)
+    if (state === 'waiting') return
+    if (state === 'unselected') this.#bindings.scheduleRemoval(id, resource)
+    else this.#bindings.scheduleBinding(id, resource, reason)
   }
 
   /** Throws if the resource names files and may not. */
@@ -452,11 +468,27 @@ export class Monitors {
     entry.fileWarning = warning
   }
 
-  #report(resource: Resource, why: string): void {
+  #reportRejection(resource: Resource, problem: string): void {
     const { kind, namespace, name } = resource
-    this.#ports.log.warn({ kind, namespace, name, err: why }, 'Cannot use a resource of prometheus-operator')
-    void reportRejected(resource, why, this.#eventPorts)
+    this.#ports.log.warn({ kind, namespace, name, err: problem }, 'Cannot use a resource of prometheus-operator')
+    void reportRejected(resource, problem, this.#eventPorts)
   }
+}
+
+function newEntry(resource: Resource): Entry {
+  return {
+    resource,
+    derived: null,
+    state: 'waiting',
+    reason: '',
+    reportedRejection: null,
+    fileWarning: null,
+    assets: new Set(),
+  }
+}
+
+function hasRequirements({ matchLabels = {}, matchExpressions = [] }: LabelSelector): boolean {
+  return Object.keys(matchLabels).length > 0 || matchExpressions.length > 0
 }
 
 function differsOnlyInStatus(a: Resource, b: Resource): boolean {

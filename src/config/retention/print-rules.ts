@@ -9,7 +9,8 @@ export function printRetentionRules({ rules, delayMs }: RetentionRules): string 
     return match === '' ? `  - { ${time} }` : `  - { match: ${quoted(match)}, ${time} }`
   })
   const delay = delayMs === defaultDelayMs ? [] : [`delay: ${printDuration(delayMs)}`]
-  return [rules.length === 0 ? 'rules: []' : 'rules:', ...lines, ...delay, ''].join('\n')
+  const heading = rules.length === 0 ? 'rules: []' : 'rules:'
+  return `${[heading, ...lines, ...delay].join('\n')}\n`
 }
 
 /**

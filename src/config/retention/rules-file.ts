@@ -30,7 +30,12 @@ export type RetentionFileContext = Readonly<{
   generalMs?: number
 }>
 
-const forAllSeries = 'for all series, leave out "match"'
+/** The path of the file's top level, for `read`. */
+const rootPath = ''
+/** Stands in place of a key, if a problem concerns a section as a whole. */
+const wholeSection = null
+
+const allSeriesAdvice = 'for all series, leave out "match"'
 
 const selector: Schema<string> = {
   ...text(),
@@ -39,12 +44,12 @@ const selector: Schema<string> = {
     if (node.kind === 'map') return reader.problem(node.at, path, `put the selector in quotes, as in '{job="dev"}'`)
     const written = text().read(node, reader, path)?.trim()
     if (written === undefined) return undefined
-    if (written === '') return reader.problem(node.at, path, `the selector is empty: ${forAllSeries}`)
+    if (written === '') return reader.problem(node.at, path, `the selector is empty: ${allSeriesAdvice}`)
 
     const { matchers, problems } = parseMetricSelector(written)
     if (matchers === null || problems.length > 0)
       return reader.problem(node.at, path, `not a valid series selector: ${problems[0]?.message}`)
-    return matchers.length > 0 ? written : reader.problem(node.at, path, `the selector is empty: ${forAllSeries}`)
+    return matchers.length > 0 ? written : reader.problem(node.at, path, `the selector is empty: ${allSeriesAdvice}`)
   },
 }
 
@@ -60,7 +65,7 @@ const rule = struct(
   { match: field(selector), time: field(optional(writtenDuration)) },
   {
     check({ time }, report) {
-      if (time === null) report(null, 'missing "time", such as 30d')
+      if (time === null) report(wholeSection, 'missing "time", such as 30d')
       else if (parseDuration(time).ms === 0)
         report('time', 'must be greater than 0. To store no samples, drop them by relabelling')
     },
@@ -78,8 +83,9 @@ export function parseRetentionRules(
 ): ParsedRetentionRules {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { rules: null, problems: tree.problems, warnings: [] }
+
   const reader = new Reader(tree, { file: path })
-  const file = rulesFile.read(tree.root, reader, '')
+  const file = rulesFile.read(tree.root, reader, rootPath)
   if (file === undefined || reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
 
   const rules = file.rules.map(({ match, time }): RetentionRule => {
@@ -89,20 +95,27 @@ export function parseRetentionRules(
       timeMs: parseDuration(time!).ms,
     }
   })
-  if (tree.documents > 1) reader.problemIn(file, null, 'the file has several YAML documents: join their rules')
+  if (tree.documents > 1) reader.problemIn(file, wholeSection, 'the file has several YAML documents: join their rules')
   if (rules.length > limits.retentionRulesMax)
     reader.problemIn(file, 'rules', `there are ${rules.length} rules, and the limit is ${limits.retentionRulesMax}`)
   for (const [i, { timeMs }] of rules.entries()) {
-    if (generalMs > 0 && timeMs > generalMs) reader.problemIn(file, ['rules', i, 'time'], tooLong(timeMs, generalMs))
+    if (generalMs > 0 && timeMs > generalMs)
+      reader.problemIn(file, ['rules', i, 'time'], tooLongMessage(timeMs, generalMs))
   }
   if (reader.problems.length > 0) return { rules: null, problems: reader.problems, warnings: [] }
 
-  // The reader knows the positions, so from here on it collects the warnings
+  // There are no errors at this point. Warnings are now reported to `reader` too, only to give them their positions
   for (const [i, { matchers }] of rules.entries()) {
-    const earlier = rules.slice(0, i).findIndex((other) => selectsAllOf(other.matchers, matchers))
-    if (earlier >= 0)
-      reader.problemIn(file, ['rules', i], `has no effect, because rules[${earlier}] matches all its series first`)
-    const [minutes] = /\d+m(?!s)/.exec(file.rules[i]!.time!) ?? []
+    const shadowingIndex = rules.slice(0, i).findIndex((other) => selectsAllOf(other.matchers, matchers))
+    if (shadowingIndex >= 0)
+      reader.problemIn(
+        file,
+        ['rules', i],
+        `has no effect, because rules[${shadowingIndex}] matches all its series first`,
+      )
+
+    const writtenTime = file.rules[i]!.time!
+    const [minutes] = /\d+m(?!s)/.exec(writtenTime) ?? []
     if (minutes !== undefined)
       reader.problemIn(file, ['rules', i, 'time'], `${minutes} means minutes. For a month, write 30d`)
   }
@@ -111,7 +124,7 @@ export function parseRetentionRules(
   return { rules: { rules, delayMs: file.delay ?? defaultDelayMs }, problems: [], warnings }
 }
 
-function tooLong(timeMs: number, generalMs: number): string {
+function tooLongMessage(timeMs: number, generalMs: number): string {
   const time = printDuration(timeMs)
   return (
     `${time} is longer than the general retention of ${printDuration(generalMs)}, and a rule can only shorten it. ` +

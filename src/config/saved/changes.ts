@@ -2,6 +2,7 @@
 // the other, and the message for a change whose author saw an older version.
 import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import type { Version } from '../../../protocols/bus/document-messages.ts'
+import { deletionHash } from './history.ts'
 
 /** Coordinates changes with the other nodes of a hive. */
 export interface Sharing {
@@ -16,21 +17,23 @@ export interface Sharing {
 export class ChangeQueue {
   readonly #sharing: Sharing | null
   /** By lock: the end of the change that was queued last. These promises never reject. */
-  readonly #last = new Map<string, Promise<unknown>>()
+  readonly #lastChangeByLock = new Map<string, Promise<unknown>>()
 
   /** @param sharing null outside a hive. */
   constructor(sharing: Sharing | null) {
     this.#sharing = sharing
   }
 
+  /** Runs a change of the document `uid`, after all earlier changes with this `lock` have ended. */
   async run<T>(uid: string, lock: string, change: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.#last.get(lock)).then(
-      () => this.#sharing?.exclusively(uid, change, lock) ?? change(),
-    )
+    const previousChange = Promise.resolve(this.#lastChangeByLock.get(lock))
+    const result = previousChange.then(() => this.#sharing?.exclusively(uid, change, lock) ?? change())
     const ended = result.catch(() => {})
-    this.#last.set(lock, ended)
+    this.#lastChangeByLock.set(lock, ended)
+
     await ended
-    if (this.#last.get(lock) === ended) this.#last.delete(lock)
+    // Forget the lock, unless another change was queued meanwhile
+    if (this.#lastChangeByLock.get(lock) === ended) this.#lastChangeByLock.delete(lock)
     return result
   }
 }
@@ -42,10 +45,12 @@ export const versionData = ({ hash, author, isFromFile, timeMs }: Version): Vers
   timeMs,
 })
 
-/** Says who has replaced the version that an author expected. @param current null if the document was deleted. */
+/**
+ * Says who has replaced the version that an author expected.
+ * @param current the hash of the document's current version; null if it was deleted or has never existed.
+ */
 export function whoChanged(versions: readonly VersionData[], current: string | null): string {
   if (current === null && versions.length === 0) return 'there is none of this name to replace'
-  // A deletion has the version ''
-  const last = versions.find(({ version }) => version === (current ?? ''))
-  return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
+  const currentVersion = versions.find(({ version }) => version === (current ?? deletionHash))
+  return `${currentVersion?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
 }

@@ -1,14 +1,14 @@
 // A directory with one file for each document, and the history of those that were saved through the server.
 // A file is replaced atomically, and never before its previous text is in the history.
 //
-// A document, such as a dashboard, is identified by its uid. A version is known by the hash of its text; '' is a
-// deletion. The heads are the versions that no other has replaced, and the first is the current one. There are several
-// if nodes without contact have each saved one.
+// A document, such as a dashboard, is identified by its uid. A version is known by the hash of its text. The heads are
+// the versions that no other has replaced, and the first head is the current version. There are several heads if nodes
+// without contact have each saved a version.
 import { messageOf } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Clock } from '../../core/ports/clock.ts'
 import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../core/ports/disk.ts'
-import { hashOf, VersionHistory } from './history.ts'
+import { deletionHash, hashOf, VersionHistory } from './history.ts'
 import type { Version } from '../../../protocols/bus/document-messages.ts'
 
 export type FolderDependencies = Readonly<{ disk: Disk; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
@@ -35,7 +35,7 @@ export class DocumentFolder {
   onChange: (uid: string) => void = () => {}
   readonly #deps: FolderDependencies
   /** Documents whose files may differ from their history. */
-  readonly #unwritten: Set<string>
+  readonly #unwrittenUids: Set<string>
 
   /** @param historyDirectory by default it begins with a dot, so that listings of the files skip it. */
   constructor(
@@ -48,22 +48,25 @@ export class DocumentFolder {
     this.directory = directory
     this.history = new VersionHistory(deps.disk, historyDirectory, deps.logger)
     this.#deps = deps
-    this.#unwritten = new Set(this.history.uids())
+    this.#unwrittenUids = new Set(this.history.uids())
   }
 
   has(path: string): boolean {
     return this.#deps.disk.exists(`${this.directory}/${path}`)
   }
 
-  /** The paths of all files except hidden ones, relative to the directory. */
+  /**
+   * The paths of all files except hidden ones, relative to the directory.
+   * @param prefix a subdirectory with a trailing slash, for the recursion.
+   */
   files(prefix = ''): string[] {
     const { disk } = this.#deps
-    return disk
-      .list(`${this.directory}/${prefix}`.slice(0, -1))
-      .filter((name) => !name.startsWith('.') && this.has(prefix + name))
-      .flatMap((name) =>
-        disk.stat(`${this.directory}/${prefix}${name}`).isDirectory ? this.files(`${prefix}${name}/`) : prefix + name,
-      )
+    const directory = `${this.directory}/${prefix}`.replace(/\/$/, '')
+    const names = disk.list(directory).filter((name) => !name.startsWith('.') && this.has(prefix + name))
+    return names.flatMap((name) => {
+      const path = prefix + name
+      return disk.stat(`${this.directory}/${path}`).isDirectory ? this.files(`${path}/`) : [path]
+    })
   }
 
   /**
@@ -71,9 +74,9 @@ export class DocumentFolder {
    * damaged.
    */
   current(uid: string): Uint8Array | null {
-    const hash = this.history.heads(uid)[0]?.hash ?? ''
+    const hash = this.history.currentVersion(uid)?.hash ?? deletionHash
     try {
-      return hash === '' ? null : this.history.read(uid, hash)
+      return hash === deletionHash ? null : this.history.read(uid, hash)
     } catch (thrown) {
       const path = this.kind.pathOf(uid)
       const bytes = this.has(path) ? this.#deps.disk.read(`${this.directory}/${path}`) : null
@@ -83,10 +86,13 @@ export class DocumentFolder {
     }
   }
 
-  /** @param path from the listing of the directory, or from `kind.pathOf`. @param bytes null deletes the file. */
+  /**
+   * @param path from the listing of the directory, or from `kind.pathOf`.
+   * @param bytes null deletes the file.
+   */
   save(uid: string, path: string, bytes: Uint8Array | null, author: string): void {
-    this.#change(uid, path, () => {
-      this.#keepFile(uid, path, (hash) => hash !== this.history.heads(uid)[0]?.hash)
+    this.#runChange(uid, path, () => {
+      this.#recordEditedFile(uid, path, (hash) => hash !== this.history.currentVersion(uid)?.hash)
       this.#write(path, bytes)
       this.history.append(uid, bytes, { author, isFromFile: false, timeMs: Math.round(this.#deps.clock.nowMs()) })
     })
@@ -99,18 +105,19 @@ export class DocumentFolder {
   merge(uid: string, versions: readonly Version[] = [], texts: ReadonlyMap<string, Uint8Array> = new Map()): void {
     const { history } = this
     const path = this.kind.pathOf(uid)
-    this.#change(uid, path, () => {
-      const found = this.#keepFile(uid, path, (hash) => !history.hasVersion(uid, hash))
-      this.#unwritten.add(uid)
+    this.#runChange(uid, path, () => {
+      const fileHash = this.#recordEditedFile(uid, path, (hash) => !history.hasVersion(uid, hash))
+      this.#unwrittenUids.add(uid)
       history.add(uid, versions, texts)
-      const current = history.heads(uid)[0]?.hash ?? ''
-      if (current !== found) this.#write(path, current === '' ? null : history.read(uid, current))
-      this.#unwritten.delete(uid)
+      const currentHash = history.currentVersion(uid)?.hash ?? deletionHash
+      if (currentHash !== fileHash)
+        this.#write(path, currentHash === deletionHash ? null : history.read(uid, currentHash))
+      this.#unwrittenUids.delete(uid)
     })
   }
 
   /** Runs `write`. Afterwards, even if it fails, makes files with secrets private and calls `onChange`. */
-  #change(uid: string, path: string, write: () => void): void {
+  #runChange(uid: string, path: string, write: () => void): void {
     const { disk } = this.#deps
     const { hasSecrets = false } = this.kind
     try {
@@ -129,7 +136,7 @@ export class DocumentFolder {
 
   /** Reconciles files and history after a start, a crash or a full disk. */
   repair(): void {
-    for (const uid of Array.from(this.#unwritten)) {
+    for (const uid of Array.from(this.#unwrittenUids)) {
       try {
         this.merge(uid)
       } catch (thrown) {
@@ -141,20 +148,27 @@ export class DocumentFolder {
   /** Describes current versions that differ from each other; undefined if there is only one. */
   conflictOf(uid: string): string | undefined {
     const heads = this.history.heads(uid)
-    const others = heads.filter(({ hash }) => hash !== heads[0]!.hash)
-    if (others.length === 0) return undefined
-    const name = ({ author, hash }: Version): string =>
-      `a ${hash === '' ? 'deletion' : 'save'}${author === '' ? '' : ` by ${author}`}`
-    return `nodes without contact to each other have both changed it. It shows ${name(heads[0]!)}, but not ${others.map(name).join(' and ')}`
+    const otherHeads = heads.filter(({ hash }) => hash !== heads[0]!.hash)
+    if (otherHeads.length === 0) return undefined
+
+    const describe = ({ author, hash }: Version): string => {
+      const change = hash === deletionHash ? 'a deletion' : 'a save'
+      return author === '' ? change : `${change} by ${author}`
+    }
+    const shown = describe(heads[0]!)
+    const hidden = otherHeads.map(describe).join(' and ')
+    return `nodes without contact to each other have both changed it. It shows ${shown}, but not ${hidden}`
   }
 
   /**
-   * Adds the file's text to the history if somebody has changed it on disk. Returns its hash; '' if there is no file.
+   * Adds the file's text to the history if `isNew` says that somebody has changed it on disk. Returns the text's hash,
+   * or `deletionHash` if there is no file.
    */
-  #keepFile(uid: string, path: string, isNew: (hash: string) => boolean): string {
+  #recordEditedFile(uid: string, path: string, isNew: (hash: string) => boolean): string {
     const { disk } = this.#deps
     const file = `${this.directory}/${path}`
-    if (!disk.exists(file)) return ''
+    if (!disk.exists(file)) return deletionHash
+
     const bytes = disk.read(file)
     const hash = hashOf(bytes)
     if (isNew(hash))

@@ -1,6 +1,6 @@
 // The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be
-// merged, and saves that did not know of each other can be detected. A version's `hash` is that of its text, and ''
-// for a deletion. Its `generation` is larger than that of its parents, and so orders the versions.
+// merged, and saves that did not know of each other can be detected. A version's `hash` is that of its text. Its
+// `generation` is larger than that of its parents, and so orders the versions. A `uid` identifies a document.
 //
 //   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …], "check": ‹hash of both› },
 //                                     the newest first
@@ -17,6 +17,11 @@ import type { Version } from '../../../protocols/bus/document-messages.ts'
 
 export const versionsKept = 20
 const indexVersion = 1
+const indexIndent = 1
+
+/** The `hash` of a version that deletes the document. */
+export const deletionHash = ''
+const isDeletion = ({ hash }: Version): boolean => hash === deletionHash
 
 export const hashOf = (bytes: Uint8Array): string => xxhash64(bytes).toString(16).padStart(16, '0')
 /** The ETag of a document's text. */
@@ -27,16 +32,16 @@ export const versionOf = (text: string): string => hashOf(utf8Bytes(text))
  * different names.
  */
 export function nameOf(uid: string, fallback = 'dashboard'): string {
-  if (/^[a-z0-9][a-z0-9_-]{0,39}$/.test(uid)) return uid
-  return `${
-    uid
-      .toLowerCase()
-      .replace(/[^a-z0-9]+/g, '-')
-      .replace(/^-/, '')
-      .slice(0, 40) || fallback
-  }.${hashOf(utf8Bytes(uid))}`
+  const lengthMax = 40
+  const isSafe = uid.length <= lengthMax && /^[a-z0-9][a-z0-9_-]*$/.test(uid)
+  if (isSafe) return uid
+
+  const hyphenated = uid.toLowerCase().replace(/[^a-z0-9]+/g, '-')
+  const readablePart = hyphenated.replace(/^-/, '').slice(0, lengthMax) || fallback
+  return `${readablePart}.${hashOf(utf8Bytes(uid))}`
 }
 
+/** A shape is a function that checks parsed JSON, and returns it with its type. */
 export const versionsShape = list(
   object({
     id: text,
@@ -48,27 +53,32 @@ export const versionsShape = list(
     timeMs: count,
   }),
 )
-/** Release 0.2 writes no `check`. */
+/** A shape's second argument is the path of the value, for error messages. This is the path of the top level. */
+const rootPath = ''
+/** Release 0.2 writes no `check`, which is then read as ''. */
 const indexShape = object({ uid: text, versions: versionsShape, check: withDefault(text, '') })
 /** In the order in which they are read. They are written in reverse, so the spare is never the older one. */
 const indexFiles = ['index.json', 'spare.json']
 
 /** The checksum of an index. Passing the versions through `versionsShape` gives their keys a fixed order. */
-const checkOf = (uid: string, versions: readonly Version[]): string =>
-  versionOf(JSON.stringify([uid, versionsShape(versions, '')]))
+const checksumOf = (uid: string, versions: readonly Version[]): string =>
+  versionOf(JSON.stringify([uid, versionsShape(versions, rootPath)]))
 
-/** The versions to keep, newest first. The order is total, so all nodes choose the same versions in the same order. */
-const newest = (versions: readonly Version[]): readonly Version[] =>
-  [...new Map(versions.map((one) => [one.id, one])).values()]
-    .sort((a, b) => b.generation - a.generation || b.timeMs - a.timeMs || (a.id < b.id ? -1 : 1))
-    .slice(0, versionsKept)
+/** The versions to keep, without duplicates, newest first. The order is total, so all nodes choose alike. */
+function newestVersions(versions: readonly Version[]): readonly Version[] {
+  const byId = new Map(versions.map((version) => [version.id, version]))
+  return [...byId.values()].sort(newestFirst).slice(0, versionsKept)
+}
+
+const newestFirst = (a: Version, b: Version): number =>
+  b.generation - a.generation || b.timeMs - a.timeMs || (a.id < b.id ? -1 : 1)
 
 export class VersionHistory {
   readonly #disk: Disk
   readonly #directory: string
   readonly #versions = new Map<string, readonly Version[]>()
   /** Documents whose index was read from the spare. */
-  readonly #damaged = new Set<string>()
+  readonly #damagedUids = new Set<string>()
 
   /** @throws PromhiveError STORAGE_NEWER. */
   constructor(disk: Disk, directory: string, logger: Logger) {
@@ -77,29 +87,34 @@ export class VersionHistory {
     for (const name of disk.list(directory)) this.#open(name, logger)
   }
 
+  /** Loads the index in one document's directory, or its spare if the index is missing or damaged. */
   #open(name: string, logger: Logger): void {
     for (const file of indexFiles) {
       const path = `${this.#directory}/${name}/${file}`
       try {
         if (!this.#disk.exists(path)) continue
         const uid = this.#load(path)
-        if (file !== indexFiles[0]) this.#damaged.add(uid)
+        const isSpare = file !== indexFiles[0]
+        if (isSpare) this.#damagedUids.add(uid)
         return
       } catch (thrown) {
+        const isOfNewerRelease = thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER'
         // A lack of resources, such as open files, does not mean that the index is damaged
-        if (isShortage(thrown) || (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER')) throw thrown
+        if (isShortage(thrown) || isOfNewerRelease) throw thrown
         logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a saved document')
       }
     }
   }
 
-  /** Returns the uid. */
+  /** Reads an index file into `#versions`, and returns the uid of its document. */
   #load(path: string): string {
     const json: unknown = JSON.parse(utf8Text(this.#disk.read(path)))
-    if (object({ version: count })(json, '').version > indexVersion)
+    const headerShape = object({ version: count })
+    if (headerShape(json, rootPath).version > indexVersion)
       throw new PromhiveError('STORAGE_NEWER', `cannot open ${path}: a newer Promhive has written it`, { path })
-    const { uid, versions, check } = indexShape(json, '')
-    if (check !== '' && check !== checkOf(uid, versions))
+
+    const { uid, versions, check } = indexShape(json, rootPath)
+    if (check !== '' && check !== checksumOf(uid, versions))
       throw new PromhiveError('STORAGE_CORRUPT', 'checksum does not match', { path })
     this.#versions.set(uid, versions)
     return uid
@@ -119,9 +134,13 @@ export class VersionHistory {
    */
   heads(uid: string): readonly Version[] {
     const replaced = new Set(this.versions(uid).flatMap(({ parents }) => parents))
-    return this.versions(uid)
-      .filter(({ id }) => !replaced.has(id))
-      .sort((a, b) => Number(a.hash === '') - Number(b.hash === ''))
+    const heads = this.versions(uid).filter(({ id }) => !replaced.has(id))
+    return [...heads.filter((head) => !isDeletion(head)), ...heads.filter(isDeletion)]
+  }
+
+  /** Undefined if the document has no history. The version may be a deletion. */
+  currentVersion(uid: string): Version | undefined {
+    return this.heads(uid)[0]
   }
 
   /** @throws PromhiveError NOT_FOUND or STORAGE_CORRUPT. */
@@ -141,55 +160,60 @@ export class VersionHistory {
 
   /** Whether a version had this text, which may have been removed since. */
   hasVersion(uid: string, hash: string): boolean {
-    return hash !== '' && this.versions(uid).some((one) => one.hash === hash)
+    return hash !== deletionHash && this.versions(uid).some((version) => version.hash === hash)
   }
 
   /** Adds a version that replaces all others. @param bytes null for a deletion. */
-  append(uid: string, bytes: Uint8Array | null, more: Pick<Version, 'author' | 'isFromFile' | 'timeMs'>): void {
-    const hash = bytes === null ? '' : hashOf(bytes)
+  append(uid: string, bytes: Uint8Array | null, origin: Pick<Version, 'author' | 'isFromFile' | 'timeMs'>): void {
+    const hash = bytes === null ? deletionHash : hashOf(bytes)
     const content = {
       parents: this.heads(uid).map(({ id }) => id),
       generation: (this.versions(uid)[0]?.generation ?? 0) + 1,
       hash,
-      ...more,
+      ...origin,
     }
-    this.add(
-      uid,
-      [{ id: hashOf(utf8Bytes(JSON.stringify(content))), ...content }],
-      new Map(bytes === null ? [] : [[hash, bytes]]),
-    )
+    const version = { id: hashOf(utf8Bytes(JSON.stringify(content))), ...content }
+
+    const texts = new Map<string, Uint8Array>()
+    if (bytes !== null) texts.set(hash, bytes)
+    this.add(uid, [version], texts)
   }
 
   /** Filters another node's versions: returns the ones that this history lacks, and that are new enough to be kept. */
   lacking(uid: string, versions: readonly Version[]): readonly Version[] {
-    const own = new Set(this.versions(uid).map(({ id }) => id))
-    return newest([...versions, ...this.versions(uid)]).filter(({ id }) => !own.has(id))
+    const localIds = new Set(this.versions(uid).map(({ id }) => id))
+    return newestVersions([...versions, ...this.versions(uid)]).filter(({ id }) => !localIds.has(id))
   }
 
-  /** Adds versions durably, and removes the oldest. Leaves out versions that would be current without having a text. */
+  /**
+   * Adds versions durably, and removes the oldest. Leaves out versions that would be current without having a text.
+   * @param texts the texts of the new versions, by hash.
+   */
   add(uid: string, versions: readonly Version[], texts: ReadonlyMap<string, Uint8Array>): void {
     const disk = this.#disk
-    // A replaced version is needed even without its text: its parents would otherwise become current again
     const replaced = new Set(this.versions(uid).flatMap(({ parents }) => parents))
-    const complete: Version[] = []
+    const accepted: Version[] = []
     for (const version of this.lacking(uid, versions)) {
       const { id, hash, parents } = version
-      if (!(hash === '' || replaced.has(id) || texts.has(hash) || this.hasText(uid, hash))) continue
-      complete.push(version)
+      // A replaced version is added even without its text: its parents would otherwise become current again
+      const needsText = hash !== deletionHash && !replaced.has(id)
+      if (needsText && !texts.has(hash) && !this.hasText(uid, hash)) continue
+      accepted.push(version)
       for (const parent of parents) replaced.add(parent)
     }
-    if (complete.length === 0 && !this.#damaged.has(uid)) return
+    if (accepted.length === 0 && !this.#damagedUids.has(uid)) return
+
     const directory = this.directoryOf(uid)
-    const kept = newest([...complete, ...this.versions(uid)])
+    const keptVersions = newestVersions([...accepted, ...this.versions(uid)])
     makeDurableDirectory(disk, directory)
     for (const [hash, bytes] of texts) replaceFile(disk, `${directory}/${hash}.json`, bytes)
-    const index = utf8Bytes(
-      JSON.stringify({ version: indexVersion, uid, versions: kept, check: checkOf(uid, kept) }, null, 1),
-    )
-    for (const file of indexFiles.toReversed()) replaceFile(disk, `${directory}/${file}`, index)
-    this.#versions.set(uid, kept)
-    this.#damaged.delete(uid)
-    this.removeTexts(uid, kept)
+    const index = { version: indexVersion, uid, versions: keptVersions, check: checksumOf(uid, keptVersions) }
+    const indexBytes = utf8Bytes(JSON.stringify(index, null, indexIndent))
+    for (const file of indexFiles.toReversed()) replaceFile(disk, `${directory}/${file}`, indexBytes)
+
+    this.#versions.set(uid, keptVersions)
+    this.#damagedUids.delete(uid)
+    this.removeTexts(uid, keptVersions)
   }
 
   removeTexts(uid: string, except: readonly Version[] = []): void {

@@ -15,15 +15,19 @@ export const splitName = (name: string): string[] =>
  * A kind of documents that have owners, which are tenants. The uid of such a document is `‹owner›/‹name›`, and each
  * part becomes a segment of its path, in a form that is safe as a file name. Documents without an owner are in `_`.
  */
-const withOwners = (name: string, noun: string, extension: string, bytesMax: number): DocumentKind => ({
+const kindWithOwners = (
+  name: string,
+  { noun, extension, bytesMax }: Readonly<{ noun: string; extension: string; bytesMax: number }>,
+): DocumentKind => ({
   noun,
   directory: `saved/${name}`,
   subject: `saved.${name}`,
   bytesMax,
-  pathOf: (uid) =>
-    splitName(uid)
-      .map((part) => (part === '' ? '_' : nameOf(part, name)))
-      .join('/') + extension,
+  pathOf: (uid) => {
+    // `nameOf` uses the kind's name in place of a part that has no usable characters
+    const segments = splitName(uid).map((part) => (part === '' ? '_' : nameOf(part, name)))
+    return segments.join('/') + extension
+  },
 })
 
 export const documentKinds = {
@@ -35,10 +39,18 @@ export const documentKinds = {
     bytesMax: limits.dashboardBytesMax,
     pathOf: (uid) => `${nameOf(uid)}.json`,
   },
-  dashboards: withOwners('dashboards', 'dashboard', '.json', limits.dashboardBytesMax),
-  rules: withOwners('rules', 'rule group', '.yml', limits.savedYamlBytesMax),
+  dashboards: kindWithOwners('dashboards', {
+    noun: 'dashboard',
+    extension: '.json',
+    bytesMax: limits.dashboardBytesMax,
+  }),
+  rules: kindWithOwners('rules', { noun: 'rule group', extension: '.yml', bytesMax: limits.savedYamlBytesMax }),
   alertmanager: {
-    ...withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax),
+    ...kindWithOwners('alertmanager', {
+      noun: 'Alertmanager configuration',
+      extension: '.yml',
+      bytesMax: limits.savedYamlBytesMax,
+    }),
     hasSecrets: true,
   },
 } as const satisfies Record<string, DocumentKind>
@@ -52,6 +64,6 @@ export const kindNames = Object.keys(documentKinds) as readonly KindName[]
 export const protectSecrets = (disk: Disk, root: string): boolean =>
   disk.makePrivate?.(`${root}/${documentKinds.alertmanager.directory}`) ?? true
 
-/** Reads the indexes of the history, and writes nothing. @throws PromhiveError STORAGE_NEWER. */
+/** Opens the folder of a kind. This reads its history, and writes nothing. @throws PromhiveError STORAGE_NEWER. */
 export const openFolder = (name: KindName, dataDirectory: string, deps: FolderDependencies): DocumentFolder =>
   new DocumentFolder(documentKinds[name], `${dataDirectory}/${documentKinds[name].directory}`, deps)

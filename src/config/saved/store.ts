@@ -1,6 +1,6 @@
 // The saved documents of one kind, each with an owner and a name. The store does not look into their texts.
 //
-// A version is known by the hash of its text; '' is a deletion. `history.heads(uid)[0]` is the current version.
+// A version is known by the hash of its text. A `uid` is a document's owner and name in one text.
 import type { VersionData } from '../../../protocols/http/dashboards/edits.ts'
 import { utf8Bytes } from '../../core/base/bytes.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
@@ -9,7 +9,7 @@ import { memoryExcess } from '../../core/base/memory/client-memory.ts'
 import { limitForTenant } from '../../core/base/memory/tenant-reserve.ts'
 import { ChangeQueue, versionData, whoChanged, type Sharing } from './changes.ts'
 import type { DocumentFolder } from './folder.ts'
-import { hashOf } from './history.ts'
+import { deletionHash, hashOf } from './history.ts'
 import { joinName, splitName } from './kinds.ts'
 
 /** `owner` is a tenant, or '' for none. A name of several parts, or from a user, is made with `joinName`. */
@@ -44,11 +44,21 @@ export type DocumentChange = DocumentKey &
 /** `bytesMax` limits the memory of all owners' documents. `bytesOf` gives the memory that a document takes in use. */
 export type DocumentMemory = Readonly<{ bytesMax: number; bytesOf: (text: string) => number }>
 
-const deletedKeptMs = 30 * 86_400_000
+const dayMs = 86_400_000
+/** How long the history of a deleted document is kept. */
+const deletedKeptMs = 30 * dayMs
 
 const uidOf = ({ owner, name }: DocumentKey): string => `${joinName(owner)}/${name}`
+const keyOf = (uid: string): DocumentKey => ({ owner: splitName(uid)[0]!, name: uid.slice(uid.indexOf('/') + 1) })
+
+/** @param currentVersion null if the document does not exist. */
+function meetsPrecondition(expected: DocumentChange['expected'], currentVersion: string | null): boolean {
+  if (expected === undefined) return true
+  return expected === '*' ? currentVersion !== null : expected === currentVersion
+}
+
 /** Does not throw, because a file that was edited on disk may be in any encoding. */
-const textOf = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+const decodeLeniently = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 
 export class DocumentStore {
   readonly #folder: DocumentFolder
@@ -58,9 +68,10 @@ export class DocumentStore {
   /** Whether other nodes of a hive have the documents too. */
   readonly #isShared: boolean
   readonly #memory: DocumentMemory | null
+  /** Caches the results of `#memory.bytesOf`. */
   readonly #memoryBytes = new WeakMap<SavedDocument, number>()
   /** Deleted documents that have no texts any more. */
-  readonly #pruned = new Set<string>()
+  readonly #prunedUids = new Set<string>()
 
   /** @param sharing null outside a hive. */
   constructor(folder: DocumentFolder, sharing: Sharing | null, memory: DocumentMemory | null = null) {
@@ -91,22 +102,22 @@ export class DocumentStore {
     const isReadable = (hash: string): boolean => hash === this.get(key)?.version || history.hasText(uid, hash)
     return history
       .versions(uid)
-      .filter(({ hash }) => hash === '' || isReadable(hash))
+      .filter(({ hash }) => hash === deletionHash || isReadable(hash))
       .map(versionData)
   }
 
   /** @throws PromhiveError NOT_FOUND. */
   text(key: DocumentKey, version: string): string {
     const current = this.get(key)
-    return current?.version === version ? current.text : textOf(this.#folder.history.read(uidOf(key), version))
+    return current?.version === version ? current.text : decodeLeniently(this.#folder.history.read(uidOf(key), version))
   }
 
   /** The files of documents that `list` lacks, because their text or their history is lost. */
   unreadable(): string[] {
     const { history, kind, directory } = this.#folder
-    const expected = history.uids().filter((uid) => history.heads(uid)[0]?.hash !== '')
+    const existingUids = history.uids().filter((uid) => history.currentVersion(uid)?.hash !== deletionHash)
     const paths = new Set([
-      ...expected.map(kind.pathOf),
+      ...existingUids.map(kind.pathOf),
       ...this.#folder.files().filter((path) => /\.(yml|json)$/.test(path)),
     ])
     for (const uid of this.#documents.keys()) paths.delete(kind.pathOf(uid))
@@ -116,19 +127,24 @@ export class DocumentStore {
   /** Removes the history of documents that were deleted long ago, or whose owner has deleted too many others since. */
   prune(nowMs: number): void {
     const { history, kind } = this.#folder
-    const deleted = history
+    // The most recent deletion comes first
+    const deletions = history
       .uids()
-      .filter((uid) => !this.#pruned.has(uid) && history.heads(uid)[0]?.hash === '')
-      .map((uid) => ({ uid, ageMs: nowMs - history.heads(uid)[0]!.timeMs }))
+      .filter((uid) => !this.#prunedUids.has(uid) && history.currentVersion(uid)?.hash === deletionHash)
+      .map((uid) => ({ uid, ageMs: nowMs - history.currentVersion(uid)!.timeMs }))
       .sort((a, b) => a.ageMs - b.ageMs)
-    const expired = [...Map.groupBy(deleted, ({ uid }) => splitName(uid)[0]).values()]
-      .flatMap((ofOwner) => ofOwner.filter(({ ageMs }, i) => ageMs > deletedKeptMs || i >= limits.savedDocumentsMax))
+    const deletionsByOwner = Map.groupBy(deletions, ({ uid }) => keyOf(uid).owner)
+
+    const isExpired = ({ ageMs }: Readonly<{ ageMs: number }>, newerDeletions: number): boolean =>
+      ageMs > deletedKeptMs || newerDeletions >= limits.savedDocumentsMax
+    const expired = [...deletionsByOwner.values()]
+      .flatMap((deletionsOfOwner) => deletionsOfOwner.filter(isExpired))
       .filter(({ uid }) => !this.#folder.has(kind.pathOf(uid)))
     for (const { uid } of expired) {
       if (this.#isShared) {
         // A node that has missed the deletion may return at any time, so the index stays
         history.removeTexts(uid)
-        this.#pruned.add(uid)
+        this.#prunedUids.add(uid)
       } else history.forget(uid)
     }
   }
@@ -140,85 +156,104 @@ export class DocumentStore {
   }
 
   /**
-   * Returns the new version; '' after a deletion.
+   * Returns the hash of the new version; `deletionHash` after a deletion.
    * @throws PromhiveError CONFLICT, TOO_LARGE or UNAVAILABLE, and whatever `edit` throws.
    */
   change(change: DocumentChange): Promise<string> {
     // Locking the owner keeps concurrent saves within its limits
-    return this.#changes.run(uidOf(change), change.owner, () => this.#change(change))
+    return this.#changes.run(uidOf(change), change.owner, () => this.#applyChange(change))
   }
 
-  async #change(change: DocumentChange): Promise<string> {
+  async #applyChange(change: DocumentChange): Promise<string> {
     const { owner, name, expected, author } = change
-    const { noun, bytesMax, pathOf } = this.#folder.kind
+    const { noun, pathOf } = this.#folder.kind
     const uid = uidOf(change)
-    const before = this.get(change)
-    const current = before?.version ?? null
-    const text = await change.edit(before?.text ?? null)
-    const refusal = (code: PromhiveError['code'], why: string): PromhiveError =>
-      new PromhiveError(
-        code,
-        `cannot ${text === null ? 'delete' : 'save'} the ${noun} ${JSON.stringify(splitName(name).join('/'))}: ${why}`,
-      )
+    const previous = this.get(change)
+    const current = previous?.version ?? null
+    const text = await change.edit(previous?.text ?? null)
+
+    const refusal = (code: PromhiveError['code'], reason: string): PromhiveError => {
+      const verb = text === null ? 'delete' : 'save'
+      const quotedName = JSON.stringify(splitName(name).join('/'))
+      return new PromhiveError(code, `cannot ${verb} the ${noun} ${quotedName}: ${reason}`)
+    }
+
     // In a hive, a version from a node that was cut off may arrive during a long edit
     const latest = this.get(change)?.version ?? null
     if (latest !== current) throw refusal('CONFLICT', whoChanged(this.versions(change), latest))
+
     // Tools send unchanged documents again and again, which must not push earlier versions out of the history
-    if (text === (before?.text ?? null) && before?.conflict === undefined) return current ?? ''
-    if (expected === '*' ? current === null : expected !== undefined && expected !== current)
+    const isUnchanged = text === (previous?.text ?? null)
+    if (isUnchanged && previous?.conflict === undefined) return current ?? deletionHash
+
+    if (!meetsPrecondition(expected, current))
       throw refusal(
         'CONFLICT',
         expected === null ? 'there is already one of this name' : whoChanged(this.versions(change), current),
       )
+
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null) {
-      const { savedDocumentsMax, savedBytesMax } = limits
-      const others = this.list(owner).filter((one) => one.name !== name)
-      if (bytes.length > bytesMax) throw refusal('TOO_LARGE', `it has more than ${bytesMax} bytes`)
-      if (before === null && others.length >= savedDocumentsMax)
-        throw refusal('TOO_LARGE', `there are already ${savedDocumentsMax}`)
-      if (others.reduce((sum, one) => sum + Buffer.byteLength(one.text), bytes.length) > savedBytesMax)
-        throw refusal('TOO_LARGE', `all of them together would have more than ${savedBytesMax} bytes`)
-      const excess = this.#memoryExcess(owner, before, text!)
+      const excess = this.#storageExcess(change, previous, bytes.length) ?? this.#memoryExcess(owner, previous, text!)
       if (excess !== null) throw refusal('TOO_LARGE', excess)
     }
+
     this.#folder.save(uid, pathOf(uid), bytes, author)
-    return bytes === null ? '' : hashOf(bytes)
+    return bytes === null ? deletionHash : hashOf(bytes)
+  }
+
+  /** The reason to refuse a text that is too large, or whose owner has too much already; null if it fits. */
+  #storageExcess({ owner, name }: DocumentKey, previous: SavedDocument | null, textBytes: number): string | null {
+    const { bytesMax } = this.#folder.kind
+    if (textBytes > bytesMax) return `it has more than ${bytesMax} bytes`
+
+    const { savedDocumentsMax, savedBytesMax } = limits
+    const others = this.list(owner).filter((other) => other.name !== name)
+    if (previous === null && others.length >= savedDocumentsMax) return `there are already ${savedDocumentsMax}`
+
+    const ownerBytes = others.reduce((sum, other) => sum + Buffer.byteLength(other.text), textBytes)
+    return ownerBytes > savedBytesMax ? `all of them together would have more than ${savedBytesMax} bytes` : null
   }
 
   /**
    * The reason to refuse a text that exceeds the memory limit, or null if it fits. A document may always shrink.
    * Documents from the disk and from other nodes are not checked.
    */
-  #memoryExcess(owner: string, before: SavedDocument | null, text: string): string | null {
+  #memoryExcess(owner: string, previous: SavedDocument | null, text: string): string | null {
     if (this.#memory === null) return null
     const { bytesMax, bytesOf } = this.#memory
     const sizeOf = (document: SavedDocument): number => {
       if (!this.#memoryBytes.has(document)) this.#memoryBytes.set(document, bytesOf(document.text))
       return this.#memoryBytes.get(document)!
     }
-    const growth = bytesOf(text) - (before === null ? 0 : sizeOf(before))
-    const totalOf = (documents: readonly SavedDocument[]): number =>
-      documents.reduce((sum, one) => sum + sizeOf(one), growth)
+
+    const growthBytes = bytesOf(text) - (previous === null ? 0 : sizeOf(previous))
+    if (growthBytes <= 0) return null
+
+    const bytesAfterSave = (documents: readonly SavedDocument[]): number =>
+      documents.reduce((sum, document) => sum + sizeOf(document), growthBytes)
+    const totalBytes = bytesAfterSave(this.list())
+    const ownerBytes = bytesAfterSave(this.list(owner))
     // A small part of the limit is reserved for tenants that use little, so the limit depends on the owner's total
-    const fits = growth <= 0 || totalOf(this.list()) <= limitForTenant(bytesMax, totalOf(this.list(owner)))
+    const fits = totalBytes <= limitForTenant(bytesMax, ownerBytes)
     return fits ? null : memoryExcess('all of them together', bytesMax)
   }
 
   /** Updates `#documents` from the folder's current version, and tells the listeners if that has changed. */
   #load(uid: string): void {
-    this.#pruned.delete(uid)
-    const { hash: version = '', author = '', timeMs = 0 } = this.#folder.history.heads(uid)[0] ?? {}
+    this.#prunedUids.delete(uid)
+    const { hash: version = deletionHash, author = '', timeMs = 0 } = this.#folder.history.currentVersion(uid) ?? {}
     const conflict = this.#folder.conflictOf(uid)
-    const before = this.#documents.get(uid)
-    if (version === (before?.version ?? '') && conflict === before?.conflict) return
+    const previous = this.#documents.get(uid)
+    const previousVersion = previous?.version ?? deletionHash
+    if (version === previousVersion && conflict === previous?.conflict) return
+
     const bytes = this.#folder.current(uid)
-    const key = { owner: splitName(uid)[0]!, name: uid.slice(uid.indexOf('/') + 1) }
     if (bytes === null) this.#documents.delete(uid)
     else
       this.#documents.set(uid, {
-        ...key,
-        text: textOf(bytes),
+        ...keyOf(uid),
+        text: decodeLeniently(bytes),
         version,
         author,
         timeMs,

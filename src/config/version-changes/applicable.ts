@@ -2,8 +2,8 @@
 // older Prometheus, for `promhive try` and `promhive migrate`. The configuration is read as plain YAML, because some of
 // the changes make a file invalid for Promhive.
 //
-// The `of…` generators find every use of a behaviour that has changed in some release. Only the changes that are newer
-// than the old server are returned. changes.ts describes each `id`.
+// The `findIn…` generators find every use of a behaviour that has changed in some release. Only the changes that are
+// newer than the old server are returned. changes.ts describes each `id`.
 import type { Matcher } from '../../core/model/matcher.ts'
 import { compileMatcher } from '../../core/model/matching.ts'
 import { openMetricsFloat } from '../../core/model/number-text.ts'
@@ -39,10 +39,10 @@ export type ApplicableChange = Finding & Readonly<{ detail: string; remedy: stri
 export function applicableChanges({ version, features, configYaml, queries }: OldServer): ApplicableChange[] {
   const config = parseYaml(configYaml, 'prometheus.yml').root
   const findings = [
-    ...ofFeatures(features),
-    ...ofOutputs(config, features),
-    ...ofScraping(config, features),
-    ...queries.flatMap((query) => [...ofQuery(query)]),
+    ...findInFeatures(features),
+    ...findInOutputs(config, features),
+    ...findInScraping(config, features),
+    ...queries.flatMap((query) => [...findInQuery(query)]),
   ]
   return findings
     .filter(({ id }) => predates(version, id))
@@ -55,11 +55,12 @@ const replacedFeatures: ReadonlyMap<string, VersionChangeId> = new Map([
   ['otlp-write-receiver', 'otlpFeature'],
 ])
 
-function* ofFeatures(features: readonly string[]): Generator<Finding> {
+function* findInFeatures(features: readonly string[]): Generator<Finding> {
   for (const [feature, id] of replacedFeatures)
     if (features.includes(feature)) yield { id, effect: 'changed', name: `--enable-feature=${feature}` }
 }
 
+/** Undefined for a missing section. The helpers below treat a missing or wrongly typed node as empty. */
 type Section = YamlNode | undefined
 
 const pairsOf = (node: Section) => (node?.kind === 'map' ? node.pairs : [])
@@ -72,25 +73,25 @@ function itemsOf(node: Section, name: string): readonly YamlNode[] {
   return list?.kind === 'list' ? list.items : []
 }
 
-function* ofOutputs(config: Section, features: readonly string[]): Generator<Finding> {
-  for (const { key, value } of pairsOf(child(child(config, 'global'), 'external_labels'))) {
+function* findInOutputs(config: Section, features: readonly string[]): Generator<Finding> {
+  const externalLabels = child(child(config, 'global'), 'external_labels')
+  for (const { key, value } of pairsOf(externalLabels)) {
     const hasVariable = /\$[\w{]/.test(textOf(value).replaceAll('$$', ''))
     if (hasVariable && !features.includes('expand-external-labels'))
       yield { id: 'externalLabels', effect: 'changed', name: `External label ${key.text}` }
   }
 
-  if (itemsOf(child(config, 'alerting'), 'alertmanagers').some((one) => setting(one, 'api_version') === 'v1'))
+  const alertmanagers = itemsOf(child(config, 'alerting'), 'alertmanagers')
+  if (alertmanagers.some((entry) => setting(entry, 'api_version') === 'v1'))
     yield { id: 'alertmanagerV1', effect: 'refused', name: 'alerting.alertmanagers' }
 
-  if (
-    itemsOf(config, 'remote_write').some(
-      (one) => setting(one, 'url').startsWith('https:') && setting(one, 'enable_http2') === '',
-    )
-  )
+  const usedHttp2ByDefault = (entry: Section): boolean =>
+    setting(entry, 'url').startsWith('https:') && setting(entry, 'enable_http2') === ''
+  if (itemsOf(config, 'remote_write').some(usedHttp2ByDefault))
     yield { id: 'remoteWriteHttp2', effect: 'possible', name: 'remote_write' }
 }
 
-function* ofScraping(config: Section, features: readonly string[]): Generator<Finding> {
+function* findInScraping(config: Section, features: readonly string[]): Generator<Finding> {
   const jobs = itemsOf(config, 'scrape_configs')
   for (const job of jobs) {
     const name = `Job ${setting(job, 'job_name')}`
@@ -107,11 +108,9 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
   const asksForUtf8 = (job: Section): boolean =>
     inherited(job, 'metric_name_escaping_scheme') !== 'underscores' &&
     inherited(job, 'metric_name_validation_scheme') !== 'legacy'
+  const lacksHistogramSetting = (job: Section): boolean => inherited(job, 'scrape_native_histograms') === ''
 
-  if (
-    features.includes('native-histograms') &&
-    allJobs.some((job) => inherited(job, 'scrape_native_histograms') === '')
-  )
+  if (features.includes('native-histograms') && allJobs.some(lacksHistogramSetting))
     yield { id: 'nativeHistograms', effect: 'changed', name: '--enable-feature=native-histograms' }
   if (allJobs.some(asksForUtf8)) yield { id: 'utf8Names', effect: 'possible', name: 'scrape_configs' }
   if (allJobs.some((job) => setting(job, 'fallback_scrape_protocol') === ''))
@@ -123,10 +122,9 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
  * the label changes. Jobs that relabel the address or instance are not judged.
  */
 function lacksPort(job: Section): boolean {
-  if (
-    itemsOf(job, 'relabel_configs').some((rule) => ['instance', '__address__'].includes(setting(rule, 'target_label')))
-  )
-    return false
+  const relabelled = itemsOf(job, 'relabel_configs').map((rule) => setting(rule, 'target_label'))
+  if (relabelled.includes('instance') || relabelled.includes('__address__')) return false
+
   return itemsOf(job, 'static_configs')
     .filter((group) => setting(child(group, 'labels'), 'instance') === '')
     .some((group) => itemsOf(group, 'targets').some((target) => !/:\d+$/.test(textOf(target))))
@@ -145,10 +143,12 @@ const boundLabels = ['le', 'quantile']
 function relabelsWholeBound(rule: Section): boolean {
   const readsBound = itemsOf(rule, 'source_labels').some((label) => boundLabels.includes(textOf(label)))
   const regex = setting(rule, 'regex')
-  return readsBound && /(^|[;(|])\d+($|[;)|])/.test(regex) && !/\.0(?!\d)/.test(regex)
+  const hasWholeNumber = /(^|[;(|])\d+($|[;)|])/.test(regex)
+  const hasPointZero = /\.0(?!\d)/.test(regex)
+  return readsBound && hasWholeNumber && !hasPointZero
 }
 
-function* ofQuery({ name, query }: NamedExpression): Generator<Finding> {
+function* findInQuery({ name, query }: NamedExpression): Generator<Finding> {
   if (callsHoltWinters(query)) yield { id: 'holtWinters', effect: 'refused', name }
 
   const { expr } = parseExpr(query, allFeatures)
@@ -161,9 +161,8 @@ function* ofQuery({ name, query }: NamedExpression): Generator<Finding> {
 /** Whether only the old name of the function makes a query invalid. */
 export function callsHoltWinters(query: string): boolean {
   const renamed = query.replace(/\bholt_winters\b/g, 'double_exponential_smoothing')
-  return (
-    renamed !== query && parseExpr(query, allFeatures).expr === null && parseExpr(renamed, allFeatures).expr !== null
-  )
+  const isValid = (text: string): boolean => parseExpr(text, allFeatures).expr !== null
+  return renamed !== query && !isValid(query) && isValid(renamed)
 }
 
 /** Whether a matcher names a bound, such as 1 or 1000000, but not the float that is now stored for it: 1.0 or 1e+06. */
@@ -171,7 +170,8 @@ function dependsOnSpelling(matcher: Matcher): boolean {
   if (!boundLabels.includes(matcher.name)) return false
   // A negated matcher names the same values, so test it without the negation
   const positive = compileMatcher({ ...matcher, kind: matcher.kind.endsWith('~') ? '=~' : '=' })
-  const numbers = matcher.value.replaceAll('\\', '').match(/-?\d+(\.\d+)?(e[+-]?\d+)?/gi) ?? []
+  const unescapedValue = matcher.value.replaceAll('\\', '')
+  const numbers = unescapedValue.match(/-?\d+(\.\d+)?(e[+-]?\d+)?/gi) ?? []
   return numbers.some((text) => positive.matches(text) && !positive.matches(openMetricsFloat(Number(text))))
 }
 

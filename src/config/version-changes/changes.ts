@@ -11,26 +11,26 @@ export type VersionChange = Readonly<{
 }>
 
 /**
- * Ends advice to add a setting that an older Prometheus rejects. If that server reads the same file, it would fail at
- * its next reload or start.
+ * The last sentence of each remedy that adds a setting which an older Prometheus rejects. If that Prometheus read the
+ * changed file, it would fail at its next reload or start.
  */
-const inCopy = 'Do that in a copy of the configuration, because an older Prometheus refuses the setting.'
+const useCopyAdvice = 'Do that in a copy of the configuration, because an older Prometheus refuses the setting.'
 
 export const versionChanges = {
   utf8Names: {
     since: [3, 0],
     what: 'a target may send names with dots and other UTF-8 characters instead of underscores',
-    remedy: `To keep the old names, set "metric_name_escaping_scheme: underscores" under "global". ${inCopy}`,
+    remedy: `To keep the old names, set "metric_name_escaping_scheme: underscores" under "global". ${useCopyAdvice}`,
   },
   nativeHistograms: {
     since: [3, 9],
     what: '--enable-feature=native-histograms has no effect, so native histograms are not scraped',
-    remedy: `Set "scrape_native_histograms: true" under "global". ${inCopy}`,
+    remedy: `Set "scrape_native_histograms: true" under "global". ${useCopyAdvice}`,
   },
   classicHistograms: {
     since: [3, 0],
     what: 'scrape_classic_histograms has another name',
-    remedy: `Rename it to always_scrape_classic_histograms. ${inCopy}`,
+    remedy: `Rename it to always_scrape_classic_histograms. ${useCopyAdvice}`,
   },
   bounds: {
     since: [3, 0],
@@ -40,7 +40,7 @@ export const versionChanges = {
   contentType: {
     since: [3, 0],
     what: 'a scrape fails unless the target sends a known Content-Type',
-    remedy: `Set "fallback_scrape_protocol: PrometheusText0.0.4" in the job. ${inCopy}`,
+    remedy: `Set "fallback_scrape_protocol: PrometheusText0.0.4" in the job. ${useCopyAdvice}`,
   },
   defaultPort: {
     since: [3, 0],
@@ -101,10 +101,13 @@ export const versionChanges = {
 
 export type VersionChangeId = keyof typeof versionChanges
 
-/** @param version as Prometheus reports it, such as 2.42.0+ds. */
+/**
+ * False for a version that cannot be parsed, because comparisons with NaN are false.
+ * @param version as Prometheus reports it, such as 2.42.0+ds.
+ */
 export function isBefore(version: string, major: number, minor = 0): boolean {
-  const [ownMajor = NaN, ownMinor = NaN] = version.split('.').map(Number)
-  return ownMajor < major || (ownMajor === major && ownMinor < minor)
+  const [actualMajor = NaN, actualMinor = NaN] = version.split('.').map(Number)
+  return actualMajor < major || (actualMajor === major && actualMinor < minor)
 }
 
 /** Whether this version of Prometheus still has the old behaviour. */

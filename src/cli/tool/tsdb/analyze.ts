@@ -33,49 +33,55 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
     print(`Duration: ${durationText(rangeMs)}`)
     print(`Total Series: ${meta.stats.numSeries}`)
     if (options.match !== '') print(`Matcher: ${options.match}`)
-    const names = block.labelNames(matchers)
-    print(`Label names: ${names.length}`)
+    const labelNames = block.labelNames(matchers)
+    print(`Label names: ${labelNames.length}`)
     const refs = matchers.length === 0 ? index.allPostings() : selectPostings(index, compileMatchers(matchers))
     if (options.match !== '') print(`Matched series: ${refs.length}`)
 
     const counts = countPairs(block, refs, rangeMs)
     print(`Postings (unique label pairs): ${counts.pairs.size}`)
     print(`Postings entries (total label pairs): ${counts.entries}`)
-    const list = (title: string, items: readonly Item[]): void => {
+    const printList = (title: string, items: readonly Item[]): void => {
       print('')
       print(`${title}:`)
       printTop(items, options.limit, print)
     }
+
     // Churn is the total time in which the series were absent from the block, in multiples of the block's range
-    const churn = (uncovered: number): number => Math.floor(uncovered / rangeMs)
-    list(
+    const churn = (absentMs: number): number => Math.floor(absentMs / rangeMs)
+    printList(
       'Label pairs most involved in churning',
-      Array.from(counts.pairs, ([name, pair]) => ({ name, count: churn(pair.uncovered) })),
+      Array.from(counts.pairs, ([name, pair]) => ({ name, count: churn(pair.absentMs) })),
     )
-    list(
+    printList(
       'Label names most involved in churning',
-      Array.from(counts.uncoveredByName, ([name, uncovered]) => ({ name, count: churn(uncovered) })),
+      Array.from(counts.absentMsByName, ([name, absentMs]) => ({ name, count: churn(absentMs) })),
     )
-    list(
+    printList(
       'Most common label pairs',
       Array.from(counts.pairs, ([name, pair]) => ({ name, count: pair.count })),
     )
-    const values = new Map(names.map((name) => [name, block.labelValues(name, matchers)]))
-    list(
+
+    const valuesByName = new Map(labelNames.map((name) => [name, block.labelValues(name, matchers)]))
+    printList(
       'Label names with highest cumulative label value length',
-      Array.from(values, ([name, texts]) => ({
+      Array.from(valuesByName, ([name, labelValues]) => ({
         name,
-        count: texts.reduce((sum, text) => sum + utf8Bytes(text).length, 0),
+        count: labelValues.reduce((sum, text) => sum + utf8Bytes(text).length, 0),
       })),
     )
-    list(
+    printList(
       'Highest cardinality labels',
-      Array.from(values, ([name, texts]) => ({ name, count: texts.length })),
+      Array.from(valuesByName, ([name, labelValues]) => ({ name, count: labelValues.length })),
     )
-    list(
+
+    const metricNames = valuesByName.get('__name__') ?? []
+    const seriesCountOf = (metric: string): number => counts.pairs.get(`__name__=${metric}`)?.count ?? 0
+    printList(
       'Highest cardinality metric names',
-      (values.get('__name__') ?? []).map((name) => ({ name, count: counts.pairs.get(`__name__=${name}`)?.count ?? 0 })),
+      metricNames.map((name) => ({ name, count: seriesCountOf(name) })),
     )
+
     if (options.extended) analyzeChunks(block, refs, print)
   } finally {
     block.close()
@@ -89,102 +95,114 @@ function printTop(items: readonly Item[], limit: number, print: (line: string) =
   for (const { name, count } of sorted.slice(0, limit)) print(`${count} ${name}`)
 }
 
-type Pair = { count: number; uncovered: number }
+/** How many series have a label pair, and the sum of the block's time that these series do not cover. */
+type PairStats = { count: number; absentMs: number }
 
-/** For each label pair, how often it occurs, and how much of the block's time its series do not cover, in ms. */
+/** Counts the label pairs of the series `refs`. The keys of `pairs` are `name=value`. */
 function countPairs(
   block: BlockReader,
   refs: Uint32Array,
   rangeMs: number,
-): { pairs: Map<string, Pair>; uncoveredByName: Map<string, number>; entries: number } {
+): { pairs: Map<string, PairStats>; absentMsByName: Map<string, number>; entries: number } {
   const { index } = block
-  const pairs = new Map<string, Pair>()
-  const uncoveredByName = new Map<string, number>()
+  const pairs = new Map<string, PairStats>()
+  const absentMsByName = new Map<string, number>()
   const entry = new SeriesEntry()
   let entries = 0
   for (const ref of refs) {
     index.series(ref, entry)
-    const covered = entry.chunkCount === 0 ? 0 : entry.maxTimes[entry.chunkCount - 1]! - entry.minTimes[0]!
-    const uncovered = rangeMs - covered
+    const coveredMs = entry.chunkCount === 0 ? 0 : entry.maxTimes[entry.chunkCount - 1]! - entry.minTimes[0]!
+    const absentMs = rangeMs - coveredMs
     const labels = index.labels(entry)
     // Names and values alternate in `labels`
     for (let i = 0; i < labels.length; i += 2) {
       const name = labels[i]!
       const key = `${name}=${labels[i + 1]!}`
       const pair = pairs.get(key)
-      if (pair === undefined) pairs.set(key, { count: 1, uncovered })
+      if (pair === undefined) pairs.set(key, { count: 1, absentMs })
       else {
         pair.count++
-        pair.uncovered += uncovered
+        pair.absentMs += absentMs
       }
-      uncoveredByName.set(name, (uncoveredByName.get(name) ?? 0) + uncovered)
+      absentMsByName.set(name, (absentMsByName.get(name) ?? 0) + absentMs)
       entries++
     }
   }
-  return { pairs, uncoveredByName, entries }
+  return { pairs, absentMsByName, entries }
 }
 
 function analyzeChunks(block: BlockReader, refs: Uint32Array, print: (line: string) => void): void {
   const floats = { samples: [] as number[], bytes: [] as number[] }
   const histograms = { samples: [] as number[], bytes: [] as number[], buckets: [] as number[] }
   const columns = new SampleColumns()
-  let total = 0
+  let chunkTotal = 0
   for (const ref of refs) {
     for (const { encoding, bytes } of block.chunksOf(ref, -Infinity, Infinity)) {
-      total++
-      const into = holdsFloats(encoding) ? floats : histograms
-      into.samples.push(sampleCount(encoding, bytes))
-      into.bytes.push(bytes.length)
+      chunkTotal++
+      const chunkStats = holdsFloats(encoding) ? floats : histograms
+      chunkStats.samples.push(sampleCount(encoding, bytes))
+      chunkStats.bytes.push(bytes.length)
       if (holdsFloats(encoding)) continue
+
       columns.clear()
       decodeChunk(encoding, bytes, -Infinity, Infinity, columns)
       let buckets = 0
       for (let i = 0; i < columns.length; i++) {
-        buckets += columns.histograms![i]!.positiveBuckets.length + columns.histograms![i]!.negativeBuckets.length
+        const histogram = columns.histograms![i]!
+        buckets += histogram.positiveBuckets.length + histogram.negativeBuckets.length
       }
       histograms.buckets.push(buckets)
     }
   }
+
   print('')
   print('Compaction analysis:')
   print('')
-  printDistribution('samples per float chunk', floats.samples, total, print)
-  printDistribution('bytes per float chunk', floats.bytes, total, print)
-  printDistribution('samples per histogram chunk', histograms.samples, total, print)
-  printDistribution('bytes per histogram chunk', histograms.bytes, total, print)
-  printDistribution('buckets per histogram chunk', histograms.buckets, total, print)
+  printDistribution('samples per float chunk', floats.samples, chunkTotal, print)
+  printDistribution('bytes per float chunk', floats.bytes, chunkTotal, print)
+  printDistribution('samples per histogram chunk', histograms.samples, chunkTotal, print)
+  printDistribution('bytes per histogram chunk', histograms.bytes, chunkTotal, print)
+  printDistribution('buckets per histogram chunk', histograms.buckets, chunkTotal, print)
 }
 
-/**
- * Prints a histogram of `data` with about ten rows. A `#` stands for one percent of `total`, the number of all chunks.
- */
-function printDistribution(what: string, data: readonly number[], total: number, print: (line: string) => void): void {
-  if (data.length === 0) {
-    print(`${what}: N/A`)
+/** Prints a bar chart of how often the `values` occur. A `#` stands for one percent of all chunks. */
+function printDistribution(
+  title: string,
+  values: readonly number[],
+  chunkTotal: number,
+  print: (line: string) => void,
+): void {
+  if (values.length === 0) {
+    print(`${title}: N/A`)
     print('')
     return
   }
-  const sorted = [...data].sort((a, b) => a - b)
-  const least = sorted[0]!
-  const most = sorted.at(-1)!
+
+  const sorted = [...values].sort((a, b) => a - b)
+  const min = sorted[0]!
+  const max = sorted.at(-1)!
+  // Each row covers `step` values: the power of ten from 10 to 100,000 that gives at most about ten rows
   let step = 10
-  while (step < Math.floor((most - least) / 10) && step <= 10_000) step *= 10
-  const start = least - (least % step)
-  const end = most - (most % step) + step
+  while (step < Math.floor((max - min) / 10) && step <= 10_000) step *= 10
+  const start = min - (min % step)
+  const end = max - (max % step) + step
+
   const buckets = new Array<number>(Math.floor((end - start) / step) + 1).fill(0)
   let sum = 0
   for (const value of sorted) {
     sum += value
     buckets[Math.floor((value - start) / step)]!++
   }
-  print(`${what} (min/avg/max): ${least}/${Math.floor(sum / sorted.length)}/${most}`)
-  const left = String(end).length
-  const right = String(end + step).length
-  const width = String(largest(buckets)).length
+  print(`${title} (min/avg/max): ${min}/${Math.floor(sum / sorted.length)}/${max}`)
+
+  const fromWidth = String(end).length
+  const toWidth = String(end + step).length
+  const countWidth = String(largest(buckets)).length
   buckets.forEach((count, i) => {
-    const from = String(i * step + start + 1).padStart(left)
-    const to = String((i + 1) * step + start).padStart(right)
-    print(`[${from}, ${to}]: ${String(count).padStart(width)} ${'#'.repeat(Math.floor((100 * count) / total))}`)
+    const from = String(i * step + start + 1).padStart(fromWidth)
+    const to = String((i + 1) * step + start).padStart(toWidth)
+    const bar = '#'.repeat(Math.floor((100 * count) / chunkTotal))
+    print(`[${from}, ${to}]: ${String(count).padStart(countWidth)} ${bar}`)
   })
   print('')
 }

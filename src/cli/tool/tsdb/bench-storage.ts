@@ -6,11 +6,12 @@ import { openStorage, type Storage } from '../../../server/storage/storage.ts'
 import { toolPorts } from '../tool-io.ts'
 
 const hourMs = 3_600_000
+const mebibyte = 2 ** 20
 
-/** An empty storage in `‹out›/storage`. */
-export function openBenchStorage(out: string): Promise<Storage> {
+/** Opens an empty storage in the subdirectory `storage`, after deleting what an earlier run has left there. */
+export function openBenchStorage(outputDirectory: string): Promise<Storage> {
   const { disk, clock } = toolPorts
-  const dataDirectory = `${out}/storage`
+  const dataDirectory = `${outputDirectory}/storage`
   disk.remove(dataDirectory)
   // Each 0 below turns its feature or limit off
   return openStorage(
@@ -21,9 +22,9 @@ export function openBenchStorage(out: string): Promise<Storage> {
       samplesPerChunk: 120,
       chunkRangeMs: 2 * hourMs,
       exemplarsMax: 0,
-      blockSegmentBytesMax: 512 << 20,
+      blockSegmentBytesMax: 512 * mebibyte,
       lockFile: false,
-      walSegmentBytes: 128 << 20,
+      walSegmentBytes: 128 * mebibyte,
       blocks: {
         retentionMs: 0,
         retentionBytes: 0,

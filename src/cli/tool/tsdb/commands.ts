@@ -1,7 +1,8 @@
 // The commands and flags of `promhive tool tsdb`.
 //
 // `verb` adds a command whose action gets the arguments and flags, and returns the exit code. `group` adds a command
-// that only has subcommands. Actions import their modules when they run, to keep the start quick.
+// that only has subcommands. Actions import their modules when they run, to keep the start quick. Options are declared
+// in commander's way: `.option(flags, help, [parser,] default)`.
 // Dense blocks are those in Promhive's own, smaller format, which Prometheus cannot read.
 import { type Command, Option } from 'commander'
 import { decodeText } from '../../../core/base/text-file.ts'
@@ -31,14 +32,19 @@ export function tsdbCommands(
   features: () => PromqlFeatures,
   io: ToolIo,
 ): void {
-  blockCommands(tsdb, verb, io)
-  dumpCommands(tsdb, verb, io)
-  exportCommand(tsdb, verb, io)
-  benchCommands(group(tsdb, 'bench', 'Measures the storage.'), verb, io)
-  createCommands(group(tsdb, 'create-blocks-from', 'Creates blocks from samples of other sources.'), verb, features, io)
+  addBlockCommands(tsdb, verb, io)
+  addDumpCommands(tsdb, verb, io)
+  addExportCommand(tsdb, verb, io)
+  addBenchCommands(group(tsdb, 'bench', 'Measures the storage.'), verb, io)
+  addCreateCommands(
+    group(tsdb, 'create-blocks-from', 'Creates blocks from samples of other sources.'),
+    verb,
+    features,
+    io,
+  )
 }
 
-function blockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
+function addBlockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
   verb(tsdb, 'list', 'Lists blocks.', async (directory: string | undefined, flags: { humanReadable: boolean }) => {
     const { listBlocks } = await import('./list.ts')
     listBlocks(disk, directory ?? defaultDirectory, flags, io.print)
@@ -79,7 +85,7 @@ function blockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
     )
 }
 
-function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
+function addDumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
   for (const name of ['dump', 'dump-openmetrics'] as const) {
     const command = verb(
       tsdb,
@@ -93,16 +99,10 @@ function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
           import('../../../server/storage/decompressors.ts'),
         ])
         const options = { minTimeMs: flags.minTime, maxTimeMs: flags.maxTime, match: flags.match }
+        const path = directory ?? defaultDirectory
         if (name === 'dump')
-          await dumpTsdb(
-            disk,
-            directory ?? defaultDirectory,
-            { ...options, format: flags.format },
-            decompressors,
-            io.print,
-            io.printError,
-          )
-        else await dumpOpenMetrics(disk, directory ?? defaultDirectory, options, decompressors, io.print, io.printError)
+          await dumpTsdb(disk, path, { ...options, format: flags.format }, decompressors, io.print, io.printError)
+        else await dumpOpenMetrics(disk, path, options, decompressors, io.print, io.printError)
         return exitCodes.success
       },
     )
@@ -120,7 +120,7 @@ function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
   }
 }
 
-function exportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
+function addExportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
   const exportAction = async (
     directory: string,
     target: string | undefined,
@@ -137,7 +137,7 @@ function exportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
     .option('--prepare', 'only rewrite dense blocks for a later export, while the server still runs', false)
 }
 
-function benchCommands(bench: Command, verb: Verb, io: ToolIo): void {
+function addBenchCommands(bench: Command, verb: Verb, io: ToolIo): void {
   verb(
     bench,
     'write',
@@ -168,21 +168,22 @@ function benchCommands(bench: Command, verb: Verb, io: ToolIo): void {
     .option('--scrapes <count>', 'number of scrapes to simulate', readInteger, 3_000)
 }
 
-function createCommands(create: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
+function addCreateCommands(create: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
   create
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
     .option('-q, --quiet', 'do not print the blocks', false)
     .addOption(new Option('--max-block-duration <duration>').argParser(readDuration).default(0).hideHelp())
     .addOption(new Option('--allow-incompatible-block-duration').default(false).hideHelp())
+
   // The flags of `create-blocks-from` itself, which apply to all subcommands
-  const shared = (): CreateFlags => {
-    type Given = {
+  const sharedFlags = (): CreateFlags => {
+    type ParentFlags = {
       humanReadable: boolean
       quiet: boolean
       maxBlockDuration: number
       allowIncompatibleBlockDuration: boolean
     }
-    const { humanReadable, quiet, maxBlockDuration, allowIncompatibleBlockDuration } = create.opts<Given>()
+    const { humanReadable, quiet, maxBlockDuration, allowIncompatibleBlockDuration } = create.opts<ParentFlags>()
     return { humanReadable, quiet, maxBlockMs: maxBlockDuration, asGiven: allowIncompatibleBlockDuration }
   }
 
@@ -193,7 +194,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     async (file: string, directory: string | undefined, flags: { label: string[] }) => {
       const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./create-blocks.ts')
       const options = {
-        ...shared(),
+        ...sharedFlags(),
         outputDirectory: directory ?? defaultDirectory,
         labels: flags.label.map(readLabelFlag),
       }
@@ -213,7 +214,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     .argument('[directory]', `directory for the blocks, default ${defaultDirectory}`)
     .addOption(
       new Option('--label <name=value>', 'label of every series; may be repeated')
-        .argParser(gather)
+        .argParser(gather) // collects the repeated values in a list
         .default([], 'none'),
     )
 
@@ -225,7 +226,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
       const { createFromRules } = await import('./create-from-rules.ts')
       return createFromRules(
         files,
-        { ...shared(), ...flags, httpConfigFile: flags['http.config.file'], features: features() },
+        { ...sharedFlags(), ...flags, httpConfigFile: flags['http.config.file'], features: features() },
         io,
       )
     },
@@ -246,7 +247,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
       // On a large machine, V8 would let garbage take more memory than the import needs
       setSmallHeapFlags()
       const server = { url, httpConfigFile: flags['http.config.file'], headers: flags.header }
-      await createFromUrl({ ...shared(), ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
+      await createFromUrl({ ...sharedFlags(), ...flags, server, dataDirectory: directory ?? defaultDirectory }, io)
       return exitCodes.success
     },
   )
@@ -265,8 +266,14 @@ const benchSeriesFile = '../../tsdb/testdata/20kseries.json'
 type BenchFlags = { out: string; metrics: number; scrapes: number }
 type AnalyzeFlags = { limit: number; extended: boolean; estimateDense: boolean; match: string }
 type DumpFlags = { minTime: number; maxTime: number; match: string[]; format: 'prom' | 'seriesjson' }
-/** `asGiven`: `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
-type CreateFlags = { humanReadable: boolean; quiet: boolean; maxBlockMs: number; asGiven: boolean }
+type CreateFlags = {
+  humanReadable: boolean
+  quiet: boolean
+  /** 0 for the default of the subcommand. */
+  maxBlockMs: number
+  /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
+  asGiven: boolean
+}
 type CreateRulesFlags = {
   url: string
   start: string

@@ -5,13 +5,14 @@ import { creationSuffix } from '../../../storage/tsdb/block/writer.ts'
 import { toolPorts } from '../tool-io.ts'
 
 const { disk } = toolPorts
+const rootUid = 0
 
 /** The user ids of two data directories. */
 type Owners = Readonly<{ source: number; target: number }>
 
 /**
  * `mayLink` says whether a file may be hard-linked, which is safe only if nobody changes it in place. Copies that take
- * new space must fit into `room`.
+ * new space must fit into `room`, which checks the free space of the target's disk.
  */
 type CopyOptions = Readonly<{ room: Room; mayLink: (file: Stats) => boolean }>
 
@@ -25,9 +26,12 @@ export function copyTree(from: string, to: string, options: CopyOptions): void {
   }
 
   const source = statSync(from)
-  if (options.mayLink(source) && succeeds(() => linkSync(from, to))) return
+  const isLinked = options.mayLink(source) && succeeds(() => linkSync(from, to))
+  if (isLinked) return
+
   // A clone, as on Btrfs and XFS, takes no space
-  if (!succeeds(() => copyFileSync(from, to, constants.COPYFILE_FICLONE_FORCE | constants.COPYFILE_EXCL))) {
+  const isCloned = succeeds(() => copyFileSync(from, to, constants.COPYFILE_FICLONE_FORCE | constants.COPYFILE_EXCL))
+  if (!isCloned) {
     options.room.check(source.size)
     copyFileSync(from, to, constants.COPYFILE_EXCL)
   }
@@ -40,12 +44,14 @@ export function copyTree(from: string, to: string, options: CopyOptions): void {
   }
 }
 
-function succeeds(share: () => void): boolean {
+/** Tries to link or clone a file. */
+function succeeds(operation: () => void): boolean {
   try {
-    share()
+    operation()
     return true
   } catch {
-    // Another file system, or one that cannot share files. Any other cause also fails the copy, which reports it
+    // Usually the target is on another file system, or on one that cannot share files. With any other cause, the
+    // ordinary copy that follows fails too, and reports it
     return false
   }
 }
@@ -55,7 +61,8 @@ function succeeds(share: () => void): boolean {
  * are on one mount. Linux lets only root link the files of other users.
  */
 export function isLinkable(file: Stats, owners: Owners): boolean {
-  return file.uid === owners.target || (owners.source === 0 && owners.target === 0)
+  const rootOwnsBoth = owners.source === rootUid && owners.target === rootUid
+  return file.uid === owners.target || rootOwnsBoth
 }
 
 /** Whether `copyBlock` is likely to make hard links between these directories. */
@@ -65,8 +72,13 @@ export function canShareFiles(from: string, to: string): boolean {
   return source.dev === target.dev && source.uid === target.uid
 }
 
-/** `name` is that of the copy, by default the original's. `adjust` may replace files of the copy before it gets it. */
-type BlockCopy = Readonly<{ room: Room; name?: string; adjust?: (draft: string) => void }>
+type BlockCopy = Readonly<{
+  room: Room
+  /** The name of the copy's directory; by default the original's ULID. */
+  name?: string
+  /** May replace files in `draft`, the temporary directory of the copy, before it is renamed to `name`. */
+  adjust?: (draft: string) => void
+}>
 
 /**
  * Copies a block between data directories, completely or not at all. Prometheus and Promhive never change the files of

@@ -15,6 +15,9 @@ import { noProgress, type Progress } from '../progress.ts'
 import { printBlocks } from './list.ts'
 import { timeText } from './table.ts'
 
+/** The cache with which a new block is opened, only to print its line of the table. */
+const pageCacheBytes = 2 ** 20
+
 export type CreateBlocksOptions = OpenMetricsOptions & Readonly<{ humanReadable: boolean; quiet: boolean }>
 
 /** What the tool needs: a disk, and a new name for each block. */
@@ -46,7 +49,7 @@ export function createBlocksFromOpenMetrics(
     onOldest: (timeMs) => io.onOldest?.(timeMs),
     onBlock({ ulid }) {
       if (options.quiet) return
-      const block = BlockReader.open(io.disk, new PageCache(1 << 20), `${options.outputDirectory}/${ulid}`)
+      const block = BlockReader.open(io.disk, new PageCache(pageCacheBytes), `${options.outputDirectory}/${ulid}`)
       printBlocks([block], { withHeader, humanReadable: options.humanReadable }, io.print)
       block.close()
       withHeader = false
@@ -66,7 +69,7 @@ export function backfillDependencies({ disk, newUlid, progress }: CreateBlocksIo
 
 /** Reads `name=value` of --label. Throws BAD_REQUEST. */
 export function readLabelFlag(text: string): readonly [name: string, value: string] {
-  const at = text.indexOf('=')
-  if (at <= 0) throw new PromhiveError('BAD_REQUEST', `expected KEY=VALUE got '${text}'`)
-  return [text.slice(0, at), text.slice(at + 1)]
+  const equalsIndex = text.indexOf('=')
+  if (equalsIndex <= 0) throw new PromhiveError('BAD_REQUEST', `expected KEY=VALUE got '${text}'`)
+  return [text.slice(0, equalsIndex), text.slice(equalsIndex + 1)]
 }

@@ -16,6 +16,9 @@ import { newUlid, progressOf, toolPorts, type ToolIo } from '../tool-io.ts'
 import { createBlocksFromRules, type CreateRulesIo } from './create-rules.ts'
 import { warnOfRetention } from './retention-warnings.ts'
 
+/** Without --end, the range ends this long before now. */
+const defaultEndAgeMs = 3 * 3_600_000
+
 export type CreateFromRulesOptions = Readonly<{
   url: string
   httpConfigFile: string
@@ -28,7 +31,7 @@ export type CreateFromRulesOptions = Readonly<{
   quiet: boolean
   /** The longest block to write; 0 for the default. */
   maxBlockMs: number
-  /** `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
+  /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
   asGiven?: boolean
   features: PromqlFeatures
 }>
@@ -39,18 +42,20 @@ export async function createFromRules(
   options: CreateFromRulesOptions,
   io: ToolIo,
 ): Promise<ExitCode> {
-  const endMs = options.end === '' ? toolPorts.clock.nowMs() - 3 * 3_600_000 : readNamedTime('end', options.end)
+  const endMs = options.end === '' ? toolPorts.clock.nowMs() - defaultEndAgeMs : readNamedTime('end', options.end)
   const startMs = readNamedTime('start', options.start)
   if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
-  const groups = files.flatMap((file) => groupsOf(file, options.features, io))
+
+  const groups = files.flatMap((file) => readRuleGroups(file, options.features, io))
   warnOfRetention(options.outputDir, startMs, io)
+
   const client = new ApiClient(
     { url: options.url, httpConfigFile: options.httpConfigFile, headers: {} },
     toolPorts.http,
     io,
   )
   try {
-    const done = await createBlocksFromRules(
+    const hasSucceeded = await createBlocksFromRules(
       groups,
       {
         outputDirectory: options.outputDir,
@@ -70,17 +75,17 @@ export async function createFromRules(
         progress: progressOf(io),
       },
     )
-    return done ? exitCodes.success : exitCodes.failure
+    return hasSucceeded ? exitCodes.success : exitCodes.failure
   } finally {
     await client.close()
   }
 }
 
-function groupsOf(file: string, features: PromqlFeatures, io: ToolIo): readonly RuleGroup[] {
-  const unread: ConfigProblem[] = []
-  const source = readText(file, io, unread)
+function readRuleGroups(file: string, features: PromqlFeatures, io: ToolIo): readonly RuleGroup[] {
+  const readProblems: ConfigProblem[] = []
+  const source = readText(file, io, readProblems)
   const { groups, problems } =
-    source === null ? { groups: [], problems: unread } : parseRuleFile(source, file, ruleChecks(features))
+    source === null ? { groups: [], problems: readProblems } : parseRuleFile(source, file, ruleChecks(features))
   if (problems.length > 0)
     throw new PromhiveError('CONFIG_INVALID', `rule importer parse error: ${problems.map(printProblem).join('\n')}`)
   return groups
@@ -93,7 +98,7 @@ function rangeQueries(client: ApiClient): CreateRulesIo['queryRange'] {
       ['start', secondsText(startMs)],
       ['end', secondsText(endMs)],
       ['step', secondsText(stepMs)],
-      // A result from a part of the samples would be stored for good
+      // Refuse a result from only a part of the samples, because it would be stored permanently
       ['partial_response', 'false'],
     ])
     const { resultType, result } = data as { resultType: string; result: readonly WireSeries[] }

@@ -27,7 +27,7 @@ import { readStatedRetention } from '../../../storage/retention/stated-retention
 import { loginAdvice } from '../../init/local-service.ts'
 import { oneLine, sizeText } from '../terminal-text.ts'
 import { newUlid, sleep, toolPorts, type ToolIo } from '../tool-io.ts'
-import { planImport, rangeOf, type ImportFlags, type ImportPlan } from './import-plan.ts'
+import { planImport, requestedRange, type ImportFlags, type ImportPlan } from './import-plan.ts'
 import { ImportReport, rangesText, timeText } from './import-report.ts'
 import { giveToOwner } from './owner.ts'
 import { warnOfRetention } from './retention-warnings.ts'
@@ -43,13 +43,15 @@ export async function createFromUrl(
 ): Promise<void> {
   const plan = planImport(flags, io)
   const nowMs = ports.clock.nowMs()
-  warnOfRetention(flags.dataDirectory, rangeOf(flags, nowMs, nowMs).startMs, io)
+  // Only the start is needed here, and it does not depend on when the import first ran
+  const { startMs } = requestedRange(flags, nowMs, nowMs)
+  warnOfRetention(flags.dataDirectory, startMs, io)
   if (readStatedRetention(ports.disk, flags.dataDirectory) === null)
-    io.printError(unknownRetention(flags.dataDirectory))
+    io.printError(unknownRetentionWarning(flags.dataDirectory))
 
   const context = { flags, plan, client: ports.http.client(plan.http), ports, io }
   try {
-    await (flags.dryRun ? estimate(context) : importInFolder(context))
+    await (flags.dryRun ? runDryRun(context) : importInFolder(context))
   } finally {
     await context.client.close()
   }
@@ -58,21 +60,25 @@ export async function createFromUrl(
 /**
  * The dry run: reads a few windows into a temporary directory, and estimates the time and space of the whole import.
  */
-async function estimate(context: Context): Promise<void> {
+async function runDryRun(context: Context): Promise<void> {
   const { flags, plan, ports, io } = context
   const { disk, clock } = ports
   const state = readImportState({ disk, directory: `${flags.dataDirectory}/${plan.folder}` }, clock.nowMs())
-  const missing = uncovered(rangeOf(flags, state.startedMs, clock.nowMs()), state.imported)
+  const missing = uncovered(requestedRange(flags, state.startedMs, clock.nowMs()), state.imported)
   if (missing.length === 0) return io.print('An earlier run has read all of this time.')
 
   const report = new ImportReport(missing, flags.quiet, clock, io)
   const directory = mkdtempSync(`${tmpdir()}/promhive-import-`)
   try {
-    // A `Room` refuses writes that would use up the disk's reserve, whose size depends on the kind of work
-    const files = filesIn(directory, new Room(disk, directory, 'addition'), report, ports)
-    const reader = await openReader(context, missing, files, report)
-    const result = await estimateImport(missing, plan.blockMs, reader, { ...files, clock, onWindow: report.onProbe })
-    if (result.samples === 0) throw noSamples('in these windows')
+    // A `Room` refuses writes that would fill the disk. An 'addition' may take only a small part of the disk's reserve
+    const writerDeps = blockWriterDependencies(directory, new Room(disk, directory, 'addition'), report, ports)
+    const reader = await openReader(context, missing, writerDeps, report)
+    const result = await estimateImport(missing, plan.blockMs, reader, {
+      ...writerDeps,
+      clock,
+      onWindow: report.onProbe,
+    })
+    if (result.samples === 0) throw noSamplesError('in these windows')
 
     const roomBytes = spareBytes(disk, flags.dataDirectory)
     report.printEstimate(result, roomBytes)
@@ -86,6 +92,7 @@ async function estimate(context: Context): Promise<void> {
   }
 }
 
+/** Creates and locks the import's folder, runs the import, and removes the folder if it stays empty. */
 async function importInFolder(context: Context): Promise<void> {
   const { flags, plan, ports } = context
   const { disk } = ports
@@ -116,24 +123,26 @@ async function lockFolder(directory: string, { disk }: ImportPorts): Promise<Dis
   }
 }
 
+/** Imports those parts of the requested range that no earlier run has imported. */
 async function importMissing(context: Context, dataDirectory: string, directory: string): Promise<void> {
   const { flags, plan, ports, io } = context
   const { disk, clock } = ports
   const nowMs = clock.nowMs()
-  const before = readImportState({ disk, directory }, nowMs)
-  const range = rangeOf(flags, before.startedMs, nowMs)
-  const missing = uncovered(range, before.imported)
+  const earlierState = readImportState({ disk, directory }, nowMs)
+  const range = requestedRange(flags, earlierState.startedMs, nowMs)
+  const missing = uncovered(range, earlierState.imported)
 
   const report = new ImportReport(missing, flags.quiet, clock, io)
-  const files = filesIn(directory, new Room(disk, directory, 'resumable'), report, ports)
+  // 'resumable' work may take nothing of the disk's reserve
+  const writerDeps = blockWriterDependencies(directory, new Room(disk, directory, 'resumable'), report, ports)
   const prepareBlock = (path: string): void => giveToOwner(dataDirectory, path)
   const staging = new Staging(
     { dataDirectory, blockMs: plan.blockMs, nowMs },
-    { ...files, prepareBlock, onBlocks: report.onBlocks },
+    { ...writerDeps, prepareBlock, onBlocks: report.onBlocks },
   )
   try {
     if (missing.length > 0) {
-      const reader = await openReader(context, missing, files, report)
+      const reader = await openReader(context, missing, writerDeps, report)
       for (const part of missing) await staging.import(part, reader, report.onWindow)
     }
     // Moves the remaining blocks into the data directory
@@ -142,30 +151,41 @@ async function importMissing(context: Context, dataDirectory: string, directory:
     staging.removeLeftovers()
     // `staged` times have been read, but their blocks are not in the data directory yet
     const { imported, staged } = staging.state
-    throw incomplete(thrown, [...uncovered(range, [...imported, ...report.empty]), ...staged])
+    const unread = uncovered(range, [...imported, ...report.emptyRanges])
+    throw incompleteImportError(thrown, [...unread, ...staged])
   }
 
-  if (totalMs(report.empty) === totalMs([range])) throw noSamples(rangesText([range]))
-  report.printResult(uncovered(range, missing), directory)
-  if (flags.end === undefined && before.startedMs < nowMs)
-    io.printError(
-      `WARNING: this import ends at ${timeText(before.startedMs)}, when it first ran. For later samples, give --end.`,
-    )
+  const isSourceEmpty = totalMs(report.emptyRanges) === totalMs([range])
+  if (isSourceEmpty) throw noSamplesError(rangesText([range]))
+
+  const importedEarlier = uncovered(range, missing)
+  report.printResult(importedEarlier, directory)
+  const isResumed = earlierState.startedMs < nowMs
+  if (flags.end === undefined && isResumed) {
+    const end = timeText(earlierState.startedMs)
+    io.printError(`WARNING: this import ends at ${end}, when it first ran. For later samples, give --end.`)
+  }
 }
 
-function filesIn(directory: string, room: Room, report: ImportReport, { disk }: ImportPorts): RunBlockDependencies {
+function blockWriterDependencies(
+  directory: string,
+  room: Room,
+  report: ImportReport,
+  { disk }: ImportPorts,
+): RunBlockDependencies {
   return { disk, directory, room, newUlid, onWritten: report.onWritten }
 }
 
+/** Finds out which protocol the source speaks, with retries, and returns a reader of its samples. */
 async function openReader(
   { flags, plan, client, ports, io }: Context,
   missing: readonly TimeRange[],
-  files: RunBlockDependencies,
+  writerDeps: RunBlockDependencies,
   { onReceived, onRead, onRetry, onRefusal }: ImportReport,
 ): Promise<WindowReader> {
   const { url, search } = plan
   const { headers } = flags.server
-  const deps = { ...ports, ...files, client, headers, gunzip, onReceived, onRead, onRetry, onRefusal }
+  const deps = { ...ports, ...writerDeps, client, headers, gunzip, onReceived, onRead, onRetry, onRefusal }
 
   let source: Source | null = null
   for (let retries = 0; source === null; retries++) {
@@ -179,9 +199,10 @@ async function openReader(
   }
   io.print(`Reading ${source.protocol} of ${url} ${rangesText(missing)}.`)
   io.flush()
+
   const address = addressOf(url, search)
   const externalLabels = source instanceof RemoteReadSource ? await externalLabelsOf(address, deps) : []
-  if (externalLabels.length > 0) io.printError(addedLabels(externalLabels))
+  if (externalLabels.length > 0) io.printError(externalLabelsWarning(externalLabels))
 
   const selectors = plan.selectors.length > 0 ? plan.selectors : [source.allSeries]
   return new WindowReader(
@@ -189,6 +210,7 @@ async function openReader(
     {
       ...deps,
       source,
+      // Splits a selector into narrower ones, to make requests smaller
       divideSelector: (selector, range) => divideSelector(selector, range, address, deps),
     },
   )
@@ -199,29 +221,30 @@ function gunzip(pieces: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
   return pipeline(Readable.from(pieces, { objectMode: false }), createGunzip({ chunkSize: 1 << 20 }), () => {})
 }
 
-function unknownRetention(dataDirectory: string): string {
+function unknownRetentionWarning(dataDirectory: string): string {
   return (
     `WARNING: no server has recorded its retention in ${dataDirectory}. ` +
     'Make sure that it reaches back to --start: by default, samples are removed after 15 days.'
   )
 }
 
-function addedLabels(externalLabels: readonly string[]): string {
+function externalLabelsWarning(externalLabels: readonly string[]): string {
   return (
     `WARNING: the source adds its external labels to all series (${oneLine(externalLabels.join(', '))}). ` +
     'So these continue the series that it sends by remote write, but not those that Promhive scrapes itself.'
   )
 }
 
-function noSamples(where: string): PromhiveError {
+function noSamplesError(where: string): PromhiveError {
   return new PromhiveError(
     'NOT_FOUND',
     `the source has no samples ${where}. Check --start, --end, --match and the tenant`,
   )
 }
 
-function incomplete(cause: unknown, missing: readonly TimeRange[]): PromhiveError {
-  const lines = [messageOf(cause) + loginAdvice(statusOf(cause) ?? 0)]
+function incompleteImportError(cause: unknown, missing: readonly TimeRange[]): PromhiveError {
+  const noHttpStatus = 0
+  const lines = [messageOf(cause) + loginAdvice(statusOf(cause) ?? noHttpStatus)]
   if (missing.length > 0) lines.push(`The import is incomplete: samples are missing ${rangesText(missing)}.`)
   lines.push('Repeat the command to resume.')
   return new PromhiveError(cause instanceof PromhiveError ? cause.code : 'INTERNAL', lines.join('\n'), {}, cause)

@@ -17,8 +17,8 @@ export type CreateRulesIo = CreateBlocksIo &
   Readonly<{ printError(line: string): void }>
 
 /**
- * Skips alerting rules. Prints errors, and continues with the other rules. Returns whether there were none. Throws if
- * the range is empty.
+ * Skips alerting rules. If a rule fails, prints the error and continues with the other rules. Returns whether all rules
+ * succeeded. Throws if the range is empty.
  */
 export async function createBlocksFromRules(
   groups: readonly RuleGroup[],

@@ -19,6 +19,8 @@ import type { Disk } from '../../../core/ports/disk.ts'
 import type { Decompressors } from '../../../storage/tsdb/wal-import/log.ts'
 import { readSelector, ToolDatabase, type ToolSeries } from '../../../storage/offline/database.ts'
 
+const allSeriesSelector = "{__name__=~'(?s:.*)'}"
+
 export type DumpOptions = Readonly<{
   /** Closed range in ms; ±Infinity if not given. */
   minTimeMs: number
@@ -37,8 +39,8 @@ export async function dumpTsdb(
   print: (line: string) => void,
   printError: (line: string) => void,
 ): Promise<void> {
-  const each = options.format === 'seriesjson' ? printSeriesJson(print) : printSamples(print)
-  await dump(disk, path, options, decompress, each, printError)
+  const printSeries = options.format === 'seriesjson' ? seriesJsonPrinter(print) : samplesPrinter(print)
+  await dump(disk, path, options, decompress, printSeries, printError)
 }
 
 export async function dumpOpenMetrics(
@@ -49,7 +51,7 @@ export async function dumpOpenMetrics(
   print: (line: string) => void,
   printError: (line: string) => void,
 ): Promise<void> {
-  await dump(disk, path, options, decompress, printOpenMetrics(print), printError)
+  await dump(disk, path, options, decompress, openMetricsPrinter(print), printError)
   print('# EOF')
 }
 
@@ -58,50 +60,50 @@ async function dump(
   path: string,
   options: Omit<DumpOptions, 'format'>,
   decompress: Decompressors,
-  each: (series: ToolSeries) => void,
+  printSeries: (series: ToolSeries) => void,
   printError: (line: string) => void,
 ): Promise<void> {
-  // `{}` selects nothing, as in Prometheus
-  const selectors = (options.match.length === 0 ? ["{__name__=~'(?s:.*)'}"] : options.match)
-    .map(readSelector)
-    .filter(({ length }) => length > 0)
+  const selectorTexts = options.match.length === 0 ? [allSeriesSelector] : options.match
+  // `{}` has no matchers, and selects nothing, as in Prometheus
+  const selectors = selectorTexts.map(readSelector).filter((matchers) => matchers.length > 0)
   const database = await ToolDatabase.open(disk, path, decompress)
   try {
     for (const damage of database.damages) printError(damage)
-    for (const series of database.select(selectors, options.minTimeMs, options.maxTimeMs)) each(series)
+    for (const series of database.select(selectors, options.minTimeMs, options.maxTimeMs)) printSeries(series)
   } finally {
     database.close()
   }
 }
 
 /** Prints `{a="b"} 1 1700000000000`. */
-function printSamples(print: (line: string) => void): (series: ToolSeries) => void {
+function samplesPrinter(print: (line: string) => void): (series: ToolSeries) => void {
   const columns = new SampleColumns()
   return ({ labels, read }) => {
     read(columns)
     const series = printLabels(labels)
     for (let i = 0; i < columns.length; i++) {
       const histogram = columns.histograms?.[i] ?? null
-      print(
-        `${series} ${histogram === null ? formatFloatG(columns.values[i]!) : printHistogram(histogram)} ${columns.times[i]}`,
-      )
+      const value = histogram === null ? formatFloatG(columns.values[i]!) : printHistogram(histogram)
+      print(`${series} ${value} ${columns.times[i]}`)
     }
   }
 }
 
-function printSeriesJson(print: (line: string) => void): (series: ToolSeries) => void {
+function seriesJsonPrinter(print: (line: string) => void): (series: ToolSeries) => void {
   return ({ labels }) => print(escapeJson(JSON.stringify(labelsToObject(labels))))
 }
 
 /** Prints `name{a="b"} 1 1700000000.000`. Histograms and staleness markers cannot be expressed in OpenMetrics. */
-function printOpenMetrics(print: (line: string) => void): (series: ToolSeries) => void {
+function openMetricsPrinter(print: (line: string) => void): (series: ToolSeries) => void {
   const columns = new SampleColumns()
   return ({ labels, read }) => {
     read(columns)
     const series = openMetricsSeries(labels)
     for (let i = 0; i < columns.length; i++) {
-      if ((columns.histograms?.[i] ?? null) !== null || isStaleAt(columns.bits, i)) continue
-      print(`${series} ${formatFloatG(columns.values[i]!)} ${(columns.times[i]! / 1000).toFixed(3)}`)
+      const histogram = columns.histograms?.[i] ?? null
+      if (histogram !== null || isStaleAt(columns.bits, i)) continue
+      const seconds = columns.times[i]! / 1000
+      print(`${series} ${formatFloatG(columns.values[i]!)} ${seconds.toFixed(3)}`)
     }
   }
 }
@@ -112,8 +114,9 @@ function openMetricsSeries(labels: Labels): string {
   const parts: string[] = []
   for (const [name, value] of labelPairs(labels))
     if (name !== metricNameLabel) parts.push(`${isLegacyLabelName(name) ? name : quoted(name)}=${quoted(value)}`)
+
   const metric = metricName(labels)
-  return metric === '' || isLegacyMetricName(metric)
-    ? `${metric}{${parts.join(',')}}`
-    : `{${[quoted(metric), ...parts].join(',')}}`
+  if (metric === '' || isLegacyMetricName(metric)) return `${metric}{${parts.join(',')}}`
+  // A quoted metric name goes inside the braces
+  return `{${[quoted(metric), ...parts].join(',')}}`
 }

@@ -1,5 +1,5 @@
 // `tsdb analyze --estimate-dense`: estimates the space that dense blocks, Promhive's own smaller block format, would
-// save, and lists the metrics and jobs that take the most bytes.
+// save, and lists the metrics and jobs that take the most bytes. Plain blocks are those in Prometheus' format.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { unlessAbsent } from '../../../core/base/file-errors.ts'
 import { finishSteps } from '../../../core/base/steps.ts'
@@ -39,13 +39,13 @@ export async function estimateDense(
         return unlessAbsent(() => finishSteps(sampleBlock(reader, options)))
       },
     )
-    for (const line of report(blocks, contents, match)) print(line)
+    for (const line of reportLines(blocks, contents, match)) print(line)
   } finally {
     for (const reader of readers) reader.close()
   }
 }
 
-function* report(blocks: readonly BlockFacts[], contents: Contents, match: string): Iterable<string> {
+function* reportLines(blocks: readonly BlockFacts[], contents: Contents, match: string): Iterable<string> {
   const { plain = [], dense = [] } = Object.groupBy(blocks, ({ isDense }) => (isDense ? 'dense' : 'plain'))
   yield `Plain blocks: ${plain.length}, ${sizeText(sumOfBytes(plain))}`
   yield `Dense blocks: ${dense.length}, ${sizeText(sumOfBytes(dense))}`
@@ -61,12 +61,12 @@ function* report(blocks: readonly BlockFacts[], contents: Contents, match: strin
     yield `Estimated size as dense blocks: ${sizeText(denseBytes)} instead of ${sizeText(plainBytes)} (${percent}% less)`
   }
 
-  yield* list('Metrics', contents.metrics)
-  yield* list('Jobs', contents.jobs)
+  yield* rankingLines('Metrics', contents.metrics)
+  yield* rankingLines('Jobs', contents.jobs)
 }
 
-function* list(what: string, rows: readonly NamedBytes[]): Iterable<string> {
+function* rankingLines(title: string, rows: readonly NamedBytes[]): Iterable<string> {
   yield ''
-  yield `${what} with the most bytes (estimated):`
+  yield `${title} with the most bytes (estimated):`
   for (const { name, bytes } of rows) yield `${sizeText(bytes).padStart(8)}  ${oneLine(name) || '(none)'}`
 }

@@ -31,19 +31,23 @@ export async function exportForPrometheus(
   to: string,
   io: Pick<ToolIo, 'print' | 'printError'>,
 ): Promise<void> {
-  const { source, target } = directoriesOf(from, to)
+  const { source, target } = prepareDirectories(from, to)
   const earlierBlocks = new Set(blockNames(disk, target))
   const wasDense = hasDenseBlocks(disk, source)
   const locks: DiskLock[] = []
   try {
-    // No server uses a snapshot or backup, which may be read-only
-    for (const directory of new Set(isUsedByServer(disk, source) ? [source, target] : [target])) {
+    // A source that is a snapshot or backup is not locked: no server uses it, and it may be read-only. The set removes
+    // the duplicate if source and target are the same
+    const directoriesToLock = new Set(isUsedByServer(disk, source) ? [source, target] : [target])
+    for (const directory of directoriesToLock) {
       const lock = disk.lock(`${directory}/lock`)
       locks.push(lock)
       await lock.settled
     }
+
     const warn = (message: string): void => io.printError(`WARNING: ${message}`)
-    // Limits the disk space of copies. `order` is work that an operator waits for, which may use the reserve
+    // A `Room` refuses copies that would fill the disk. The kind 'order' means that an operator waits for the work, so
+    // it may take most of the free space
     const room = new Room(disk, target, 'order')
     await exportAll({
       source,
@@ -67,17 +71,17 @@ export async function exportForPrometheus(
   if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0))
     io.printError(histogramWarning)
 
-  const left = denseNames(target)
-  if (left.length > 0)
+  const remainingDenseBlocks = denseBlockUlids(target)
+  if (remainingDenseBlocks.length > 0)
     throw new PromhiveError(
       'STORAGE_CORRUPT',
-      `Prometheus cannot open ${to} until you move these dense blocks away: ${left.join(' ')}`,
+      `Prometheus cannot open ${to} until you move these dense blocks away: ${remainingDenseBlocks.join(' ')}`,
     )
   io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
   if (wasDense) io.print(growthNotice(target))
 }
 
-function denseNames(directory: string): string[] {
+function denseBlockUlids(directory: string): string[] {
   return readableMetas(disk, directory)
     .filter(isDense)
     .map(({ ulid }) => ulid)
@@ -87,7 +91,8 @@ function denseNames(directory: string): string[] {
  * Exported blocks are larger than dense ones. With an unchanged size limit, retention could delete most of the history.
  */
 function growthNotice(directory: string): string {
-  const blocks = openAllBlocks(disk, directory, () => {})
+  const ignoreDamage = (): void => {}
+  const blocks = openAllBlocks(disk, directory, ignoreDamage)
   const bytes = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   for (const block of blocks) block.close()
   return (
@@ -98,14 +103,14 @@ function growthNotice(directory: string): string {
 
 /** Does the slow part of a later export, while servers may run on both directories. */
 export function prepareExport(from: string, to: string, io: Pick<ToolIo, 'print' | 'printError'>): void {
-  const { source, target } = directoriesOf(from, to)
+  const { source, target } = prepareDirectories(from, to)
   const warn = (message: string): void => io.printError(`WARNING: ${message}`)
   const count = prepareDenseBlocks(disk, { source, target, warn })
   io.print(`Dense blocks prepared: ${count}. To complete the export, stop Promhive, and run it without --prepare.`)
 }
 
 /** Checks the source, creates the target, and returns their real paths. */
-function directoriesOf(from: string, to: string): Pick<Export, 'source' | 'target'> {
+function prepareDirectories(from: string, to: string): Pick<Export, 'source' | 'target'> {
   const hasOnlyBlocks = blockNames(disk, from).length > 0 && !hasHead(disk, from)
   if (!disk.exists(`${from}/promhive`) && !hasOnlyBlocks)
     throw new PromhiveError(
@@ -117,6 +122,7 @@ function directoriesOf(from: string, to: string): Pick<Export, 'source' | 'targe
   return { source: realpathSync(from), target: realpathSync(to) }
 }
 
+/** Throws BAD_REQUEST if this is the data directory of a hive's node. */
 export function refuseHive(directory: string): void {
   if (!disk.exists(`${directory}/promhive/member.json`)) return
   const remedy = 'Use `promhive cluster backup` and `restore-backup` instead'

@@ -1,4 +1,5 @@
-// Checks the command line of `tsdb create-blocks-from url`, and finds the record of an earlier run.
+// Checks the command line of `tsdb create-blocks-from url`, which imports samples from another server (the source).
+// Also names the folder in which the import records its progress, so that a repeated command resumes it.
 import { resolve } from 'node:path'
 import { sha256Hex } from '../../../core/base/digests.ts'
 import { PromhiveError } from '../../../core/base/errors.ts'
@@ -24,7 +25,7 @@ export type ImportFlags = Readonly<{
   quiet: boolean
   /** 0 for the default. */
   maxBlockMs: number
-  /** `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
+  /** If set, `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
   asGiven: boolean
 }>
 
@@ -41,17 +42,20 @@ export type ImportPlan = Readonly<{
 }>
 
 const concurrencyMax = 16
+const dayMs = 86_400_000
 /** The longest blocks that a server makes by default. */
-const blockMsDefault = compatibleBlockMs(31 * 86_400_000)
+const blockMsDefault = compatibleBlockMs(31 * dayMs)
 
 export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): ImportPlan {
-  const { server, concurrency, maxBlockMs } = flags
+  const { server, concurrency } = flags
   if (concurrency < 1 || concurrency > concurrencyMax)
     throw new PromhiveError('BAD_REQUEST', `--concurrency must be between 1 and ${concurrencyMax}`)
+
   const { base: url, options: http } = serverOf(server, io)
+  // `completed` adds a missing scheme to the URL
   const { search } = parseHttpUrl(completed(server, io).url)!
   const selectors = flags.match.map(readSelector)
-  if (selectors.some(({ length }) => length === 0))
+  if (selectors.some((matchers) => matchers.length === 0))
     throw new PromhiveError('BAD_REQUEST', '--match={} selects nothing: leave it out to import all series')
 
   // An import is identified by its source, tenant and series, but not by its time range. A token is included, because
@@ -65,17 +69,22 @@ export function planImport(flags: ImportFlags, io: Pick<ToolIo, 'readFile'>): Im
     selectors.map(printSelector).sort(),
   ])
   const folder = `import-${sha256Hex(identity).slice(0, 12)}`
-  // `compatibleBlockMs` rounds down to a block length of Prometheus. For 0 it gives the shortest, two hours
-  const givenBlockMs = flags.asGiven ? Math.max(maxBlockMs, compatibleBlockMs(0)) : compatibleBlockMs(maxBlockMs)
-  return { url, search, http, selectors, folder, blockMs: maxBlockMs === 0 ? blockMsDefault : givenBlockMs }
+  return { url, search, http, selectors, folder, blockMs: chooseBlockMs(flags) }
+}
+
+function chooseBlockMs({ maxBlockMs, asGiven }: ImportFlags): number {
+  if (maxBlockMs === 0) return blockMsDefault
+  // `compatibleBlockMs` rounds down to a block length of Prometheus, but not below the shortest, two hours
+  const shortestBlockMs = compatibleBlockMs(0)
+  return asGiven ? Math.max(maxBlockMs, shortestBlockMs) : compatibleBlockMs(maxBlockMs)
 }
 
 /**
- * A sample at the time of --end is included. The range never reaches into the future, which would be recorded as
- * imported.
- * @param startedMs when the import first ran.
+ * The range from --start to --end. Its `endMs` is exclusive, so that a sample at the time of --end is included. It
+ * never reaches into the future, because that time would be recorded as imported.
+ * @param startedMs when the import first ran, which is the default of --end.
  */
-export function rangeOf({ start, end }: ImportFlags, startedMs: number, nowMs: number): TimeRange {
+export function requestedRange({ start, end }: ImportFlags, startedMs: number, nowMs: number): TimeRange {
   const startMs = readNamedTime('start', start)
   const lastMs = end === undefined ? startedMs : Math.min(readNamedTime('end', end), nowMs)
   if (startMs >= lastMs)

@@ -12,10 +12,14 @@ import { oneLine, sizeText } from '../terminal-text.ts'
 import { progressOf, type ToolIo } from '../tool-io.ts'
 
 const listedRangesMax = 10
+/** The widths of FROM, UNTIL, SERIES, SAMPLES, DONE and LEFT. They are fixed, because rows are printed one by one. */
+const columnWidths = [20, 20, 11, 14, 6, 7]
+/** FROM and UNTIL are aligned to the left, and the other columns to the right. */
+const leftAlignedColumns = 2
 
 export class ImportReport {
   /** The windows in which the source had no samples. */
-  readonly empty: TimeRange[] = []
+  readonly emptyRanges: TimeRange[] = []
   readonly #io: ToolIo
   readonly #clock: Clock
   readonly #isQuiet: boolean
@@ -26,9 +30,9 @@ export class ImportReport {
   /** How much of `#missingMs` has been read. */
   #readMs = 0
   #receivedBytes = 0
-  /** Whether the heading of the table has been printed. */
-  #hasTitles = false
-  #wasRefused = false
+  #hasPrintedHeading = false
+  /** Whether a refusal by the source has been printed for the current window. */
+  #hasPrintedRefusal = false
   #written = { samples: 0, blocks: 0, duplicates: 0 }
 
   constructor(missing: readonly TimeRange[], isQuiet: boolean, clock: Clock, io: ToolIo) {
@@ -55,16 +59,20 @@ export class ImportReport {
 
   readonly onRefusal = (failure: unknown): void => {
     // The source refuses several times in a row, until the request is small enough. Only the first refusal is printed
-    if (!this.#wasRefused) this.#io.printError(`dividing the request: ${oneLine(messageOf(failure))}`)
-    this.#wasRefused = true
+    if (!this.#hasPrintedRefusal) this.#io.printError(`dividing the request: ${oneLine(messageOf(failure))}`)
+    this.#hasPrintedRefusal = true
   }
 
   readonly onWindow = (window: Window): void => {
-    if (window.samples === 0) this.empty.push(window.range)
+    if (window.samples === 0) this.emptyRanges.push(window.range)
     this.#readMs += lengthMs(window.range)
     const share = this.#readMs / this.#missingMs
-    const leftMs = (this.#clock.monotonicMs() - this.#startedMs) * (1 / share - 1)
-    this.#printWindow(window, { DONE: `${Math.floor(100 * share)} %`, LEFT: share < 1 ? roughDuration(leftMs) : '-' })
+    const elapsedMs = this.#clock.monotonicMs() - this.#startedMs
+    const remainingMs = elapsedMs * (1 / share - 1)
+    this.#printWindow(window, {
+      DONE: `${Math.floor(100 * share)} %`,
+      LEFT: share < 1 ? roughDuration(remainingMs) : '-',
+    })
   }
 
   /** For a window of a dry run. */
@@ -83,10 +91,10 @@ export class ImportReport {
   /** @param skipped the times that an earlier run has imported. */
   printResult(skipped: readonly TimeRange[], recordPath: string): void {
     const { samples, blocks, duplicates } = this.#written
-    const took = roughDuration(this.#clock.monotonicMs() - this.#startedMs)
+    const elapsedText = roughDuration(this.#clock.monotonicMs() - this.#startedMs)
     if (blocks > 0)
       this.#io.print(
-        `Imported ${countText(samples)} samples into ${blocks} ${blocks === 1 ? 'block' : 'blocks'} in ${took}.`,
+        `Imported ${countText(samples)} samples into ${blocks} ${blocks === 1 ? 'block' : 'blocks'} in ${elapsedText}.`,
       )
     else this.#io.print('Nothing was added.')
     if (skipped.length > 0)
@@ -98,7 +106,8 @@ export class ImportReport {
       this.#io.print(
         `Dropped ${countText(duplicates)} duplicates: their series already had a sample with the same timestamp.`,
       )
-    if (this.empty.length > 0) this.#io.printError(`WARNING: the source has no samples ${rangesText(this.empty)}`)
+    if (this.emptyRanges.length > 0)
+      this.#io.printError(`WARNING: the source has no samples ${rangesText(this.emptyRanges)}`)
   }
 
   printEstimate({ samples, diskBytes, durationMs }: Estimate, spareBytes: number): void {
@@ -110,22 +119,18 @@ export class ImportReport {
     this.#io.print('This was a dry run: nothing has changed.')
   }
 
-  #printWindow({ range, series, samples }: Window, more: Readonly<Record<string, string>>): void {
+  #printWindow({ range, series, samples }: Window, extraCells: Readonly<Record<string, string>>): void {
     const cells = {
       FROM: timeText(range.startMs),
       UNTIL: timeText(range.endMs),
       SERIES: countText(series),
       SAMPLES: countText(samples),
-      ...more,
+      ...extraCells,
     }
-    // Lines are printed one by one, so the widths are fixed
-    const widths = [20, 20, 11, 14, 6, 7]
-    const line = (texts: readonly string[]): string =>
-      texts.map((text, i) => (i < 2 ? text.padEnd(widths[i]!) : text.padStart(widths[i]!))).join('  ')
-    if (!this.#hasTitles) this.#printDetail(line(Object.keys(cells)))
-    this.#hasTitles = true
-    this.#wasRefused = false
-    this.#printDetail(line(Object.values(cells)))
+    if (!this.#hasPrintedHeading) this.#printDetail(formatRow(Object.keys(cells)))
+    this.#hasPrintedHeading = true
+    this.#hasPrintedRefusal = false
+    this.#printDetail(formatRow(Object.values(cells)))
   }
 
   #printDetail(line: string): void {
@@ -135,6 +140,15 @@ export class ImportReport {
   }
 }
 
+function formatRow(cells: readonly string[]): string {
+  const padded = cells.map((cell, column) => {
+    const width = columnWidths[column]!
+    return column < leftAlignedColumns ? cell.padEnd(width) : cell.padStart(width)
+  })
+  return padded.join('  ')
+}
+
+/** `1,234,567`. */
 const countText = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',')
 
 /** As --start and --end take it, without fractions of a second. */
@@ -150,7 +164,9 @@ export function rangesText(ranges: readonly TimeRange[]): string {
   return texts.join(', ')
 }
 
+/** Rounds up to seconds, or from ten minutes on to minutes. */
 function roughDuration(ms: number): string {
-  const unitMs = ms < 600_000 ? 1000 : 60_000
+  const minuteMs = 60_000
+  const unitMs = ms < 10 * minuteMs ? 1000 : minuteMs
   return printDuration(Math.ceil(ms / unitMs) * unitMs)
 }

@@ -16,17 +16,17 @@ export function printBlocks(
   { withHeader, humanReadable }: ListOptions & Readonly<{ withHeader: boolean }>,
   print: (line: string) => void,
 ): void {
-  const time = humanReadable ? timeText : String
-  const size = humanReadable ? bytesText : String
+  const formatTime = humanReadable ? timeText : String
+  const formatSize = humanReadable ? bytesText : String
   const rows = blocks.map(({ meta, sizeBytes }) => [
     meta.ulid,
-    time(meta.minTime),
-    time(meta.maxTime),
+    formatTime(meta.minTime),
+    formatTime(meta.maxTime),
     durationText(meta.maxTime - meta.minTime),
     String(meta.stats.numSamples),
     String(meta.stats.numChunks),
     String(meta.stats.numSeries),
-    size(sizeBytes),
+    formatSize(sizeBytes),
   ])
   for (const line of alignColumns(withHeader ? [header, ...rows] : rows)) print(line)
 }
