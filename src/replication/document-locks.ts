@@ -23,8 +23,8 @@ export class DocumentLocks {
     for (const [name, { holder, untilMs }] of this.#byName)
       if (untilMs < nowMs || !this.#isLiveMember(holder)) this.#byName.delete(name)
 
-    const held = this.#byName.get(lock.uid)
-    if (held !== undefined && held.token !== lock.token) return false
+    const existing = this.#byName.get(lock.uid)
+    if (existing !== undefined && existing.token !== lock.token) return false
     this.#byName.set(lock.uid, { ...lock, untilMs: nowMs + leaseMs })
     return true
   }

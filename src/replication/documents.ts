@@ -51,6 +51,8 @@ const pullDeadlineMs = 15_000
 /** How long a save waits for one node's lock while another save holds it. */
 const lockWaitMs = 10_000
 const lockRetryMs = 50
+/** The hash of a version that deletes a document, and so has no text. */
+const deletionHash = ''
 
 export class DocumentReplication implements Sharing {
   readonly folder: DocumentFolder
@@ -76,8 +78,8 @@ export class DocumentReplication implements Sharing {
     const subjects = this.#subjectsOf(membership.number)
     return [
       // The request has a hash of all the caller's digests. If this node has the same, the list is not needed
-      serveBytes(bus, subjects.digests, (all) =>
-        encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests()),
+      serveBytes(bus, subjects.digests, (callerDigest) =>
+        encodeJsonBytes(callerDigest === digestOf(this.#digests()) ? [] : this.#digests()),
       ),
       serveBytes(bus, subjects.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
       serveBytes(bus, subjects.text, ({ uid, hash }) => folder.history.read(uid, hash)),
@@ -161,14 +163,9 @@ export class DocumentReplication implements Sharing {
     const { clock, membership } = this.#deps
     const untilMs = clock.monotonicMs() + lockWaitMs
     while (clock.monotonicMs() < untilMs) {
-      const granted =
-        node === membership.number
-          ? this.#locks.grant(lock)
-          : await this.#request(this.#subjectsOf(node).lock, lock)
-              .then(decodeJsonBytes)
-              .catch(() => 'no-response' as const)
-      if (granted === 'no-response') return false
-      if (granted) return true
+      const isGranted = node === membership.number ? this.#locks.grant(lock) : await this.#requestLock(node, lock)
+      if (isGranted === null) return false
+      if (isGranted) return true
 
       await clock.sleep(lockRetryMs)
     }
@@ -178,21 +175,31 @@ export class DocumentReplication implements Sharing {
     )
   }
 
+  /** Whether another node grants the lock; null if it does not respond. */
+  #requestLock(node: NodeId, lock: DocumentLock): Promise<boolean | null> {
+    return this.#request(this.#subjectsOf(node).lock, lock)
+      .then(decodeJsonBytes)
+      .catch(() => null)
+  }
+
   /** Fetches the versions and texts of a document that this node lacks, and merges them into its history. */
   async #pull(uid: string, node: NodeId): Promise<void> {
     const { history } = this.folder
     const response = await this.#request(this.#subjectsOf(node).versions, uid)
-    const versions = history.lacking(uid, versionsShape(decodeJsonBytes(response), 'versions'))
+    // `versionsShape` validates the response
+    const remoteVersions = versionsShape(decodeJsonBytes(response), 'versions')
+    const versions = history.lacking(uid, remoteVersions)
 
     const texts = new Map<string, Uint8Array>()
     for (const { hash } of versions) {
-      // A deletion has no text, and the hash ''
-      if (hash === '' || texts.has(hash) || history.hasText(uid, hash)) continue
+      if (hash === deletionHash || texts.has(hash) || history.hasText(uid, hash)) continue
       try {
         texts.set(hash, await this.#request(this.#subjectsOf(node).text, { uid, hash }))
       } catch (thrown) {
         // One damaged or just removed text must not prevent the replication of the other texts
-        if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
+        const isTextUnreadable =
+          thrown instanceof PromhiveError && ['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)
+        if (!isTextUnreadable) throw thrown
       }
     }
 
@@ -220,14 +227,15 @@ export class DocumentReplication implements Sharing {
     this.folder.repair()
     for (const node of this.#liveNodes()) {
       if (node === membership.number) continue
-      const own = this.#digests()
+      const localDigests = this.#digests()
       // Nodes of older releases, and nodes that are starting, do not respond
-      const theirs = await this.#request(this.#subjectsOf(node).digests, digestOf(own))
+      const remoteDigests = await this.#request(this.#subjectsOf(node).digests, digestOf(localDigests))
         .then(decodeJsonBytes)
         .catch(() => [])
-      const known = new Map(own)
+
+      const localDigestByUid = new Map(localDigests)
       try {
-        for (const [uid, digest] of theirs) if (known.get(uid) !== digest) await this.#pull(uid, node)
+        for (const [uid, digest] of remoteDigests) if (localDigestByUid.get(uid) !== digest) await this.#pull(uid, node)
       } catch (thrown) {
         if (!this.#isStopped)
           logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved documents from another node')

@@ -102,7 +102,7 @@ async function live(hive: StoredHive, rng) {
     )
   await hive.settle()
   await hive.scrub()
-  for (const { member } of world.nodes) await world.run(member.repair.now()).catch(() => {})
+  for (const { member } of world.nodes) await world.run(member.repair.runNow()).catch(() => {})
   await hive.settle()
   await check()
   const [one, other] = await hive.readReplicas(retained())

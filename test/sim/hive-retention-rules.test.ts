@@ -34,7 +34,7 @@ async function maintain(hive, names = hive.world.nodes.map(({ name }) => name)) 
 }
 
 async function compare({ world }) {
-  for (const { member } of world.nodes) await world.run(member.repair.now())
+  for (const { member } of world.nodes) await world.run(member.repair.runNow())
 }
 
 /** The samples in the blocks of a replica, also the hidden ones. */

@@ -28,20 +28,22 @@ export type Link = Readonly<{
    * shards.
    */
   operands: readonly (Node | null)[]
-  /** Whether series of different shards may get equal labels here. */
+  /** Whether the link's result is checked for duplicates, because series of different shards may get equal labels. */
   isChecked: boolean
 }>
 
-/** The chains by the number of their leaf. A value with several uses ends a chain, because the coordinator needs it. */
+/** For each use of a node, the node that uses it; null for the result of the query and for arguments of leaves. */
+type Parents = Map<Node, (Node | null)[]>
+
+/** The chains by the index of their leaf. A value with several uses ends a chain, because the coordinator needs it. */
 export function chainsOf(plan: Plan): Map<number, Chain> {
   const parents = parentsOf(plan)
-  const onlyParentOf = (node: Node): Node | null => (parents.get(node)!.length === 1 ? parents.get(node)![0]! : null)
   const chains = new Map<number, Chain>()
   for (const base of parents.keys()) {
     if (base.kind !== 'leaf' || base.type !== 'vector') continue
     const { leaf } = plan.leaves[base.leaf]!
     if (leaf.aggregates.length > 0) continue
-    const chain = chainFrom(base, leaf, onlyParentOf)
+    const chain = chainFrom(base, leaf, parents)
     if (chain.links.length > 0) chains.set(base.leaf, chain)
   }
   return chains
@@ -52,18 +54,20 @@ export function isJoin({ operands }: Link): boolean {
 }
 
 /** Reduces the label sets of the operand that is sent to the shards to the labels that the join uses. */
-export function joinedLabels({ operation }: Link, all: Labels[]): Labels[] {
-  if (operation.kind !== 'binary' || operation.matching?.on !== true) return all
+export function joinedLabels({ operation }: Link, labelSets: Labels[]): Labels[] {
+  if (operation.kind !== 'binary' || operation.matching?.on !== true) return labelSets
   const names = new Set([...operation.matching.labels, ...operation.matching.include])
-  return all.map((labels) => onlyLabels(labels, names))
+  return labelSets.map((labels) => onlyLabels(labels, names))
 }
 
-/** For each use of a node, the node that uses it; null for the result of the query and for arguments of leaves. */
-export function parentsOf({ root, leaves }: Plan): Map<Node, (Node | null)[]> {
-  const parents = new Map<Node, (Node | null)[]>()
+export function parentsOf({ root, leaves }: Plan): Parents {
+  const parents: Parents = new Map()
   const visit = (node: Node, parent: Node | null): void => {
-    const known = parents.get(node)
-    if (known !== undefined) return void known.push(parent)
+    const knownParents = parents.get(node)
+    if (knownParents !== undefined) {
+      knownParents.push(parent)
+      return
+    }
     parents.set(node, [parent])
     for (const child of childrenOf(node)) visit(child, node)
   }
@@ -72,15 +76,24 @@ export function parentsOf({ root, leaves }: Plan): Map<Node, (Node | null)[]> {
   return parents
 }
 
-function chainFrom(base: Node, { sameName, features }: Leaf, onlyParentOf: (node: Node) => Node | null): Chain {
+/** The node that uses `node`; null if there is no such node, or if `node` has several uses. */
+export function onlyParentOf(node: Node, parents: Parents): Node | null {
+  const users = parents.get(node)!
+  return users.length === 1 ? users[0]! : null
+}
+
+function chainFrom(base: Node, { sameName, features }: Leaf, parents: Parents): Chain {
   const links: Link[] = []
   /** Whether the series of different shards are known to differ in more than their names, types and units. */
   let areDistinct = sameName && !features.typeAndUnitLabels
-  for (let below = base, node = onlyParentOf(base); node !== null; below = node, node = onlyParentOf(node)) {
+  let below = base
+  for (let node = onlyParentOf(base, parents); node !== null; node = onlyParentOf(node, parents)) {
     const aggregate = node.kind === 'aggregate' ? leafAggregateOf(node) : null
     if (aggregate !== null) return { base, links, top: { node, aggregate } }
+
     const operation = seriesOperationOf(node)
     if (operation === null || dividedOperand(node) !== below) break
+
     const effect = effectOnLabels(operation, node)
     const isChecked = effect === 'changes' || (effect === 'removesNames' && !areDistinct)
     areDistinct ||= isChecked
@@ -90,6 +103,7 @@ function chainFrom(base: Node, { sameName, features }: Leaf, onlyParentOf: (node
       operands: childrenOf(node).map((child) => (child === below ? null : child)),
       isChecked,
     })
+    below = node
   }
   return { base, links, top: null }
 }
@@ -100,8 +114,11 @@ function dividedOperand(node: Node): Node | null {
   const { op, left, right, matching } = node
   if (left.type !== 'vector') return right
   if (right.type !== 'vector' || op === 'and' || op === 'unless') return left
-  if (matching!.fillLeft !== null || matching!.fillRight !== null) return null
-  return matching!.cardinality === 'many-to-one' ? left : matching!.cardinality === 'one-to-many' ? right : null
+
+  const { fillLeft, fillRight, cardinality } = matching!
+  if (fillLeft !== null || fillRight !== null) return null
+  if (cardinality === 'many-to-one') return left
+  return cardinality === 'one-to-many' ? right : null
 }
 
 function effectOnLabels(operation: SeriesOperation, node: Node): 'changes' | 'removesNames' | 'none' {

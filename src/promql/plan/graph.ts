@@ -1,15 +1,15 @@
 // The nodes and leaves of a plan while it is built. Equal ones are shared, and each leaf gets the stage in which its
 // parameters are known.
 // A leaf is a selector with the work that shards do for each series, and a stage is one round in which leaves run. A
-// grid is a node's evaluation times. A leaf node's `part` is the index of one of the leaf's aggregations, or −1 for its
-// series.
+// grid is a node's evaluation times. A leaf node's `part` is the index of one of the leaf's aggregations, or
+// `seriesPart`. A node's `of` is its operand.
 import { labelsKey } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { PromqlFeatures, ValueType } from '../ast.ts'
 import type { Grid, Leaf } from '../leaf/leaf.ts'
 import { leafKey } from './keys.ts'
 import { leafAggregateOf } from './leaf-aggregate.ts'
-import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf } from './node.ts'
+import { childrenOf, seriesPart, type Node, type NodeBody, type Plan, type PlannedLeaf } from './node.ts'
 
 export class PlanGraph {
   readonly features: PromqlFeatures
@@ -18,7 +18,7 @@ export class PlanGraph {
   readonly #nodes = new Map<string, Node>()
   readonly #leaves: PlannedLeaf[] = []
   /** The index in `#leaves` for each key of a leaf. */
-  readonly #leafOf = new Map<string, number>()
+  readonly #leafIndexByKey = new Map<string, number>()
   /** The first stage in which each node's value is known. */
   readonly #stageOfNode = new Map<Node, number>()
 
@@ -32,15 +32,16 @@ export class PlanGraph {
    * kind and grid.
    */
   node(grid: Grid, type: ValueType, body: NodeBody, key: string): Node {
-    const whole = `${body.kind} ${grid.startMs} ${grid.stepMs} ${grid.steps} ${key}`
-    const known = this.#nodes.get(whole)
-    if (known !== undefined) {
+    const fullKey = `${body.kind} ${grid.startMs} ${grid.stepMs} ${grid.steps} ${key}`
+    const existing = this.#nodes.get(fullKey)
+    if (existing !== undefined) {
       // Annotations point to the last occurrence in the query, so its positions replace the earlier ones.
-      if ('spans' in known && 'spans' in body) known.spans.list = body.spans.list
-      return known
+      if ('spans' in existing && 'spans' in body) existing.spans.list = body.spans.list
+      return existing
     }
+
     const node: Node = { ...body, id: this.#nodes.size, grid, type }
-    this.#nodes.set(whole, node)
+    this.#nodes.set(fullKey, node)
     let stage = body.kind === 'leaf' ? this.#leaves[body.leaf]!.stage + 1 : 0
     for (const child of childrenOf(node)) stage = Math.max(stage, this.#stageOfNode.get(child)!)
     this.#stageOfNode.set(node, stage)
@@ -48,23 +49,24 @@ export class PlanGraph {
   }
 
   /** The node for a leaf's series. `params` are the nodes of its scalar arguments. */
-  leafNode(type: ValueType, params: readonly Node[], written: Leaf): Node {
+  leafNode(type: ValueType, params: readonly Node[], unscoped: Leaf): Node {
     const scope = this.#scope
-    const leaf = scope === undefined ? written : { ...written, matchers: [...written.matchers, ...scope] }
+    const leaf = scope === undefined ? unscoped : { ...unscoped, matchers: [...unscoped.matchers, ...scope] }
     const key = leafKey(leaf, params)
-    let index = this.#leafOf.get(key)
+    let index = this.#leafIndexByKey.get(key)
     if (index === undefined) {
       let stage = 0
       for (const param of params) stage = Math.max(stage, this.#stageOfNode.get(param)!)
-      index = this.#leaves.push({ leaf, params, stage }) - 1
-      this.#leafOf.set(key, index)
+      index = this.#leaves.length
+      this.#leaves.push({ leaf, params, stage })
+      this.#leafIndexByKey.set(key, index)
     } else {
       const planned = this.#leaves[index]!
       const selectors = planned.leaf.selectors + leaf.selectors
       // Take the positions from the later selector, because annotations point to the last occurrence in the query
       planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, operations: leaf.operations ?? [], selectors }
     }
-    return this.node(leaf.grid, type, { kind: 'leaf', leaf: index, part: -1 }, `${index} -1`)
+    return this.node(leaf.grid, type, { kind: 'leaf', leaf: index, part: seriesPart }, `${index} ${seriesPart}`)
   }
 
   /**
@@ -73,30 +75,34 @@ export class PlanGraph {
    */
   foldAggregate(body: NodeBody & { kind: 'aggregate' }): Node | null {
     const { of } = body
-    let source = of
-    // Skips the calls that the planner adds to check that series are distinct without their names.
-    if (source.kind === 'call' && (source.func === 'distinct' || source.func === 'merged')) source = source.args[0]!
-    if (source.kind !== 'leaf' || source.part >= 0) return null
+    // The planner adds these calls to check that series are distinct without their names. Look below them.
+    const isChecked = of.kind === 'call' && (of.func === 'distinct' || of.func === 'merged')
+    const source = isChecked ? of.args[0]! : of
+    if (source.kind !== 'leaf' || source.part !== seriesPart) return null
+
     const planned = this.#leaves[source.leaf]!
     const { leaf } = planned
     if (leaf.work.kind === 'raw') return null
     const dropsNames = leaf.work.kind === 'range' || leaf.work.mode === 'time' || leaf.work.mode === 'startTime'
     // Series that may be equal without their names must be checked first
     if (dropsNames && !leaf.sameName && !this.features.delayedNameRemoval) return null
-    const isOfSelector = source === of && !dropsNames && (leaf.operations ?? []).length === 0
+
+    const isOfSelector = !isChecked && !dropsNames && (leaf.operations ?? []).length === 0
     const aggregate = leafAggregateOf(body, { isOfSelector })
     if (aggregate === null) return null
     const { op, k, without, grouping } = aggregate
     // Series that differ only in type or unit become equal too, and topk and bottomk would return both
-    if ((op === 'topk' || op === 'bottomk') && source !== of && this.features.typeAndUnitLabels) return null
-    const same = leaf.aggregates.findIndex(
-      (known) =>
-        known.op === op &&
-        known.k === k &&
-        known.without === without &&
-        labelsKey(known.grouping) === labelsKey(grouping),
+    if ((op === 'topk' || op === 'bottomk') && isChecked && this.features.typeAndUnitLabels) return null
+
+    // Equal aggregations of a leaf share one part
+    const existingPart = leaf.aggregates.findIndex(
+      (other) =>
+        other.op === op &&
+        other.k === k &&
+        other.without === without &&
+        labelsKey(other.grouping) === labelsKey(grouping),
     )
-    const part = same >= 0 ? same : leaf.aggregates.length
+    const part = existingPart >= 0 ? existingPart : leaf.aggregates.length
     const aggregates = [...leaf.aggregates]
     aggregates[part] = aggregate
     planned.leaf = { ...leaf, aggregates }
@@ -106,7 +112,10 @@ export class PlanGraph {
   finish(root: Node, grid: Grid, isInstant: boolean, type: ValueType): Omit<Plan, 'isMovable' | 'usesBounds'> {
     this.#markVectors(root, new Set())
     const stages: number[][] = []
-    this.#leaves.forEach(({ stage }, i) => (stages[stage] ??= []).push(i))
+    for (const [index, { stage }] of this.#leaves.entries()) {
+      stages[stage] ??= []
+      stages[stage].push(index)
+    }
     return {
       root,
       leaves: this.#leaves,
@@ -124,7 +133,8 @@ export class PlanGraph {
     seen.add(node)
     if (node.kind === 'leaf') {
       const planned = this.#leaves[node.leaf]!
-      if (node.part < 0 && planned.leaf.work.kind !== 'raw') planned.leaf = { ...planned.leaf, wantsVector: true }
+      if (node.part === seriesPart && planned.leaf.work.kind !== 'raw')
+        planned.leaf = { ...planned.leaf, wantsVector: true }
       for (const param of planned.params) this.#markVectors(param, seen)
     }
     for (const child of childrenOf(node)) this.#markVectors(child, seen)

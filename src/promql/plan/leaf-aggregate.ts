@@ -1,10 +1,13 @@
 // Decides which aggregations can be divided: each shard aggregates its own series, and the coordinator merges the
-// partial results.
+// partial results. A leaf is the part of a query that runs on the shards, and the coordinator is the worker that runs
+// the rest.
 import type { LeafAggregate } from '../leaf/leaf.ts'
 import { isMetadataLabel } from '../vector.ts'
 import type { NodeBody } from './node.ts'
 
 const dividedOps: ReadonlySet<string> = new Set(['sum', 'avg', 'count', 'group', 'min', 'max'])
+/** The k of topk and bottomk must be below this, so that it fits a signed 32-bit integer. */
+const kLimit = 2 ** 31
 
 /**
  * Null if the aggregation needs all series in one place.
@@ -17,7 +20,9 @@ export function leafAggregateOf(
   // The k of topk and bottomk, which must be a literal number. It is 0 for other aggregations.
   let k = 0
   if (op === 'topk' || op === 'bottomk') {
-    if (param === null || param.kind !== 'number' || !(param.value >= 1 && param.value < 2 ** 31)) return null
+    if (param?.kind !== 'number') return null
+    const isInRange = param.value >= 1 && param.value < kLimit
+    if (!isInRange) return null
     k = param.value
   } else if (!dividedOps.has(op)) return null
 
@@ -25,6 +30,8 @@ export function leafAggregateOf(
   // exception is `count by (__name__)` of a plain selector, which removes no name, and often runs over all series
   const countsByName = isOfSelector && op === 'count'
   if (grouping.some(isMetadataLabel) && !countsByName) return null
-  // `spans.list` has the positions in the query: of the aggregation, and then of its expression.
-  return { op: op as LeafAggregate['op'], grouping, without, k, exprSpan: spans.list[1]!, span: spans.list[0]! }
+
+  // The positions in the query of the whole aggregation, and of the aggregated expression
+  const [span, exprSpan] = spans.list
+  return { op: op as LeafAggregate['op'], grouping, without, k, exprSpan: exprSpan!, span: span! }
 }

@@ -8,12 +8,13 @@ import type { Node, Plan } from './node.ts'
 /** Returns the plan that the planner would make for `timeMs`. The given one is not changed, and must be movable. */
 export function movedPlan(plan: Plan, timeMs: number): Plan {
   assert(plan.isMovable, 'the plan has times of its own')
-  const byMs = timeMs - plan.grid.startMs
+  const shiftMs = timeMs - plan.grid.startMs
   // Without subqueries, all nodes of an instant query have the same grid
   const grid = { ...plan.grid, startMs: timeMs }
-  /** The copies by id, so that shared nodes stay shared. */
-  const moved: Node[] = []
-  const move = (node: Node): Node => (moved[node.id] ??= copy(node))
+
+  /** Each node is copied only once, so that shared nodes stay shared. A node's `of` is its operand. */
+  const copiesById: Node[] = []
+  const move = (node: Node): Node => (copiesById[node.id] ??= copy(node))
   const copy = (node: Node): Node => {
     switch (node.kind) {
       case 'negate':
@@ -28,8 +29,9 @@ export function movedPlan(plan: Plan, timeMs: number): Plan {
         return { ...node, grid }
     }
   }
+
   const leaves = plan.leaves.map(({ leaf, params, stage }) => ({
-    leaf: { ...leaf, grid, startMs: leaf.startMs + byMs, endMs: leaf.endMs + byMs },
+    leaf: { ...leaf, grid, startMs: leaf.startMs + shiftMs, endMs: leaf.endMs + shiftMs },
     params: params.map(move),
     stage,
   }))

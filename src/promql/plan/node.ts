@@ -5,13 +5,16 @@ import type { AggregateOp, BinaryOp, PromqlFeatures, Span, ValueType, VectorMatc
 import type { RangeCall } from '../functions/range.ts'
 import type { Grid, Leaf } from '../leaf/leaf.ts'
 
+/** The `part` of a leaf node that stands for the leaf's series, and not for one of its aggregations. */
+export const seriesPart = -1
+
 export type NodeBody =
   | Readonly<{ kind: 'number'; value: number }>
   | Readonly<{ kind: 'time' }>
   | Readonly<{ kind: 'string'; value: string }>
   /**
-   * A result of `Plan.leaves[leaf]`. `part` is the index of one of its aggregations, or −1 for its series or raw
-   * samples.
+   * A result of `Plan.leaves[leaf]`. `part` is the index of one of its aggregations, or `seriesPart` for its series
+   * or raw samples.
    */
   | Readonly<{ kind: 'leaf'; leaf: number; part: number }>
   /** Evaluated at one step, because the value is the same at all steps. */

@@ -46,8 +46,8 @@ export class PerSeriesFinder {
   hasUsedTime = false
 
   /** Returns null if the expression needs more than one series at a time. */
-  of(whole: Expr, grid: Grid): PerSeries | null {
-    const expr = withoutParens(whole)
+  of(written: Expr, grid: Grid): PerSeries | null {
+    const expr = withoutParens(written)
     const found = this.#rejected.has(expr) ? null : this.#find(expr, grid)
     if (found === null) this.#rejected.add(expr)
     return found
@@ -57,8 +57,9 @@ export class PerSeriesFinder {
     /** The result for `inner` with one more operation; null if `inner` or the operation does not qualify. */
     const withOperation = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
       const found = this.of(inner, grid)
-      const operation = found && operationOf(found)
-      return operation && { base: found!.base, operations: [...found!.operations, operation] }
+      if (found === null) return null
+      const operation = operationOf(found)
+      return operation === null ? null : { base: found.base, operations: [...found.operations, operation] }
     }
 
     switch (expr.kind) {
@@ -80,12 +81,13 @@ export class PerSeriesFinder {
       case 'call': {
         const { func, args } = expr
         const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
-        // absent_over_time needs the series of all shards
-        if (range?.kind === 'matrix')
-          return func !== 'absent_over_time' && this.of(range.selector, grid) !== null
-            ? { base: expr, operations: [] }
-            : null
+        if (range?.kind === 'matrix') {
+          // absent_over_time needs the series of all shards
+          if (func === 'absent_over_time') return null
+          return this.of(range.selector, grid) === null ? null : { base: expr, operations: [] }
+        }
 
+        // A row function, such as abs(), works on each series separately
         if (!isRowFunction(func) || args.length === 0) return null
         return withOperation(args[0]!, (found) => {
           // These functions remove the name but keep type and unit, which a leaf cannot do
@@ -105,8 +107,8 @@ export class PerSeriesFinder {
    */
   #knownScalar(expr: Expr, grid: Grid): Float64Array | null {
     const { startMs, stepMs, steps } = grid
-    const known = this.#scalars.get(expr)
-    if (known?.grid === grid) return known.values
+    const cached = this.#scalars.get(expr)
+    if (cached?.grid === grid) return cached.values
 
     const scalar = steps > this.#valuesLeft ? null : functionOfTime(expr)
     if (scalar === null || steps * scalar.operators > this.#operationsLeft) return null
@@ -121,14 +123,16 @@ export class PerSeriesFinder {
   }
 }
 
-/**
- * Compiles a scalar into a function of the time; null if it depends on anything else. `operators` is the cost of one
- * call of `valueAt`.
- */
-function functionOfTime(
-  whole: Expr,
-): Readonly<{ valueAt: (seconds: number) => number; operators: number; usesTime: boolean }> | null {
-  const expr = withoutParens(whole)
+type FunctionOfTime = Readonly<{
+  valueAt: (seconds: number) => number
+  /** The number of operators in the expression, which is the cost of one call of `valueAt`. */
+  operators: number
+  usesTime: boolean
+}>
+
+/** Compiles a scalar into a function of the time; null if it depends on anything else. */
+function functionOfTime(written: Expr): FunctionOfTime | null {
+  const expr = withoutParens(written)
   switch (expr.kind) {
     case 'number':
       return { valueAt: () => expr.value, operators: 0, usesTime: false }

@@ -33,12 +33,12 @@ import type { RangeCall } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
 import type { Grid, Leaf, LookbackMode } from '../leaf/leaf.ts'
 import { stableFeatures } from '../parse/parse.ts'
-import { nonFinite } from './keys.ts'
+import { nonFiniteAsText } from './keys.ts'
 import type { Node, Plan } from './node.ts'
 import { sharedReference } from '../info-reference.ts'
 import { hasOneName, PerSeriesFinder, type PerSeries } from './per-series.ts'
 import { PlanGraph } from './graph.ts'
-import { QueryTimes, type SelectorTimes } from './query-times.ts'
+import { fixedTimes, offsetTimes, QueryTimes, type SelectorTimes } from './query-times.ts'
 import { slicesOf } from './slicing.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
 
@@ -67,6 +67,9 @@ export type PlanOptions = Readonly<{
   poll?: () => void
 }>
 
+/** The grid of an instant query has only one time, so any positive step will do. */
+const instantStepMs = 1
+
 /**
  * Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not
  * fit the query. A plan with `isMovable` can be reused at another time.
@@ -80,12 +83,13 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
       'PROMQL_PARSE',
       `invalid expression type ${quote(documentedType(type))} for range query, must be Scalar or instant Vector`,
     )
-  const grid = gridOf(startMs, isInstant ? startMs : endMs, isInstant ? 1 : stepMs)
+
+  const grid = isInstant ? gridOf(startMs, startMs, instantStepMs) : gridOf(startMs, endMs, stepMs)
   const graph = new PlanGraph({ ...stableFeatures, ...options.features }, options.scope)
   const builder = new PlanBuilder(options, graph)
   return {
     ...graph.finish(builder.buildSliced(expr, grid), grid, isInstant, type),
-    isMovable: isInstant && !builder.hasOwnTimes,
+    isMovable: isInstant && !builder.hasAbsoluteTimes,
     usesBounds: builder.usesBounds,
   }
 }
@@ -119,6 +123,15 @@ const bucketNeutralOps: ReadonlySet<string> = new Set([
 ])
 
 const expressionsBetweenPolls = 64
+/** All nodes for time() on one grid are equal, so their key is empty. */
+const timeKey = ''
+/** For a leaf without scalar arguments. */
+const noParams: readonly Node[] = []
+/** A leaf's `sampledMax` that makes it read all its series, and not just some for an estimate. */
+const readsAllSeries = 0
+
+/** What a leaf does with each series after it has selected it or applied a range function. */
+type Operations = PerSeries['operations']
 
 class PlanBuilder {
   readonly #options: PlanOptions
@@ -128,7 +141,7 @@ class PlanBuilder {
   readonly #graph: PlanGraph
   readonly #perSeries = new PerSeriesFinder()
   /** For the grid of a slice: the whole grid, and all its slices. */
-  readonly #sliced = new Map<Grid, Readonly<{ whole: Grid; slices: readonly Grid[] }>>()
+  readonly #slicingByGrid = new Map<Grid, Readonly<{ whole: Grid; slices: readonly Grid[] }>>()
   /** The windows of different slices overlap, so a subquery and its function are evaluated once for all of them. */
   readonly #slicedCalls = new Map<Subquery, Node>()
   /** All slices share the value of an expression that is the same at every step. */
@@ -140,7 +153,7 @@ class PlanBuilder {
    */
   #needsNoBuckets = false
   #subqueryDepth = 0
-  #expressions = 0
+  #expressionCount = 0
 
   constructor(options: PlanOptions, graph: PlanGraph) {
     this.#options = options
@@ -153,7 +166,7 @@ class PlanBuilder {
   /**
    * Whether the nodes depend on the query's time beyond grids and ranges, so that the plan cannot be shifted in time.
    */
-  get hasOwnTimes(): boolean {
+  get hasAbsoluteTimes(): boolean {
     return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
   }
 
@@ -166,21 +179,23 @@ class PlanBuilder {
     const { slices: wanted = 1 } = this.#options
     const slices = wanted > 1 && valueType(expr) === 'vector' ? slicesOf(whole, wanted) : [whole]
     if (slices.length === 1) return this.build(expr, whole)
-    for (const slice of slices) this.#sliced.set(slice, { whole, slices })
+    for (const slice of slices) this.#slicingByGrid.set(slice, { whole, slices })
     const nodes = slices.map((slice) => this.build(expr, slice))
     return this.#graph.node(whole, 'vector', { kind: 'sliced', slices: nodes }, nodes.map(({ id }) => id).join())
   }
 
   build(expr: Expr, grid: Grid): Node {
-    if (++this.#expressions % expressionsBetweenPolls === 0) this.#options.poll?.()
+    this.#expressionCount++
+    if (this.#expressionCount % expressionsBetweenPolls === 0) this.#options.poll?.()
+
     if (expr.kind === 'paren') return this.build(expr.expr, grid)
     if (grid.steps > 1) {
-      const { invariant, wrap: isWorthEvaluatingOnce } = this.#invariance.of(expr)
-      if (invariant && isWorthEvaluatingOnce) return this.#constant(expr, grid)
+      const { isInvariant, isWorthEvaluatingOnce } = this.#invariance.of(expr)
+      if (isInvariant && isWorthEvaluatingOnce) return this.#constant(expr, grid)
     }
 
-    const found = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
-    if (found !== null && found.operations.length > 0) return this.#pushedDown(found, grid)
+    const perSeries = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
+    if (perSeries !== null && perSeries.operations.length > 0) return this.#pushedDown(perSeries, grid)
 
     switch (expr.kind) {
       case 'number':
@@ -233,12 +248,16 @@ class PlanBuilder {
   /** Evaluates an expression at the first step only, and repeats the value for all steps. */
   #constant(expr: Expr, grid: Grid): Node {
     const of = this.#constants.get(expr) ?? this.build(expr, { startMs: grid.startMs, stepMs: grid.stepMs, steps: 1 })
-    if (this.#sliced.has(grid)) this.#constants.set(expr, of)
+    if (this.#slicingByGrid.has(grid)) this.#constants.set(expr, of)
     return this.#graph.node(grid, of.type, { kind: 'constant', of }, `${of.id}`)
   }
 
   #number(value: number, grid: Grid): Node {
     return this.#graph.node(grid, 'scalar', { kind: 'number', value }, Object.is(value, -0) ? '-0' : `${value}`)
+  }
+
+  #time(grid: Grid): Node {
+    return this.#graph.node(grid, 'scalar', { kind: 'time' }, timeKey)
   }
 
   // ── selectors ──
@@ -247,7 +266,7 @@ class PlanBuilder {
   #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode, operations: Operations = []): Node {
     const { lookbackMs } = this.#options
     const selectorTimes = this.#times.ofSelector(expr, grid)
-    return this.#graph.leafNode('vector', [], {
+    return this.#graph.leafNode('vector', noParams, {
       ...this.#leafBase(expr, grid, selectorTimes),
       startMs: selectorTimes.firstMs - lookbackMs + 1,
       endMs: selectorTimes.lastMs + (mode === 'smoothed' ? lookbackMs : 0),
@@ -262,7 +281,7 @@ class PlanBuilder {
     const rangeMs = this.#times.durationMs(expr.range, { mayBeNegative: false })
     const selectorTimes = this.#times.ofSelector(selector, grid)
     const marginMs = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
-    return this.#graph.leafNode('matrix', [], {
+    return this.#graph.leafNode('matrix', noParams, {
       ...this.#leafBase(selector, grid, selectorTimes),
       startMs: selectorTimes.firstMs - rangeMs - marginMs + 1,
       endMs: selectorTimes.lastMs + (selector.smoothed ? marginMs : 0),
@@ -285,9 +304,9 @@ class PlanBuilder {
       features: this.#features,
       sameName: hasOneName(expr),
       selectors: 1,
-      sampledMax: 0,
+      sampledMax: readsAllSeries,
       span: expr.span,
-      ...(this.#sliced.has(grid) && { sparse: 'sliced' }),
+      ...(this.#slicingByGrid.has(grid) && { sparse: 'sliced' }),
     }
   }
 
@@ -299,20 +318,20 @@ class PlanBuilder {
     const args = expr.args.map(withoutParens)
     // Some functions depend only on the times of the query, so their value is known now
     if (traits.isOfQuery === true) return this.#number(this.#times.secondsOf(func), grid)
-    if (func === 'time') return this.#graph.node(grid, 'scalar', { kind: 'time' }, '')
+    if (func === 'time') return this.#time(grid)
 
     // Over a selector, these functions return times of the samples, which only the leaf knows
-    const first = args[0]
-    if ((func === 'timestamp' || func === 'start_timestamp') && first !== undefined && first.kind === 'selector') {
+    const firstArg = args[0]
+    if ((func === 'timestamp' || func === 'start_timestamp') && firstArg?.kind === 'selector') {
       if (func === 'start_timestamp' && !this.#features.useStartTimestamps) return this.#plainCall(expr, args, grid)
-      return this.#checked(this.#lookback(first, grid, func === 'timestamp' ? 'time' : 'startTime'), 'merged')
+      return this.#checked(this.#lookback(firstArg, grid, func === 'timestamp' ? 'time' : 'startTime'), 'merged')
     }
 
-    const rangeAt = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
+    const rangeIndex = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
     const outerNeedsNoBuckets = this.#needsNoBuckets
     this.#enterCall(func)
     const node =
-      rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
+      rangeIndex < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeIndex, grid, operations)
     this.#needsNoBuckets = outerNeedsNoBuckets
     return node
   }
@@ -324,17 +343,14 @@ class PlanBuilder {
     let matchers: readonly Matcher[] = []
     let nodes: Node[]
     if (func === 'info') {
-      const labels = args[1]
-      const data = labels === undefined || labels.kind !== 'selector' ? null : labels.matchers
-      matchers = data ?? [{ name: metricNameLabel, kind: '=', value: 'target_info' }]
-      nodes = [this.build(args[0]!, grid), this.#infoSeries(args[0]!, matchers, expr.span, grid)]
-      if (data === null) matchers = []
+      const [vector, dataLabels] = args
+      if (dataLabels?.kind === 'selector') matchers = dataLabels.matchers
+      nodes = [this.build(vector!, grid), this.#infoSeries(vector!, matchers, expr.span, grid)]
     } else {
       if (func === 'absent' && args[0]!.kind === 'selector') matchers = args[0].matchers
       nodes = args.filter((arg) => arg.kind !== 'string').map((arg) => this.build(arg, grid))
       // Without an argument, functions such as hour() apply to time()
-      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true)
-        nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
+      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true) nodes = [this.#time(grid)]
     }
 
     const spans = { list: [expr.span, ...args.map((arg) => arg.span)] }
@@ -355,22 +371,22 @@ class PlanBuilder {
     )
   }
 
-  #rangeCall(expr: Call, args: readonly Expr[], rangeAt: number, grid: Grid, operations: Operations): Node {
+  #rangeCall(expr: Call, args: readonly Expr[], rangeIndex: number, grid: Grid, operations: Operations): Node {
     const { func } = expr
-    const range = args[rangeAt] as MatrixSelector | Subquery
-    const others = args.filter((_, i) => i !== rangeAt)
+    const range = args[rangeIndex] as MatrixSelector | Subquery
+    const scalarArgs = args.filter((_, i) => i !== rangeIndex)
     const call: Omit<RangeCall, 'rangeMs' | 'params'> = {
       func,
       anchored: range.kind === 'matrix' && range.selector.anchored,
       smoothed: range.kind === 'matrix' && range.selector.smoothed,
       lookbackMs: this.#options.lookbackMs,
       span: range.span,
-      paramSpan: (others[0] ?? range).span,
+      paramSpan: (scalarArgs[0] ?? range).span,
     }
     const node =
       range.kind === 'matrix'
-        ? this.#selectorCall(call, range, others, grid, operations)
-        : this.#subqueryCall(call, range, others, grid)
+        ? this.#selectorCall(call, range, scalarArgs, grid, operations)
+        : this.#subqueryCall(call, range, scalarArgs, grid)
 
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     // The range call finds where series are present. A second node inverts that, with labels from the matchers
@@ -407,8 +423,8 @@ class PlanBuilder {
 
   /** A range function over a subquery. In a sliced query, each slice takes its steps from one shared result. */
   #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, args: readonly Expr[], grid: Grid): Node {
-    const sliced = this.#sliced.get(grid)
-    if (sliced === undefined) return this.#wholeSubqueryCall(call, range, args, grid, null)
+    const sliced = this.#slicingByGrid.get(grid)
+    if (sliced === undefined) return this.#wholeSubqueryCall(call, range, args, grid)
     const of = this.#slicedCalls.get(range) ?? this.#wholeSubqueryCall(call, range, args, sliced.whole, sliced.slices)
     this.#slicedCalls.set(range, of)
     return this.#graph.node(grid, 'vector', { kind: 'slice', of, index: sliced.slices.indexOf(grid) }, `${of.id}`)
@@ -419,10 +435,11 @@ class PlanBuilder {
     range: Subquery,
     args: readonly Expr[],
     grid: Grid,
-    slices: readonly Grid[] | null,
+    slices: readonly Grid[] | null = null,
   ): Node {
     const params = args.map((arg) => this.build(arg, grid))
     const { of, rangeMs, selectorTimes, offsetMs } = this.#subquery(range, grid)
+    // With `@`, all steps have the same window
     const stepMs = selectorTimes.fixedMs === null ? grid.stepMs : 0
     const spans = { list: [call.span] }
     return this.#graph.node(
@@ -455,23 +472,26 @@ class PlanBuilder {
   #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; selectorTimes: SelectorTimes; offsetMs: number } {
     const rangeMs = this.#times.durationMs(expr.range, { mayBeNegative: false })
     const offsetMs = expr.offset === null ? 0 : this.#times.durationMs(expr.offset)
-    const written = expr.step === null ? 0 : this.#times.durationMs(expr.step, { mayBeNegative: false })
+    const writtenStepMs = expr.step === null ? 0 : this.#times.durationMs(expr.step, { mayBeNegative: false })
     const { defaultSubqueryStepMs } = this.#options
-    const fallback = typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
-    const stepMs = written > 0 ? written : Math.max(1, fallback)
+    const defaultStepMs =
+      typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
+    const stepMs = writtenStepMs > 0 ? writtenStepMs : Math.max(1, defaultStepMs)
     const selectorTimes = this.#times.shifted(expr.at, offsetMs, grid)
 
     // The subquery's times are multiples of `stepMs`, from the first multiple in the left-open range
-    const low = selectorTimes.firstMs - rangeMs
+    const rangeStartMs = selectorTimes.firstMs - rangeMs
     // Adding 0 turns −0 into 0
-    let startMs = stepMs * Math.trunc(low / stepMs) + 0
-    if (startMs <= low) startMs += stepMs
-    const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs, stepMs)
+    let startMs = stepMs * Math.trunc(rangeStartMs / stepMs) + 0
+    if (startMs <= rangeStartMs) startMs += stepMs
+    // An outer grid without steps gets an inner one without steps, which ends before it starts
+    const endMs = grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs
+    const inner = gridOf(startMs, endMs, stepMs)
 
     this.#hasSubquery = true
     this.#subqueryDepth++
-    const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
-    const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.buildSliced(expr.expr, inner)
+    const isInvariant = inner.steps > 1 && this.#invariance.of(expr.expr).isInvariant
+    const of = isInvariant ? this.#constant(withoutParens(expr.expr), inner) : this.buildSliced(expr.expr, inner)
     this.#subqueryDepth--
     return { of, rangeMs, selectorTimes, offsetMs }
   }
@@ -487,22 +507,20 @@ class PlanBuilder {
    */
   #infoSeries(expr: Expr, matchers: readonly Matcher[], span: Span, grid: Grid): Node {
     // The default name is target_info. If the matchers only exclude names, all other `…_info` metrics are selected
-    const names = matchers.filter((m) => m.name === metricNameLabel)
-    const positive = names.some((m) => m.kind === '=' || m.kind === '=~')
-    const all: Matcher[] = matchers.filter((m) => m.name !== metricNameLabel)
-    if (names.length === 0) all.push({ name: metricNameLabel, kind: '=', value: 'target_info' })
+    const nameMatchers = matchers.filter((matcher) => matcher.name === metricNameLabel)
+    const selectsNames = nameMatchers.some((matcher) => matcher.kind === '=' || matcher.kind === '=~')
+    const infoMatchers: Matcher[] = matchers.filter((matcher) => matcher.name !== metricNameLabel)
+    if (nameMatchers.length === 0) infoMatchers.push({ name: metricNameLabel, kind: '=', value: 'target_info' })
     else {
-      if (!positive) all.push({ name: metricNameLabel, kind: '=~', value: '.+_info' })
-      appendAll(all, names)
+      if (!selectsNames) infoMatchers.push({ name: metricNameLabel, kind: '=~', value: '.+_info' })
+      appendAll(infoMatchers, nameMatchers)
     }
 
-    const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
     // `ms` is the time of `@` if `fixed`, and otherwise the offset
-    const selectorTimes = fixed
-      ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms }
-      : this.#times.shifted(null, ms, grid)
-    return this.#graph.leafNode('vector', [], {
-      matchers: all,
+    const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
+    const selectorTimes = fixed ? fixedTimes(ms) : offsetTimes(ms, grid)
+    return this.#graph.leafNode('vector', noParams, {
+      matchers: infoMatchers,
       grid,
       shiftMs: selectorTimes.shiftMs,
       fixedMs: selectorTimes.fixedMs,
@@ -513,7 +531,7 @@ class PlanBuilder {
       features: this.#features,
       sameName: false,
       selectors: 0, // not counted as a selector of the query
-      sampledMax: 0,
+      sampledMax: readsAllSeries,
       span,
       startMs: selectorTimes.firstMs - this.#options.lookbackMs + 1,
       endMs: selectorTimes.lastMs,
@@ -543,9 +561,10 @@ class PlanBuilder {
     const of = this.build(inner, grid)
     this.#needsNoBuckets = outerNeedsNoBuckets
 
-    const spans = { list: [expr.span, inner.span, param === null ? expr.span : withoutParens(expr.param!).span] }
+    const paramSpan = param === null ? expr.span : withoutParens(expr.param!).span
+    const spans = { list: [expr.span, inner.span, paramSpan] }
     const body = { kind: 'aggregate', op, of, param, label, grouping, without, spans } as const
-    const key = JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without])
+    const key = JSON.stringify([op, of.id, param?.id, label, grouping, without])
     // If possible, the operand's leaf aggregates on the shards
     return this.#graph.foldAggregate(body) ?? this.#graph.node(grid, 'vector', body, key)
   }
@@ -561,9 +580,7 @@ class PlanBuilder {
       grid,
       valueType(expr),
       { kind: 'binary', op, left, right, returnBool, matching, spans: { list: [expr.span] } },
-      JSON.stringify([op, left.id, right.id, returnBool, matching], nonFinite),
+      JSON.stringify([op, left.id, right.id, returnBool, matching], nonFiniteAsText),
     )
   }
 }
-
-type Operations = PerSeries['operations']

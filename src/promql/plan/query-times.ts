@@ -12,6 +12,18 @@ type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
  */
 export type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
 
+/** The times of a selector with `@`. */
+export function fixedTimes(fixedMs: number): SelectorTimes {
+  return { shiftMs: 0, fixedMs, firstMs: fixedMs, lastMs: fixedMs }
+}
+
+/** The times of a selector without `@`. `grid` has the times at which the selector is evaluated. */
+export function offsetTimes(offsetMs: number, grid: Grid): SelectorTimes {
+  const firstMs = grid.startMs - offsetMs
+  const lastMs = firstMs + Math.max(0, grid.steps - 1) * grid.stepMs
+  return { shiftMs: offsetMs, fixedMs: null, firstMs, lastMs }
+}
+
 export class QueryTimes implements TimesOfQuery {
   readonly #range: QueryRange
   readonly #durations: DurationContext
@@ -35,23 +47,19 @@ export class QueryTimes implements TimesOfQuery {
   }
 
   ofSelector(expr: VectorSelector, grid: Grid): SelectorTimes {
-    const offset = expr.offset === null ? 0 : this.durationMs(expr.offset)
-    return this.shifted(expr.at, offset, grid)
+    const offsetMs = expr.offset === null ? 0 : this.durationMs(expr.offset)
+    return this.shifted(expr.at, offsetMs, grid)
   }
 
   /** The times for a grid of steps with this `@` (null for none) and this offset in milliseconds. */
-  shifted(at: AtModifier | null, offset: number, grid: Grid): SelectorTimes {
-    if (at !== null) {
-      const fixed = this.atMs(at) - offset
-      return { shiftMs: 0, fixedMs: fixed, firstMs: fixed, lastMs: fixed }
-    }
-    const firstMs = grid.startMs - offset
-    return { shiftMs: offset, fixedMs: null, firstMs, lastMs: firstMs + Math.max(0, grid.steps - 1) * grid.stepMs }
+  shifted(at: AtModifier | null, offsetMs: number, grid: Grid): SelectorTimes {
+    return at === null ? offsetTimes(offsetMs, grid) : fixedTimes(this.atMs(at) - offsetMs)
   }
 
   atMs(at: AtModifier): number {
     this.hasReturnedTime = true
-    return at.kind === 'time' ? at.timeMs : at.kind === 'start' ? this.#range.startMs : this.#range.endMs
+    if (at.kind === 'time') return at.timeMs
+    return at.kind === 'start' ? this.#range.startMs : this.#range.endMs
   }
 
   /** The value of `start()`, `end()`, `range()` or `step()`, in seconds. */

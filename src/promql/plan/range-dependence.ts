@@ -7,12 +7,12 @@
 //
 // What only the data can show, such as a tie in topk, is noted during the evaluation (`Annotations.dependsOnRange`).
 // A leaf is the part of a query that reads one selector. Its `shiftMs` is the offset, and `sameName` says that all its
-// series have one metric name. A leaf node's `part` is the index of an aggregation, or −1 for the series.
+// series have one metric name. A leaf node's `part` is the index of an aggregation, or `seriesPart`.
 import { overlapMax } from '../kernels/over-time.ts'
 import type { RangeCall } from '../functions/range.ts'
 import type { Leaf } from '../leaf/leaf.ts'
 import { isMetadataLabel } from '../vector.ts'
-import { childrenOf, type Node, type Plan } from './node.ts'
+import { childrenOf, seriesPart, type Node, type Plan } from './node.ts'
 
 export type RangeDependence =
   /** `@`, start(), end() or range(). */
@@ -35,42 +35,48 @@ export function rangeDependenceOf(plan: Plan): RangeDependence | null {
   if (plan.features.delayedNameRemoval || plan.features.nativeAsClassic === true) return 'allSteps'
 
   for (const { leaf } of plan.leaves) {
-    const dependence = ofLeaf(leaf)
+    const dependence = leafDependence(leaf)
     if (dependence !== null) return dependence
   }
-  for (const node of nodesOf([plan.root, ...plan.leaves.flatMap(({ params }) => params)])) {
-    const dependence = ofNode(node, plan)
+  for (const node of withDescendants([plan.root, ...plan.leaves.flatMap(({ params }) => params)])) {
+    const dependence = nodeDependence(node, plan)
     if (dependence !== null) return dependence
   }
   return null
 }
 
-function ofLeaf({ work, shiftMs, sameName, grid }: Leaf): RangeDependence | null {
+function leafDependence({ work, shiftMs, sameName, grid }: Leaf): RangeDependence | null {
   if (shiftMs < 0) return 'laterSamples'
   if (work.kind === 'lookback') return work.mode === 'smoothed' ? 'laterSamples' : null
   if (work.kind === 'raw' || !sameName) return 'allSteps'
-  return ofRangeCall(work.call, grid.stepMs)
+  return rangeCallDependence(work.call, grid.stepMs)
 }
 
-/** A mean of windows that overlap much is made from sums of blocks, which begin at the first sample of the range. */
-function ofRangeCall({ func, rangeMs, smoothed }: RangeCall, stepMs: number): RangeDependence | null {
+/**
+ * If its windows overlap much, avg_over_time adds up partial sums over runs of samples. These runs are counted from the
+ * first sample of the range, so the order of the additions depends on the range.
+ */
+function rangeCallDependence({ func, rangeMs, smoothed }: RangeCall, stepMs: number): RangeDependence | null {
   if (smoothed) return 'laterSamples'
   return func === 'avg_over_time' && rangeMs > overlapMax * stepMs ? 'order' : null
 }
 
-function ofNode(node: Node, plan: Plan): RangeDependence | null {
+function nodeDependence(node: Node, plan: Plan): RangeDependence | null {
   switch (node.kind) {
-    case 'aggregate':
+    case 'aggregate': {
       if (orderedAggregations.has(node.op)) return 'order'
       // A parameter that varies is validated by its smallest and largest value over all steps
-      return node.param === null || node.param.kind === 'number' || node.param.kind === 'constant' ? null : 'allSteps'
+      const { param } = node
+      const doesParamVary = param !== null && param.kind !== 'number' && param.kind !== 'constant'
+      return doesParamVary ? 'allSteps' : null
+    }
     case 'call':
       return node.func === 'info' ? 'allSteps' : null
     case 'subqueryCall':
       if (node.offsetMs < 0) return 'laterSamples'
       // Some operations have other rules for a single step
       if (node.of.grid.steps < 2 || mayMixNames(node.of, plan)) return 'allSteps'
-      return ofRangeCall(node.call, node.grid.stepMs)
+      return rangeCallDependence(node.call, node.grid.stepMs)
     default:
       return null
   }
@@ -81,10 +87,10 @@ function ofNode(node: Node, plan: Plan): RangeDependence | null {
  * in their names, even if they have no step in common.
  */
 function mayMixNames(expression: Node, { leaves }: Plan): boolean {
-  return nodesOf([expression])
+  return withDescendants([expression])
     .values()
     .some((node) => {
-      if (node.kind === 'leaf') return node.part < 0 ? !leaves[node.leaf]!.leaf.sameName : keepsNames(node, leaves)
+      if (node.kind === 'leaf') return mayLeafMixNames(leaves[node.leaf]!.leaf, node.part)
       if (node.kind === 'call') return node.strings.some(isMetadataLabel)
       if (node.kind === 'aggregate') return isMetadataLabel(node.label)
       if (node.kind !== 'binary' || node.matching === null) return false
@@ -93,16 +99,18 @@ function mayMixNames(expression: Node, { leaves }: Plan): boolean {
     })
 }
 
-/** Whether an aggregation in a leaf may return series of several names. Only topk and bottomk have a `k`. */
-function keepsNames(node: Node & { kind: 'leaf' }, leaves: Plan['leaves']): boolean {
-  const { sameName, aggregates } = leaves[node.leaf]!.leaf
-  const { k, grouping, without } = aggregates[node.part]!
+/** Whether a leaf's series, or one of its aggregations, may have several metric names. */
+function mayLeafMixNames({ sameName, aggregates }: Leaf, part: number): boolean {
+  if (part === seriesPart) return !sameName
+  const { k, grouping, without } = aggregates[part]!
   const groupsByName = !without && grouping.some(isMetadataLabel)
-  return groupsByName || (!sameName && k > 0)
+  // Only topk and bottomk have a `k`, and they return series with their names
+  const keepsNames = k > 0
+  return groupsByName || (keepsNames && !sameName)
 }
 
 /** The nodes and all their descendants, each once. */
-function nodesOf(roots: readonly Node[]): Set<Node> {
+function withDescendants(roots: readonly Node[]): Set<Node> {
   const nodes = new Set(roots)
   // The iterator of a Set also visits what is added meanwhile
   for (const node of nodes) for (const child of childrenOf(node)) nodes.add(child)

@@ -19,7 +19,7 @@ import { standaloneLeaves } from '../cost.ts'
 import type { Grid, Leaf, LeafResult } from '../leaf/leaf.ts'
 import { sparsityMin } from '../leaf/sparsity.ts'
 import { cellBytes } from '../vector.ts'
-import type { Plan } from './node.ts'
+import type { Plan, PlannedLeaf } from './node.ts'
 
 /** Minimum length of a slice. In a shorter one, the labels of a row would take more memory than its cells. */
 const sliceStepsMin = 32
@@ -42,11 +42,12 @@ export function stoppingIfSparse(plan: Plan): Plan {
   // A range function refuses series that differ only in their names even if they never overlap, which no slice would
   // notice
   if (plan.leaves.some(({ leaf }) => leaf.work.kind === 'range' && !leaf.sameName)) return plan
-  if (sliceCount(plan, Infinity) < sparsityMin) return plan
-  return {
-    ...plan,
-    leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)),
-  }
+  // Even the sparsest series would get too few slices
+  const highestSparsity = Infinity
+  if (sliceCount(plan, highestSparsity) < sparsityMin) return plan
+
+  const withStop = (planned: PlannedLeaf): PlannedLeaf => ({ ...planned, leaf: { ...planned.leaf, sparse: 'stop' } })
+  return { ...plan, leaves: plan.leaves.map((planned) => (isLong(planned.leaf.grid) ? withStop(planned) : planned)) }
 }
 
 /** The same leaf, but it does not stop at sparse series. */
@@ -59,8 +60,8 @@ export function withoutStop({ sparse: _, ...leaf }: Leaf): Leaf {
  * `isSurvey`; `countsAbove: 0` makes them only count their series instead of evaluating the leaf.
  */
 export function surveyLeaves(plan: Plan): Leaf[] {
-  const long = standaloneLeaves(plan).filter(({ sparse }) => sparse === 'stop')
-  return long.map((leaf) => ({ ...withoutStop(leaf), isSurvey: true, countsAbove: 0 }))
+  const stoppingLeaves = standaloneLeaves(plan).filter(({ sparse }) => sparse === 'stop')
+  return stoppingLeaves.map((leaf) => ({ ...withoutStop(leaf), isSurvey: true, countsAbove: 0 }))
 }
 
 /** The number of slices for a query whose leaf has stopped with this sparsity; 1 if it is better not sliced. */
@@ -70,27 +71,30 @@ export function surveyedSliceCount(
   surveys: readonly LeafResult[],
   budget: Budget,
 ): number {
-  const all = surveys.reduce((sum, { cells }) => sum + (cells?.all ?? 0), 0)
-  const used = surveys.reduce((sum, { cells }) => sum + (cells?.used ?? 0), 0)
+  const allCells = surveys.reduce((sum, { cells }) => sum + (cells?.all ?? 0), 0)
+  const usedCells = surveys.reduce((sum, { cells }) => sum + (cells?.used ?? 0), 0)
 
   const isBareLeaf = plan.root.kind === 'leaf' && plan.leaves.every(({ leaf }) => leaf.aggregates.length === 0)
   const copies = isBareLeaf ? 1 : evaluationCopies
   // A query that may not fit in one piece gets the smallest slices, whatever CPU they take
-  if (used === 0 || !budget.allows(used * copies, all * copies * cellBytes)) return sliceCount(plan, sparsity)
+  const fitsUnsliced = usedCells !== 0 && budget.allows(usedCells * copies, allCells * copies * cellBytes)
+  if (!fitsUnsliced) return sliceCount(plan, sparsity)
 
-  const overallSparsity = all / used
+  const overallSparsity = allCells / usedCells
   if (overallSparsity < overallSparsityMin) return 1
 
-  // Each slice decodes and matches the long-lived series again. At 2 × overall slices, those series already have most
-  // of the cells, so more slices would save little
+  // Each slice decodes and matches the long-lived series again. With twice as many slices as the overall sparsity,
+  // those series already have most of the cells, so more slices would save little
   return sliceCount(plan, Math.min(sparsity, 2 * overallSparsity))
 }
 
 /** The number of slices. Ideally it equals the sparsity, so that a slice is as long as a series lives. */
 function sliceCount({ root, leaves }: Plan, sparsity: number): number {
   // Nodes are numbered from 0, so the root's id gives the size of the plan
-  let count = Math.min(sparsity, slicesMax, nodesMax / (root.id + 1))
-  // Each slice reads the range before its first step. That may triple the samples to decode, but no more
+  const nodeCount = root.id + 1
+  let count = Math.min(sparsity, slicesMax, nodesMax / nodeCount)
+
+  // Each slice also reads the window before its first step. These extra reads may add up to twice the leaf's range
   for (const { work, grid, startMs, endMs } of leaves.map(({ leaf }) => leaf))
     if (work.kind === 'range' && grid.steps > 1) count = Math.min(count, (2 * (endMs - startMs)) / work.call.rangeMs)
   return Math.floor(count)
@@ -99,11 +103,11 @@ function sliceCount({ root, leaves }: Plan, sparsity: number): number {
 /** Divides a grid evenly into at most `wanted` slices. */
 export function slicesOf({ startMs, stepMs, steps }: Grid, wanted: number): Grid[] {
   const count = Math.max(1, Math.min(wanted, Math.floor(steps / sliceStepsMin)))
-  const firstOf = (slice: number): number => Math.floor((slice * steps) / count)
+  const firstStepOfSlice = (slice: number): number => Math.floor((slice * steps) / count)
   return Array.from({ length: count }, (_, i) => ({
-    startMs: startMs + firstOf(i) * stepMs,
+    startMs: startMs + firstStepOfSlice(i) * stepMs,
     stepMs,
-    steps: firstOf(i + 1) - firstOf(i),
+    steps: firstStepOfSlice(i + 1) - firstStepOfSlice(i),
   }))
 }
 

@@ -1,7 +1,7 @@
 // Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go.
 // Each instant query is also evaluated at other times with `@` on every selector, and as the middle step of a range
 // query. All these evaluations must give the expected result.
-import type { Histogram } from '../../core/model/histogram.ts'
+import { customBucketsSchema, type Histogram } from '../../core/model/histogram.ts'
 import { boundsMatch, compact } from '../../core/model/histogram-arithmetic.ts'
 import { spansMatch } from '../../core/model/histogram-buckets.ts'
 import { printTestHistogram } from '../../core/model/histogram-text.ts'
@@ -27,9 +27,16 @@ import { almostEqual } from '../functions/quantile.ts'
 import { allFeatures, parseExpr, printProblem } from '../parse/parse.ts'
 import { vectorSamplesOf } from '../result.ts'
 import { nodesOf } from '../walk.ts'
-import { parseScript, type Command, type EvalCommand, type Expectation, type ExpectKind } from './script.ts'
+import {
+  parseScript,
+  type Command,
+  type EvalCommand,
+  type Expectation,
+  type ExpectKind,
+  type LoadedSeries,
+} from './script.ts'
 import type { SequenceValue } from './series-description.ts'
-import { MemoryStorage } from './storage.ts'
+import { MemoryStorage, unknownStartTimeMs } from './storage.ts'
 
 /** `problem` is null if the eval has passed. */
 export type EvalOutcome = Readonly<{ line: number; expr: string; problem: string | null }>
@@ -54,7 +61,13 @@ export const upstreamOptions: RunnerOptions = {
   defaultSubqueryStepMs: 60_000,
 }
 
-const epsilon = 0.000001
+const relativeTolerance = 0.000001
+/** A step of 0 makes a query an instant query. */
+const instantStepMs = 0
+/** The step of the range query that repeats an instant query. */
+const rangeModeStepMs = 60_000
+/** Calls whose values differ between an instant query and a range query. */
+const rangeDependentCall = /(?:start|end|range|step)\(\)/
 
 /** Runs all commands of a script, also after failures, and returns the results of its evals. */
 export function runScript(text: string, options: RunnerOptions = upstreamOptions): ScriptOutcome {
@@ -64,9 +77,12 @@ export function runScript(text: string, options: RunnerOptions = upstreamOptions
   for (const command of commands) {
     if (command.kind === 'clear') storage.clear()
     else if (command.kind === 'load') {
-      const failed = load(command, storage)
-      if (failed !== null) return { evals, problem: { line: command.line, message: failed } }
-    } else evals.push({ line: command.line, expr: command.expr, problem: new EvalRun(command, storage, options).run() })
+      const loadProblem = load(command, storage)
+      if (loadProblem !== null) return { evals, problem: { line: command.line, message: loadProblem } }
+    } else {
+      const evalProblem = new EvalRun(command, storage, options).run()
+      evals.push({ line: command.line, expr: command.expr, problem: evalProblem })
+    }
   }
   return { evals, problem }
 }
@@ -76,59 +92,68 @@ export function load(command: Command & { kind: 'load' }, storage: MemoryStorage
   for (const { labels, values, startOffsets } of command.series) {
     values.forEach((value, i) => {
       if (value.omitted) return
-      const time = i * command.stepMs
-      const offset = startOffsets === null ? null : startOffsets[i]!
-      storage.append(
-        labels,
-        time,
-        value.histogram === null ? value.value : value.histogram.sum,
-        value.histogram,
-        offset === null ? 0 : time + offset,
-      )
+      const timeMs = i * command.stepMs
+      const startOffsetMs = startOffsets === null ? null : startOffsets[i]!
+      const startTimeMs = startOffsetMs === null ? unknownStartTimeMs : timeMs + startOffsetMs
+      const valueOrSum = value.histogram === null ? value.value : value.histogram.sum
+      storage.append(labels, timeMs, valueOrSum, value.histogram, startTimeMs)
     })
   }
   return command.withNhcb ? loadNhcb(command, storage) : null
 }
 
-/** Also loads classic histograms as native ones with custom buckets. */
+/** Also loads classic histograms as native histograms with custom buckets (NHCB). Returns the problem, or null. */
 function loadNhcb(command: Command & { kind: 'load' }, storage: MemoryStorage): string | null {
-  const found = new Map<string, { labels: Labels; at: Map<number, ClassicHistogram> }>()
-  for (const { labels, values } of command.series) {
-    const named = classicPart(metricName(labels))
-    if (named === null) continue
-    const bound = named.part === 'bucket' ? parseGoFloat(labelValue(labels, 'le')) : 0
-    if (bound === null || Number.isNaN(bound)) continue
-    const base = withLabel(withLabel(labels, '__name__', named.base), 'le', '')
-    const key = labelsKey(base)
-    let histogram = found.get(key)
-    if (histogram === undefined) found.set(key, (histogram = { labels: base, at: new Map() }))
-    values.forEach((value, i) => {
-      if (value.omitted || value.histogram !== null) return
-      let classic = histogram.at.get(i)
-      if (classic === undefined) histogram.at.set(i, (classic = new ClassicHistogram()))
-      if (named.part === 'bucket') classic.addBucket(bound, value.value)
-      else if (named.part === 'count') classic.setCount(value.value)
-      else classic.setSum(value.value)
-    })
-  }
-  for (const { labels, at } of found.values())
-    for (const [i, classic] of at) {
+  for (const { labels, byStep } of collectClassicHistograms(command.series))
+    for (const [step, classic] of byStep) {
       const converted = classic.convert()
       if (converted.problem !== null) return converted.problem
       const histogram = converted.value
       const problem = checkHistogram(histogram)
       if (problem !== null) return problem
-      storage.append(labels, i * command.stepMs, histogram.sum, histogram)
+      storage.append(labels, step * command.stepMs, histogram.sum, histogram)
     }
   return null
 }
 
-class Failed extends Error {}
+type ClassicSeries = Readonly<{ labels: Labels; byStep: Map<number, ClassicHistogram> }>
+
+/** Joins the `_bucket`, `_count` and `_sum` series of each classic histogram. */
+function collectClassicHistograms(series: readonly LoadedSeries[]): Iterable<ClassicSeries> {
+  const byKey = new Map<string, ClassicSeries>()
+  for (const { labels, values } of series) {
+    const name = classicPart(metricName(labels))
+    if (name === null) continue
+    // Only buckets use the bound
+    const bound = name.part === 'bucket' ? parseGoFloat(labelValue(labels, 'le')) : 0
+    if (bound === null || Number.isNaN(bound)) continue
+
+    // An empty value removes a label
+    const baseLabels = withLabel(withLabel(labels, '__name__', name.base), 'le', '')
+    const key = labelsKey(baseLabels)
+    if (!byKey.has(key)) byKey.set(key, { labels: baseLabels, byStep: new Map() })
+    const { byStep } = byKey.get(key)!
+
+    values.forEach((value, step) => {
+      if (value.omitted || value.histogram !== null) return
+      if (!byStep.has(step)) byStep.set(step, new ClassicHistogram())
+      const classic = byStep.get(step)!
+      if (name.part === 'bucket') classic.addBucket(bound, value.value)
+      else if (name.part === 'count') classic.setCount(value.value)
+      else classic.setSum(value.value)
+    })
+  }
+  return byKey.values()
+}
+
+/** An eval did not give what the script expects. */
+class ExpectationError extends Error {}
 
 class EvalRun {
   readonly #command: EvalCommand
   readonly #storage: MemoryStorage
   readonly #options: RunnerOptions
+
   constructor(command: EvalCommand, storage: MemoryStorage, options: RunnerOptions) {
     this.#command = command
     this.#storage = storage
@@ -140,20 +165,21 @@ class EvalRun {
     try {
       const { expr, problems } = parseExpr(this.#command.expr, allFeatures)
       if (expr === null) {
-        if (this.#fails()) this.#checkFailure(printProblem(this.#command.expr, problems[0]!))
-        else throw new Failed(`cannot parse: ${printProblem(this.#command.expr, problems[0]!)}`)
+        const message = printProblem(this.#command.expr, problems[0]!)
+        if (!this.#expectsFailure()) throw new ExpectationError(`cannot parse: ${message}`)
+        this.#checkFailure(message)
         return null
       }
       if (this.#command.isRange) this.#runRange(expr)
       else this.#runInstant(expr)
       return null
     } catch (thrown) {
-      if (thrown instanceof Failed) return thrown.message
+      if (thrown instanceof ExpectationError) return thrown.message
       throw thrown
     }
   }
 
-  #fails(): boolean {
+  #expectsFailure(): boolean {
     return this.#command.expects.has('fail')
   }
 
@@ -168,45 +194,49 @@ class EvalRun {
   }
 
   /** The result; null if the query has failed as expected. */
-  #expectedResult(expr: Expr, startMs: number, endMs: number, stepMs: number): QueryResult | null {
+  #queryUnlessFailing(expr: Expr, startMs: number, endMs: number, stepMs: number): QueryResult | null {
     let result: QueryResult
     try {
       result = this.#query(expr, startMs, endMs, stepMs)
     } catch (thrown) {
       if (thrown instanceof Error && thrown.name !== 'PromhiveError') throw thrown
-      if (!this.#fails()) throw new Failed(`query failed: ${messageOf(thrown)}`)
+      if (!this.#expectsFailure()) throw new ExpectationError(`query failed: ${messageOf(thrown)}`)
       this.#checkFailure(messageOf(thrown))
       return null
     }
-    if (this.#fails()) throw new Failed('expected an error but got none')
+    if (this.#expectsFailure()) throw new ExpectationError('expected an error but got none')
     return result
   }
 
   #checkFailure(message: string): void {
     const wanted = this.#command.expects.get('fail')![0]!
-    if (!matches(wanted, message)) throw new Failed(`expected error ${printExpectation(wanted)}, got: ${message}`)
+    if (!matches(wanted, message))
+      throw new ExpectationError(`expected error ${printExpectation(wanted)}, got: ${message}`)
   }
 
   #runRange(expr: Expr): void {
     const { startMs, endMs, stepMs } = this.#command
-    const result = this.#expectedResult(expr, startMs, endMs, stepMs)
+    const result = this.#queryUnlessFailing(expr, startMs, endMs, stepMs)
     if (result === null) return
     this.#checkAnnotations(result)
     this.#compareMatrix(result.value, startMs, endMs, stepMs)
   }
 
   #runInstant(expr: Expr): void {
-    const time = this.#command.startMs
-    this.#runInstantAt(expr, time)
+    const timeMs = this.#command.startMs
+    this.#runInstantAt(expr, timeMs)
+
     // With `@` on every selector, the result must be the same at any evaluation time.
-    const pinned = withTimes(expr, time)
+    const pinned = withAtModifiers(expr, timeMs)
     if (pinned === null) return
-    const times = time === 0 ? [-1000, 0, 1000] : [-10 * time, 0, Math.trunc(time / 5), time, 10 * time]
-    for (const other of times) {
+    // Some times before and after the pinned one, as in Prometheus' runner
+    const times = timeMs === 0 ? [-1000, 0, 1000] : [-10 * timeMs, 0, Math.trunc(timeMs / 5), timeMs, 10 * timeMs]
+    for (const evaluationMs of times) {
       try {
-        this.#runInstantAt(pinned, other)
+        this.#runInstantAt(pinned, evaluationMs)
       } catch (thrown) {
-        if (thrown instanceof Failed) throw new Failed(`with @ ${time / 1000} at ${other / 1000}: ${thrown.message}`)
+        if (thrown instanceof ExpectationError)
+          throw new ExpectationError(`with @ ${timeMs / 1000} at ${evaluationMs / 1000}: ${thrown.message}`)
         throw thrown
       }
     }
@@ -214,32 +244,43 @@ class EvalRun {
 
   #runInstantAt(expr: Expr, timeMs: number): void {
     const command = this.#command
-    const result = this.#expectedResult(expr, timeMs, timeMs, 0)
+    const result = this.#queryUnlessFailing(expr, timeMs, timeMs, instantStepMs)
     if (result === null) return
     this.#checkAnnotations(result)
     this.#compare(result.value)
+
+    // A range query can return neither a range vector nor a string
     if (command.rangeVector !== null || command.expectedString !== null) return
-    if (/(?:start|end|range|step)\(\)/.test(command.expr)) return
-    let ranged: QueryResult
+    if (!rangeDependentCall.test(command.expr)) this.#runInRangeMode(expr, timeMs, result.value.kind)
+  }
+
+  /** Repeats an instant query as a range query of three steps, and checks the middle one. */
+  #runInRangeMode(expr: Expr, timeMs: number, instantKind: QueryValue['kind']): void {
+    let rangeResult: QueryResult
     try {
-      ranged = this.#query(expr, timeMs - 60_000, timeMs + 60_000, 60_000)
+      rangeResult = this.#query(expr, timeMs - rangeModeStepMs, timeMs + rangeModeStepMs, rangeModeStepMs)
     } catch (thrown) {
       if (thrown instanceof Error && thrown.name !== 'PromhiveError') throw thrown
-      throw new Failed(`in range mode: query failed: ${messageOf(thrown)}`)
+      throw new ExpectationError(`in range mode: query failed: ${messageOf(thrown)}`)
     }
-    if (command.expects.has('ordered')) return
+    // The result of a range query is always sorted by labels
+    if (this.#command.expects.has('ordered')) return
+
     const samples: VectorSample[] = []
-    for (const series of matrixSeries(ranged.value)) {
-      const f = series.times.indexOf(timeMs)
-      const h = series.histogramTimes.indexOf(timeMs)
-      if (f >= 0) samples.push({ labels: series.labels, timeMs, value: series.values[f]!, histogram: null })
-      else if (h >= 0) samples.push({ labels: series.labels, timeMs, value: 0, histogram: series.histograms[h]! })
+    for (const series of matrixSeries(rangeResult.value)) {
+      const floatIndex = series.times.indexOf(timeMs)
+      const histogramIndex = series.histogramTimes.indexOf(timeMs)
+      if (floatIndex >= 0)
+        samples.push({ labels: series.labels, timeMs, value: series.values[floatIndex]!, histogram: null })
+      else if (histogramIndex >= 0)
+        samples.push({ labels: series.labels, timeMs, value: 0, histogram: series.histograms[histogramIndex]! })
     }
+
     try {
-      if (result.value.kind === 'scalar') this.#compareScalar(samples[0]!.value)
+      if (instantKind === 'scalar') this.#compareScalar(samples[0]!.value)
       else this.#compareVector(samples)
     } catch (thrown) {
-      if (thrown instanceof Failed) throw new Failed(`in range mode: ${thrown.message}`)
+      if (thrown instanceof ExpectationError) throw new ExpectationError(`in range mode: ${thrown.message}`)
       throw thrown
     }
   }
@@ -247,33 +288,39 @@ class EvalRun {
   #checkAnnotations(result: QueryResult): void {
     const { expects, wantsWarning, wantsInfo, expr } = this.#command
     const { warnings, infos } = result.annotations.print(expr)
-    if (wantsWarning && warnings.length === 0) throw new Failed('expected warnings but got none')
-    if (wantsInfo && infos.length === 0) throw new Failed('expected infos but got none')
+    if (wantsWarning && warnings.length === 0) throw new ExpectationError('expected warnings but got none')
+    if (wantsInfo && infos.length === 0) throw new ExpectationError('expected infos but got none')
     this.#checkLevel('warn', 'no_warn', warnings, expects)
     this.#checkLevel('info', 'no_info', infos, expects)
   }
+
+  /** Checks the warnings or the infos. `wanted` and `unwanted` are the two kinds of `expect` lines for that level. */
   #checkLevel(
     wanted: ExpectKind,
     unwanted: ExpectKind,
     actual: readonly string[],
     expects: ReadonlyMap<ExpectKind, readonly Expectation[]>,
   ): void {
-    if (expects.has(unwanted) && actual.length > 0) throw new Failed(`unexpected ${wanted}: ${actual.join(' | ')}`)
-    const all = expects.get(wanted)
-    if (all === undefined) return
-    if (actual.length === 0) throw new Failed(`expected ${wanted} ${printExpectation(all[0]!)} but there is none`)
-    for (const one of all)
-      if (!actual.some((text) => matches(one, text)))
-        throw new Failed(`expected ${wanted} ${printExpectation(one)}, got: ${actual.join(' | ')}`)
+    if (expects.has(unwanted) && actual.length > 0)
+      throw new ExpectationError(`unexpected ${wanted}: ${actual.join(' | ')}`)
+
+    const expectations = expects.get(wanted)
+    if (expectations === undefined) return
+    if (actual.length === 0)
+      throw new ExpectationError(`expected ${wanted} ${printExpectation(expectations[0]!)} but there is none`)
+    for (const expectation of expectations)
+      if (!actual.some((text) => matches(expectation, text)))
+        throw new ExpectationError(`expected ${wanted} ${printExpectation(expectation)}, got: ${actual.join(' | ')}`)
     for (const text of actual)
-      if (!all.some((one) => matches(one, text))) throw new Failed(`unexpected ${wanted}: ${text}`)
+      if (!expectations.some((expectation) => matches(expectation, text)))
+        throw new ExpectationError(`unexpected ${wanted}: ${text}`)
   }
 
   #compare(value: QueryValue): void {
     const { rangeVector, expectedString } = this.#command
     if (value.kind === 'string') {
       if (value.value !== (expectedString ?? ''))
-        throw new Failed(`expected string "${expectedString}", got "${value.value}"`)
+        throw new ExpectationError(`expected string "${expectedString}", got "${value.value}"`)
     } else if (value.kind === 'scalar') this.#compareScalar(value.value)
     else if (value.kind === 'vector') this.#compareVector(vectorSamplesOf(value))
     else {
@@ -284,55 +331,72 @@ class EvalRun {
 
   #compareScalar(actual: number): void {
     const { expectedScalar } = this.#command
-    if (expectedScalar === null) throw new Failed(`expected vector or matrix, got scalar ${formatFloatG(actual)}`)
-    if (!close(expectedScalar, actual))
-      throw new Failed(`expected scalar ${formatFloatG(expectedScalar)}, got ${formatFloatG(actual)}`)
+    if (expectedScalar === null)
+      throw new ExpectationError(`expected vector or matrix, got scalar ${formatFloatG(actual)}`)
+    if (!isClose(expectedScalar, actual))
+      throw new ExpectationError(`expected scalar ${formatFloatG(expectedScalar)}, got ${formatFloatG(actual)}`)
   }
 
   #compareVector(samples: readonly VectorSample[]): void {
     const { expected, expectedScalar, expects } = this.#command
-    if (expectedScalar !== null) throw new Failed(`expected scalar, got vector ${samples.map(printSample).join(' ')}`)
-    const left = new Map(expected.map((series, i) => [labelsKey(series.labels), { series, position: i }] as const))
+    if (expectedScalar !== null)
+      throw new ExpectationError(`expected scalar, got vector ${samples.map(printSample).join(' ')}`)
+
+    const expectedByKey = new Map(
+      expected.map((series, i) => [labelsKey(series.labels), { series, position: i }] as const),
+    )
     samples.forEach((sample, position) => {
-      const shown = printLabels(sample.labels)
-      const wanted = left.get(labelsKey(sample.labels))
-      if (wanted === undefined) throw new Failed(`unexpected series ${printSample(sample)}`)
+      const printedLabels = printLabels(sample.labels)
+      const wanted = expectedByKey.get(labelsKey(sample.labels))
+      if (wanted === undefined) throw new ExpectationError(`unexpected series ${printSample(sample)}`)
       const want = wanted.series.values[0]!
       if (expects.has('ordered') && wanted.position !== position)
-        throw new Failed(`expected ${shown} at position ${wanted.position + 1}, was at ${position + 1}`)
+        throw new ExpectationError(
+          `expected ${printedLabels} at position ${wanted.position + 1}, was at ${position + 1}`,
+        )
       if (want.histogram === null && sample.histogram === null) {
-        if (!close(want.value, sample.value))
-          throw new Failed(`expected ${printWanted(want)} for ${shown}, got ${formatFloatG(sample.value)}`)
+        if (!isClose(want.value, sample.value))
+          throw new ExpectationError(
+            `expected ${printWanted(want)} for ${printedLabels}, got ${formatFloatG(sample.value)}`,
+          )
       } else if (want.histogram === null || sample.histogram === null || !histogramsMatch(want, sample.histogram))
-        throw new Failed(`expected ${printWanted(want)} for ${shown}, got ${printSample(sample)}`)
+        throw new ExpectationError(`expected ${printWanted(want)} for ${printedLabels}, got ${printSample(sample)}`)
     })
+
     const seen = new Set(samples.map((sample) => labelsKey(sample.labels)))
-    for (const [key, { series }] of left)
+    for (const [key, { series }] of expectedByKey)
       if (!seen.has(key))
-        throw new Failed(
+        throw new ExpectationError(
           `expected series ${printLabels(series.labels)} ${series.values.map(printWanted).join(' ')} not found`,
         )
   }
 
   #compareMatrix(value: QueryValue, startMs: number, endMs: number, stepMs: number): void {
     const { expected, expectedScalar, expects } = this.#command
-    if (expects.has('ordered')) throw new Failed('expected ordered result, but query returned a matrix')
-    const all = matrixSeries(value)
-    if (expectedScalar !== null) throw new Failed(`expected scalar, got matrix with ${all.length} series`)
-    for (let i = 1; i < all.length; i++)
-      if (compareLabels(all[i - 1]!.labels, all[i]!.labels) > 0)
-        throw new Failed(
-          `matrix is not sorted by labels: ${printLabels(all[i - 1]!.labels)} before ${printLabels(all[i]!.labels)}`,
+    if (expects.has('ordered')) throw new ExpectationError('expected ordered result, but query returned a matrix')
+    const actualSeries = matrixSeries(value)
+    if (expectedScalar !== null)
+      throw new ExpectationError(`expected scalar, got matrix with ${actualSeries.length} series`)
+
+    for (let i = 1; i < actualSeries.length; i++) {
+      const previous = actualSeries[i - 1]!.labels
+      const current = actualSeries[i]!.labels
+      if (compareLabels(previous, current) > 0)
+        throw new ExpectationError(
+          `matrix is not sorted by labels: ${printLabels(previous)} before ${printLabels(current)}`,
         )
-    const left = new Map(expected.map((series) => [labelsKey(series.labels), series] as const))
-    for (const series of all) {
-      const wanted = left.get(labelsKey(series.labels))
-      if (wanted === undefined) throw new Failed(`unexpected series ${printRaw(series)}`)
+    }
+
+    const expectedByKey = new Map(expected.map((series) => [labelsKey(series.labels), series] as const))
+    for (const series of actualSeries) {
+      const wanted = expectedByKey.get(labelsKey(series.labels))
+      if (wanted === undefined) throw new ExpectationError(`unexpected series ${printRaw(series)}`)
       compareSeries(series, wanted.values, startMs, endMs, stepMs)
     }
-    const seen = new Set(all.map((series) => labelsKey(series.labels)))
-    for (const [key, series] of left)
-      if (!seen.has(key)) throw new Failed(`expected series ${printLabels(series.labels)} not found`)
+
+    const seen = new Set(actualSeries.map((series) => labelsKey(series.labels)))
+    for (const [key, series] of expectedByKey)
+      if (!seen.has(key)) throw new ExpectationError(`expected series ${printLabels(series.labels)} not found`)
   }
 }
 
@@ -343,81 +407,96 @@ function compareSeries(
   endMs: number,
   stepMs: number,
 ): void {
-  // The indexes of the next float and the next histogram.
-  let f = 0
-  let h = 0
-  const shown = printLabels(series.labels)
-  const wrong = (time: number, want: string): never => {
-    throw new Failed(`expected ${want} at ${time / 1000} for ${shown}, got ${printRaw(series)}`)
+  let floatIndex = 0
+  let histogramIndex = 0
+  const printedLabels = printLabels(series.labels)
+  const throwMismatch = (timeMs: number, want: string): never => {
+    throw new ExpectationError(`expected ${want} at ${timeMs / 1000} for ${printedLabels}, got ${printRaw(series)}`)
   }
+
   wanted.forEach((want, i) => {
-    const time = startMs + i * stepMs
-    if (time > endMs)
-      throw new Failed(`expected ${wanted.length} points for ${shown}, but the time range cannot have so many`)
+    const timeMs = startMs + i * stepMs
+    if (timeMs > endMs)
+      throw new ExpectationError(
+        `expected ${wanted.length} points for ${printedLabels}, but the time range cannot have so many`,
+      )
     if (want.omitted) return
     if (want.histogram === null) {
-      if (series.times[f] !== time || !close(want.value, series.values[f]!)) wrong(time, printWanted(want))
-      f++
+      if (series.times[floatIndex] !== timeMs || !isClose(want.value, series.values[floatIndex]!))
+        throwMismatch(timeMs, printWanted(want))
+      floatIndex++
     } else {
-      if (series.histogramTimes[h] !== time || !histogramsMatch(want, series.histograms[h]!))
-        wrong(time, printWanted(want))
-      h++
+      if (
+        series.histogramTimes[histogramIndex] !== timeMs ||
+        !histogramsMatch(want, series.histograms[histogramIndex]!)
+      )
+        throwMismatch(timeMs, printWanted(want))
+      histogramIndex++
     }
   })
-  if (f !== series.times.length || h !== series.histograms.length)
-    throw new Failed(`expected ${f} floats and ${h} histograms for ${shown}, got ${printRaw(series)}`)
+
+  if (floatIndex !== series.times.length || histogramIndex !== series.histograms.length)
+    throw new ExpectationError(
+      `expected ${floatIndex} floats and ${histogramIndex} histograms for ${printedLabels}, got ${printRaw(series)}`,
+    )
 }
 
 /** Whether two numbers are equal within a millionth. A staleness marker equals only another one. */
-function close(a: number, b: number): boolean {
+function isClose(a: number, b: number): boolean {
   if (isStale(a) || isStale(b)) return isStale(a) && isStale(b)
-  return almostEqual(a, b, epsilon)
+  return almostEqual(a, b, relativeTolerance)
 }
 
-/**
- * Compares within the tolerance. Schema −53 means custom buckets. The reset hint counts only if the script states it.
- */
+/** Compares within the tolerance. The counter reset hint counts only if the script states it. */
 function histogramsMatch(want: SequenceValue, actual: Histogram): boolean {
   const a = compact(want.histogram!)
   const b = compact(actual)
-  const counts = (x: Float64Array, y: Float64Array): boolean =>
-    x.length === y.length && x.every((count, i) => close(count, y[i]!))
+  const areCountsClose = (x: Float64Array, y: Float64Array): boolean =>
+    x.length === y.length && x.every((count, i) => isClose(count, y[i]!))
   return (
     a.schema === b.schema &&
-    close(a.count, b.count) &&
-    close(a.sum, b.sum) &&
-    (a.schema !== -53 || boundsMatch(a.customBounds, b.customBounds)) &&
+    isClose(a.count, b.count) &&
+    isClose(a.sum, b.sum) &&
+    (a.schema !== customBucketsSchema || boundsMatch(a.customBounds, b.customBounds)) &&
     a.zeroThreshold === b.zeroThreshold &&
-    close(a.zeroCount, b.zeroCount) &&
+    isClose(a.zeroCount, b.zeroCount) &&
     spansMatch(a.negativeSpans, b.negativeSpans) &&
-    counts(a.negativeBuckets, b.negativeBuckets) &&
+    areCountsClose(a.negativeBuckets, b.negativeBuckets) &&
     spansMatch(a.positiveSpans, b.positiveSpans) &&
-    counts(a.positiveBuckets, b.positiveBuckets) &&
+    areCountsClose(a.positiveBuckets, b.positiveBuckets) &&
     (!want.hintSet || a.counterReset === b.counterReset)
   )
 }
 
 function matches({ message, regex }: Expectation, text: string): boolean {
-  return regex === null ? message === null || message === text : regex.test(text)
+  if (regex !== null) return regex.test(text)
+  return message === null || message === text
 }
+
 function printExpectation({ message, regex }: Expectation): string {
-  return regex === null ? (message === null ? '(any)' : `"${message}"`) : `/${regex.source}/`
+  if (regex !== null) return `/${regex.source}/`
+  return message === null ? '(any)' : `"${message}"`
 }
+
 function printWanted(want: SequenceValue): string {
   return want.histogram === null ? formatFloatG(want.value) : printTestHistogram(want.histogram)
 }
+
 function printSample(sample: VectorSample): string {
   const value = sample.histogram === null ? formatFloatG(sample.value) : printTestHistogram(sample.histogram)
   return `${printLabels(sample.labels)} ${value}`
 }
+
 function printRaw(series: RawSeries): string {
   const floats = Array.from(series.values, (value, i) => `${formatFloatG(value)}@${series.times[i]! / 1000}`)
-  const histograms = series.histograms.map((h, i) => `${printTestHistogram(h)}@${series.histogramTimes[i]! / 1000}`)
+  const histograms = series.histograms.map(
+    (histogram, i) => `${printTestHistogram(histogram)}@${series.histogramTimes[i]! / 1000}`,
+  )
   return `${printLabels(series.labels)} ${[...floats, ...histograms].join(' ')}`
 }
 
 /** Functions whose result may depend on the evaluation time even if all selectors have an `@`. */
-const atUnsafe: ReadonlySet<string> = new Set([
+const timeDependentFunctions: ReadonlySet<string> = new Set([
   'days_in_month',
   'day_of_month',
   'day_of_week',
@@ -439,9 +518,9 @@ const atUnsafe: ReadonlySet<string> = new Set([
  * The expression with `@ time` on all selectors and subqueries that have no `@`; null if its result still depends on
  * the time.
  */
-function withTimes(expr: Expr, timeMs: number): Expr | null {
+function withAtModifiers(expr: Expr, timeMs: number): Expr | null {
   const at: AtModifier = { kind: 'time', timeMs }
-  if (nodesOf(expr).some((node) => node.kind === 'call' && atUnsafe.has(node.func))) return null
+  if (nodesOf(expr).some((node) => node.kind === 'call' && timeDependentFunctions.has(node.func))) return null
   const visit = (node: Expr): Expr => {
     switch (node.kind) {
       case 'selector':

@@ -77,31 +77,46 @@ class ScriptError extends Error {
   }
 }
 
+/** `eval[_MODE] instant [at TIME] QUERY` */
 const evalInstant = /^eval(?:_(fail|warn|ordered|info))?\s+instant\s+(?:at\s+(.+?))?\s+(.+)$/
+/** `eval[_MODE] range from START to END step STEP QUERY` */
 const evalRange = /^eval(?:_(fail|warn|info))?\s+range\s+from\s+(.+)\s+to\s+(.+)\s+step\s+(.+?)\s+(.+)$/
+/** The beginning of a `clear`, `load` or `eval` command. */
 const nextCommand = /^(?:clear$|load(?:_with_nhcb)?\s+[0-9]|eval(?:_[a-z]+)?\s+(?:instant|range)\s)/
+/** `expect KIND [regex:PATTERN | msg:TEXT]` */
 const expectLine = /^expect\s+(ordered|fail|warn|no_warn|info|no_info)(?:\s+(regex|msg):(.+))?$/
+/** `expect range vector from START to END step STEP` */
 const expectRange = /^expect range vector\s+from\s+(.+)\s+to\s+(.+)\s+step\s+(.+)$/
+
+type Times = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+/** The first line of an eval command. `mode` is the suffix of `eval_fail` and the like, if there is one. */
+type EvalHeader = Readonly<{ mode: string | undefined; expr: string; isRange: boolean; times: Times }>
+
+const anyText: Expectation = { message: null, regex: null }
 
 class ScriptReader {
   readonly #lines: readonly string[]
   readonly #valuesMax: number
-  #at = 0
+  #lineIndex = 0
+
   constructor(lines: readonly string[], valuesMax: number) {
     this.#lines = lines
     this.#valuesMax = valuesMax
   }
+
+  /** Null at the end of the script. */
   next(): Command | null {
-    while (this.#at < this.#lines.length && this.#lines[this.#at] === '') this.#at++
-    if (this.#at >= this.#lines.length) return null
-    const line = this.#lines[this.#at]!
+    while (this.#lineIndex < this.#lines.length && this.#lines[this.#lineIndex] === '') this.#lineIndex++
+    if (this.#lineIndex >= this.#lines.length) return null
+    const line = this.#lines[this.#lineIndex]!
+
     const word = line.split(/[\t ]+/, 1)[0]!.toLowerCase()
-    const number = this.#at + 1
-    this.#at++
-    if (word === 'clear') return { kind: 'clear', line: number }
-    if (word.startsWith('load')) return this.#load(line, number)
-    if (word.startsWith('eval')) return this.#eval(line, number)
-    throw new ScriptError(number, `invalid command "${line}"`)
+    const lineNumber = this.#lineIndex + 1
+    this.#lineIndex++
+    if (word === 'clear') return { kind: 'clear', line: lineNumber }
+    if (word.startsWith('load')) return this.#load(line, lineNumber)
+    if (word.startsWith('eval')) return this.#eval(line, lineNumber)
+    throw new ScriptError(lineNumber, `invalid command "${line}"`)
   }
 
   /**
@@ -109,32 +124,36 @@ class ScriptReader {
    * command.
    */
   *#block(): Generator<[string, number]> {
-    for (; this.#at < this.#lines.length; this.#at++) {
-      const line = this.#lines[this.#at]!
+    for (; this.#lineIndex < this.#lines.length; this.#lineIndex++) {
+      const line = this.#lines[this.#lineIndex]!
       if (line === '' || nextCommand.test(line)) return
-      yield [line, this.#at + 1]
+      yield [line, this.#lineIndex + 1]
     }
   }
 
-  #load(line: string, number: number): Command {
+  #load(line: string, lineNumber: number): Command {
     const match = /^load(?:_(with_nhcb))?\s+(.+?)$/.exec(line)
-    if (match === null) throw new ScriptError(number, 'invalid load command. (load[_with_nhcb] <step:duration>)')
-    const stepMs = this.#duration(match[2]!, number, 'step')
+    if (match === null) throw new ScriptError(lineNumber, 'invalid load command. (load[_with_nhcb] <step:duration>)')
+    const [, nhcbSuffix, step] = match
+    const stepMs = this.#duration(step!, lineNumber, 'step')
+
     // If a series is given twice, the second one replaces the first
     const series = new Map<string, LoadedSeries>()
     // An `@st` line with start times, which belongs to the sample line after it; null if none is waiting.
     let starts: { labels: Labels; offsets: (number | null)[]; line: number } | null = null
-    for (const [text, at] of this.#block()) {
+    for (const [text, blockLineNumber] of this.#block()) {
       const startLine = /^(\S+)@st[\t ]+(.*)$/.exec(text)
       if (startLine !== null) {
         if (starts !== null) throw new ScriptError(starts.line, '@st line has no following sample line')
-        const { value: labels, problem } = parseMetric(startLine[1]!)
-        if (problem !== null) throw new ScriptError(at, problem)
-        starts = { labels, offsets: parseStarts(startLine[2]!, at), line: at }
+        const [, metric, offsets] = startLine
+        const { value: labels, problem } = parseMetric(metric!)
+        if (problem !== null) throw new ScriptError(blockLineNumber, problem)
+        starts = { labels, offsets: parseStarts(offsets!, blockLineNumber), line: blockLineNumber }
         continue
       }
+
       const { value: parsed, problem } = parseSeriesDescription(text, this.#valuesMax)
-      if (problem !== null) throw new ScriptError(at, problem)
+      if (problem !== null) throw new ScriptError(blockLineNumber, problem)
       if (starts !== null && !labelsEqual(starts.labels, parsed.labels))
         throw new ScriptError(starts.line, '@st metric does not match the following sample line metric')
       if (starts !== null && starts.offsets.length !== parsed.values.length)
@@ -146,92 +165,93 @@ class ScriptReader {
       starts = null
     }
     if (starts !== null) throw new ScriptError(starts.line, '@st line has no following sample line')
-    return { kind: 'load', line: number, stepMs, withNhcb: match[1] !== undefined, series: [...series.values()] }
+    return { kind: 'load', line: lineNumber, stepMs, withNhcb: nhcbSuffix !== undefined, series: [...series.values()] }
   }
 
-  #eval(line: string, number: number): Command {
+  #evalHeader(line: string, lineNumber: number): EvalHeader {
     const instant = evalInstant.exec(line)
-    const range = instant === null ? evalRange.exec(line) : null
-    if (instant === null && range === null)
+    if (instant !== null) {
+      const [, mode, time = '', expr] = instant
+      const timeMs = this.#duration(time, lineNumber, 'timestamp')
+      return { mode, expr: expr!, isRange: false, times: { startMs: timeMs, endMs: timeMs, stepMs: 0 } }
+    }
+
+    const range = evalRange.exec(line)
+    if (range === null)
       throw new ScriptError(
-        number,
+        lineNumber,
         "invalid evaluation command. Must be either 'eval[_fail|_warn|_ordered] instant [at <offset:duration>] <query>' or 'eval[_fail|_warn] range from <from> to <to> step <step> <query>'",
       )
-    const isRange = range !== null
-    let startMs: number
-    let endMs: number
-    let stepMs = 0
-    if (range !== null) [startMs, endMs, stepMs] = this.#times(range[2]!, range[3]!, range[4]!, number)
-    else startMs = endMs = this.#duration(instant![2] ?? '', number, 'timestamp')
+    const [, mode, from, to, step, expr] = range
+    return { mode, expr: expr!, isRange: true, times: this.#times(from!, to!, step!, lineNumber) }
+  }
+
+  #eval(line: string, lineNumber: number): Command {
+    const { mode, expr, isRange, times } = this.#evalHeader(line, lineNumber)
     const expects = new Map<ExpectKind, Expectation[]>()
-    const mode = (instant ?? range!)[1]
-    const anything: Expectation = { message: null, regex: null }
-    if (mode === 'fail') pushTo(expects, 'fail', anything)
-    if (mode === 'ordered') pushTo(expects, 'ordered', anything)
+    if (mode === 'fail') pushTo(expects, 'fail', anyText)
+    if (mode === 'ordered') pushTo(expects, 'ordered', anyText)
+
     let expectedString: string | null = null
     let rangeVector: EvalCommand['rangeVector'] = null
     let expectedScalar: number | null = null
     const expected: ExpectedSeries[] = []
-    for (const [text, at] of this.#block()) {
+    for (const [text, blockLineNumber] of this.#block()) {
       if (mode === 'fail' && text.startsWith('expected_fail_message')) {
         expects.set('fail', [{ message: text.slice('expected_fail_message'.length).trim(), regex: null }])
         continue
       }
       if (mode === 'fail' && text.startsWith('expected_fail_regexp')) {
-        expects.set('fail', [
-          { message: null, regex: this.#regex(text.slice('expected_fail_regexp'.length).trim(), at) },
-        ])
+        const pattern = text.slice('expected_fail_regexp'.length).trim()
+        expects.set('fail', [{ message: null, regex: this.#regex(pattern, blockLineNumber) }])
         continue
       }
       if (text.startsWith('expect range vector')) {
-        const times = expectRange.exec(text)
-        if (times === null) throw new ScriptError(at, `invalid range vector definition "${text}"`)
-        const [from, to, step] = this.#times(times[1]!, times[2]!, times[3]!, at)
-        rangeVector = { startMs: from, endMs: to, stepMs: step }
+        const match = expectRange.exec(text)
+        if (match === null) throw new ScriptError(blockLineNumber, `invalid range vector definition "${text}"`)
+        const [, from, to, step] = match
+        rangeVector = this.#times(from!, to!, step!, blockLineNumber)
         continue
       }
       if (text.startsWith('expect string')) {
-        expectedString = this.#string(text.slice('expect string'.length).trim(), at)
+        expectedString = this.#string(text.slice('expect string'.length).trim(), blockLineNumber)
         continue
       }
       if (text.split(' ', 1)[0] === 'expect') {
         const match = expectLine.exec(text)
         if (match === null)
           throw new ScriptError(
-            at,
+            blockLineNumber,
             'invalid expect statement, must match `expect <type> <match_type>: <string>` format',
           )
-        const wanted = match[3]?.trim()
-        const isRegex = match[2] === 'regex'
-        pushTo(expects, match[1] as ExpectKind, {
-          message: wanted === undefined || isRegex ? null : wanted,
-          regex: wanted !== undefined && isRegex ? this.#regex(wanted, at) : null,
-        })
-        this.#checkExpects(expects, at)
+        const [, kind, matchType, wanted] = match
+        pushTo(expects, kind as ExpectKind, this.#expectation(matchType, wanted?.trim(), blockLineNumber))
+        this.#checkExpects(expects, blockLineNumber)
         continue
       }
+
+      // Any other line is a part of the expected result
       const scalar = parseGoInteger(text) ?? parseGoFloat(text)
       if (scalar !== null) {
         expectedScalar = scalar
         continue
       }
       const { value: series, problem } = parseSeriesDescription(text)
-      if (problem !== null) throw new ScriptError(at, problem)
+      if (problem !== null) throw new ScriptError(blockLineNumber, problem)
       if (series.values.length > 1 && !isRange && rangeVector === null)
         throw new ScriptError(
-          at,
+          blockLineNumber,
           "expecting multiple values in instant evaluation not allowed. consider using 'expect range vector' directive to enable a range vector result for an instant query",
         )
       expected.push(series)
     }
+
     return {
       kind: 'eval',
-      line: number,
-      expr: (instant === null ? range![5] : instant[3])!,
+      line: lineNumber,
+      expr,
       isRange,
-      startMs,
-      endMs,
-      stepMs,
+      ...times,
       expects,
       wantsWarning: mode === 'warn',
       wantsInfo: mode === 'info',
@@ -240,6 +260,12 @@ class ScriptReader {
       expectedScalar,
       expected,
     }
+  }
+
+  #expectation(matchType: string | undefined, wanted: string | undefined, line: number): Expectation {
+    if (wanted === undefined) return anyText
+    if (matchType === 'regex') return { message: null, regex: this.#regex(wanted, line) }
+    return { message: wanted, regex: null }
   }
 
   #checkExpects(expects: ReadonlyMap<ExpectKind, readonly Expectation[]>, line: number): void {
@@ -251,18 +277,20 @@ class ScriptReader {
       throw new ScriptError(line, 'invalid expect lines, multiple expect fail lines are not allowed')
   }
 
-  #times(from: string, to: string, step: string, line: number): [number, number, number] {
+  #times(from: string, to: string, step: string, line: number): Times {
     const startMs = this.#duration(from, line, 'start timestamp')
     const endMs = this.#duration(to, line, 'end timestamp')
     if (endMs < startMs)
       throw new ScriptError(line, `invalid test definition, end timestamp (${to}) is before start timestamp (${from})`)
-    return [startMs, endMs, this.#duration(step, line, 'step')]
+    return { startMs, endMs, stepMs: this.#duration(step, line, 'step') }
   }
+
   #duration(text: string, line: number, what: string): number {
     const { ms, problem } = parseDuration(text)
     if (problem !== null) throw new ScriptError(line, `invalid ${what} definition "${text}": ${problem}`)
     return ms
   }
+
   #regex(pattern: string, line: number): Regex {
     try {
       return compileRegex(pattern)
@@ -270,12 +298,13 @@ class ScriptReader {
       throw new ScriptError(line, `invalid regex ${pattern}`)
     }
   }
+
   #string(text: string, line: number): string {
     if (text === '')
       throw new ScriptError(line, 'expected string literal not valid - a quoted string literal is required')
-    const quoted = text.length >= 2 && text[0] === text.at(-1) && '"\'`'.includes(text[0]!)
+    const isQuoted = text.length >= 2 && text[0] === text.at(-1) && '"\'`'.includes(text[0]!)
     try {
-      if (quoted) return unquoteString(text)
+      if (isQuoted) return unquoteString(text)
     } catch {
       // reported below
     }
@@ -283,31 +312,41 @@ class ScriptReader {
   }
 }
 
+/** A sign and a duration, as two groups. The unit has no `x`, because that letter begins the number of repetitions. */
+const signedDuration = '([+-]?)([0-9]+[a-wyz]*)'
+/** `FIRST`, `FIRSTxREPEATS` or `FIRST±INCREMENTxREPEATS` */
+const startItem = new RegExp(`^${signedDuration}(?:(?:([+-])${signedDuration})?x([0-9]+))?$`)
+
+const signOf = (sign: string | undefined): number => (sign === '-' ? -1 : 1)
+
 /**
  * Parses `_`, `-1m`, `-1mx5` or `-1m-30sx5`: start times as offsets from the time of the sample. `_` gives null, for no
  * start time.
  */
 function parseStarts(text: string, line: number): (number | null)[] {
-  const out: (number | null)[] = []
+  const offsets: (number | null)[] = []
   for (const item of text.split(/\s+/).filter((part) => part !== '')) {
     const blank = /^_(?:x([0-9]+))?$/.exec(item)
     if (blank !== null) {
-      for (let i = 0; i < (blank[1] === undefined ? 1 : Number(blank[1])); i++) out.push(null)
+      const [, count = '1'] = blank
+      for (let i = 0; i < Number(count); i++) offsets.push(null)
       continue
     }
-    // The groups: sign and first offset; operator, sign and increment; repetitions. Units exclude `x`, which repeats.
-    const match = /^([+-]?)([0-9]+[a-wyz]*)(?:(?:([+-])([+-]?)([0-9]+[a-wyz]*))?x([0-9]+))?$/.exec(item)
+
+    const match = startItem.exec(item)
     if (match === null) throw new ScriptError(line, `invalid @st sequence: invalid ST item "${item}"`)
-    const base = parseDuration(match[2]!)
-    const step = match[5] === undefined ? { ms: 0, problem: null } : parseDuration(match[5])
-    const problem = base.problem ?? step.problem
+    const [, firstSign, firstText, operator, incrementSign, incrementText, repeats = '0'] = match
+    const first = parseDuration(firstText!)
+    const increment = incrementText === undefined ? { ms: 0, problem: null } : parseDuration(incrementText)
+    const problem = first.problem ?? increment.problem
     if (problem !== null) throw new ScriptError(line, `invalid @st sequence: invalid ST item "${item}": ${problem}`)
-    const by = (match[3] === '-' ? -1 : 1) * (match[4] === '-' ? -1 : 1) * step.ms
-    let offset = (match[1] === '-' ? -1 : 1) * base.ms
-    for (let i = 0; i <= (match[6] === undefined ? 0 : Number(match[6])); i++) {
-      out.push(offset)
-      offset += by
+
+    const incrementMs = signOf(operator) * signOf(incrementSign) * increment.ms
+    let offsetMs = signOf(firstSign) * first.ms
+    for (let i = 0; i <= Number(repeats); i++) {
+      offsets.push(offsetMs)
+      offsetMs += incrementMs
     }
   }
-  return out
+  return offsets
 }

@@ -44,15 +44,15 @@ export function parseMetric(text: string): Result<Labels> {
 
 /** End of the metric: after its closing brace, or at the first space if it has none. */
 function metricEnd(line: string): number {
-  let inside = false
+  let isInBraces = false
   for (let i = 0; i < line.length; i++) {
     const char = line[i]!
     if (char === '"' || char === "'" || char === '`') {
       i = quoteEnd(line, i)
       continue
     }
-    if (!inside && blank.test(char)) return i
-    if (char === '{') inside = true
+    if (!isInBraces && blank.test(char)) return i
+    if (char === '{') isInBraces = true
     else if (char === '}') return i + 1
   }
   return line.length
@@ -67,100 +67,119 @@ function quoteEnd(line: string, from: number): number {
   return line.length
 }
 
-const number = String.raw`(?:[0-9][0-9_]*\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|[iI][nN][fF]|[nN][aA][nN]|(?:[0-9]+(?:ms|[smhdwy]))+)`
+const exponentPattern = '(?:[eE][+-]?[0-9]+)?'
+const decimalPattern = String.raw`[0-9][0-9_]*\.?[0-9]*${exponentPattern}|\.[0-9]+${exponentPattern}`
+const infOrNanPattern = '[iI][nN][fF]|[nN][aA][nN]'
+const durationPattern = '(?:[0-9]+(?:ms|[smhdwy]))+'
+/** A number without its sign. */
+const numberPattern = `(?:${decimalPattern}|${infOrNanPattern}|${durationPattern})`
+const signedNumber = new RegExp(`^[+-]?${numberPattern}$`)
 /** A first value, optionally with an increment and a number of repetitions: `2+3x4`. */
-const floatItem = new RegExp(String.raw`^([+-]?${number}|stale)(?:([+-]${number})?x([0-9]+))?$`)
+const floatItem = new RegExp(String.raw`^([+-]?${numberPattern}|stale)(?:([+-]${numberPattern})?x([0-9]+))?$`)
 
 /**
  * Parses the items after the metric. Values beyond `valuesMax` are left out, because tests
  * write `0x10000000` (0, repeated ten million times) to mean "forever".
  */
 export function parseSequence(text: string, valuesMax = Infinity): Result<SequenceValue[]> {
-  const out: SequenceValue[] = []
-  let at = 0
+  const values: SequenceValue[] = []
+  let position = 0
   for (;;) {
-    while (at < text.length && blank.test(text[at]!)) at++
-    if (at >= text.length) return success(out)
+    while (position < text.length && blank.test(text[position]!)) position++
+    if (position >= text.length) return success(values)
+
     let end: number
     let problem: string | null
-    if (text.startsWith('{{', at)) {
-      end = histogramItemEnd(text, at)
-      problem = parseHistogramItem(text.slice(at, end), out, valuesMax - out.length)
+    if (text.startsWith('{{', position)) {
+      end = histogramItemEnd(text, position)
+      problem = parseHistogramItem(text.slice(position, end), values, valuesMax - values.length)
     } else {
-      end = at
+      end = position
       while (end < text.length && !blank.test(text[end]!)) end++
-      problem = parseFloatItem(text.slice(at, end), out, valuesMax - out.length)
+      problem = parseFloatItem(text.slice(position, end), values, valuesMax - values.length)
     }
     if (problem !== null) return failure(problem)
-    at = end
+    position = end
   }
 }
 
-/** Appends at most `most` values to `out`. Returns the problem, or null. */
-function parseFloatItem(item: string, out: SequenceValue[], most: number): string | null {
+/** Appends at most `valuesMax` values to `values`. Returns the problem, or null. */
+function parseFloatItem(item: string, values: SequenceValue[], valuesMax: number): string | null {
   const omitted = /^_(?:x([0-9]+))?$/.exec(item)
   if (omitted !== null) {
-    const times = Math.min(most, omitted[1] === undefined ? 1 : Number(omitted[1]))
+    const [, count = '1'] = omitted
+    const times = Math.min(valuesMax, Number(count))
     if (times > repeatMax) return `"${item}" stands for ${times} values, limit is ${repeatMax}`
-    for (let i = 0; i < times; i++) out.push({ omitted: true, value: 0, histogram: null, hintSet: false })
+    for (let i = 0; i < times; i++) values.push({ omitted: true, value: 0, histogram: null, hintSet: false })
     return null
   }
+
   const match = floatItem.exec(item)
   if (match === null) return `unexpected ${quote(item)} in series values, expected number or "stale"`
-  let value = match[1] === 'stale' ? staleNaN : parseNumber(match[1]!)
-  const step = match[2] === undefined ? 0 : parseNumber(match[2])
-  const times = Math.min(most - 1, match[3] === undefined ? 0 : Number(match[3]))
+  const [, firstText, incrementText, repeats = '0'] = match
+  let value = firstText === 'stale' ? staleNaN : parseNumber(firstText!)
+  const increment = incrementText === undefined ? null : parseNumber(incrementText)
+  // The repetitions follow the first value, so `1x3` gives four values
+  const times = Math.min(valuesMax - 1, Number(repeats))
   if (times > repeatMax) return `"${item}" stands for ${times} values, limit is ${repeatMax}`
   for (let i = 0; i <= times; i++) {
-    out.push({ omitted: false, value, histogram: null, hintSet: false })
-    if (match[2] !== undefined) value += step
+    values.push({ omitted: false, value, histogram: null, hintSet: false })
+    if (increment !== null) value += increment
   }
   return null
 }
 
 function parseNumber(text: string): number {
   const sign = text.startsWith('-') ? -1 : 1
-  const bare = text.replace(/^[+-]/, '').replaceAll('_', '')
-  if (/^inf$/i.test(bare)) return sign * Infinity
-  if (/^nan$/i.test(bare)) return NaN
-  if (/[smhdwy]$/.test(bare)) return (sign * parseDuration(bare).ms) / 1000
+  const unsigned = text.replace(/^[+-]/, '').replaceAll('_', '')
+  if (/^inf$/i.test(unsigned)) return sign * Infinity
+  if (/^nan$/i.test(unsigned)) return NaN
+  // A duration stands for its seconds
+  if (/[smhdwy]$/.test(unsigned)) return (sign * parseDuration(unsigned).ms) / 1000
   // A leading zero means octal, as in Go.
-  if (/^0[0-7]+$/.test(bare)) return sign * parseInt(bare, 8)
-  return sign * Number(bare)
+  if (/^0[0-7]+$/.test(unsigned)) return sign * parseInt(unsigned, 8)
+  return sign * Number(unsigned)
 }
 
 /** A histogram ends after its last `}}` and its repetition. */
 function histogramItemEnd(text: string, from: number): number {
   let end = text.indexOf('}}', from)
   if (end < 0) return text.length
-  end += 2
-  if (text.startsWith('{{', end + 1) && (text[end] === '+' || text[end] === '-')) {
-    const second = text.indexOf('}}', end)
-    end = second < 0 ? text.length : second + 2
+  end += '}}'.length
+  const hasIncrement = text.startsWith('+{{', end) || text.startsWith('-{{', end)
+  if (hasIncrement) {
+    const closing = text.indexOf('}}', end)
+    end = closing < 0 ? text.length : closing + '}}'.length
   }
   while (end < text.length && !blank.test(text[end]!)) end++
   return end
 }
 
+const histogramPattern = String.raw`\{\{[^}]*\}\}`
+const histogramItem = new RegExp(`^(${histogramPattern})(?:([+-])(${histogramPattern}))?(?:x([0-9]+))?$`)
+
 /** Like `parseFloatItem`, for `{{…}}`, `{{…}}x3` and `{{…}}+{{…}}x3`. */
-function parseHistogramItem(item: string, out: SequenceValue[], most: number): string | null {
-  const match = /^(\{\{[^}]*\}\})(?:([+-])(\{\{[^}]*\}\}))?(?:x([0-9]+))?$/.exec(item)
-  if (match === null || (match[2] !== undefined && match[4] === undefined))
-    return `unexpected ${quote(item)} in series values`
-  const { value: base, problem: baseProblem } = parseTestHistogram(match[1]!)
+function parseHistogramItem(item: string, values: SequenceValue[], valuesMax: number): string | null {
+  const [, firstText, operator, incrementText, repeats] = histogramItem.exec(item) ?? []
+  const lacksRepeats = operator !== undefined && repeats === undefined
+  if (firstText === undefined || lacksRepeats) return `unexpected ${quote(item)} in series values`
+
+  const { value: base, problem: baseProblem } = parseTestHistogram(firstText)
   if (baseProblem !== null) return baseProblem
-  const times = Math.min(most - 1, match[4] === undefined ? 0 : Number(match[4]))
+  const times = Math.min(valuesMax - 1, Number(repeats ?? 0))
   if (times > repeatMax) return `"${item}" stands for ${times} values, limit is ${repeatMax}`
-  const { value: step, problem: stepProblem } = match[3] === undefined ? success(null) : parseTestHistogram(match[3])
-  if (stepProblem !== null) return stepProblem
+  const { value: increment, problem: incrementProblem } =
+    incrementText === undefined ? success(null) : parseTestHistogram(incrementText)
+  if (incrementProblem !== null) return incrementProblem
+
   let { histogram } = base
-  const hintSet = step === null ? base.hintSet : step.hintSet
+  const hintSet = increment === null ? base.hintSet : increment.hintSet
   for (let i = 0; i <= times; i++) {
-    out.push({ omitted: false, value: 0, histogram, hintSet })
-    if (step === null || i === times) continue
-    if (histogram.schema > step.histogram.schema)
-      return `error combining histograms: cannot merge from schema ${step.histogram.schema} to ${histogram.schema}`
-    const combined = match[2] === '+' ? add(histogram, step.histogram) : subtract(histogram, step.histogram)
+    values.push({ omitted: false, value: 0, histogram, hintSet })
+    if (increment === null || i === times) continue
+    if (histogram.schema > increment.histogram.schema)
+      return `error combining histograms: cannot merge from schema ${increment.histogram.schema} to ${histogram.schema}`
+    const combined = operator === '+' ? add(histogram, increment.histogram) : subtract(histogram, increment.histogram)
     if (combined === null)
       return 'cannot apply this operation on histograms with a mix of exponential and custom bucket schemas'
     histogram = combined.result
@@ -168,11 +187,29 @@ function parseHistogramItem(item: string, out: SequenceValue[], most: number): s
   return null
 }
 
-const hints: Readonly<Record<string, CounterReset>> = {
+const hintsByName: Readonly<Record<string, CounterReset>> = {
   unknown: counterReset.unknown,
   reset: counterReset.reset,
   not_reset: counterReset.notReset,
   gauge: counterReset.gauge,
+}
+
+/** Splits the text between `{{` and `}}` into its keys and their values. */
+function parseHistogramFields(body: string): Result<Map<string, string>> {
+  const fields = new Map<string, string>()
+  // `key:[list]` or `key:value`
+  const pattern = /\s*([a-z_]+):(\[[^\]]*\]|[^\s[\]]+)/y
+  for (let position = 0; body.slice(position).trim() !== ''; position = pattern.lastIndex) {
+    const match = pattern.exec(body)
+    if (match === null)
+      return failure(
+        `unexpected "${body.slice(position).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`,
+      )
+    const [, key, value] = match
+    if (fields.has(key!)) return failure(`duplicate key "${key}" in histogram`)
+    fields.set(key!, value!)
+  }
+  return success(fields)
 }
 
 /**
@@ -180,55 +217,47 @@ const hints: Readonly<Record<string, CounterReset>> = {
  * counter_reset_hint:gauge}}`
  */
 export function parseTestHistogram(text: string): Result<{ histogram: Histogram; hintSet: boolean }> {
-  const body = text.slice(2, -2)
-  const fields = new Map<string, string>()
-  const pattern = /\s*([a-z_]+):(\[[^\]]*\]|[^\s[\]]+)/y
-  let at = 0
-  for (; body.slice(at).trim() !== ''; at = pattern.lastIndex) {
-    pattern.lastIndex = at
-    const match = pattern.exec(body)
-    if (match === null)
-      return failure(
-        `unexpected "${body.slice(at).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`,
-      )
-    if (fields.has(match[1]!)) return failure(`duplicate key "${match[1]}" in histogram`)
-    fields.set(match[1]!, match[2]!)
-  }
+  const parsed = parseHistogramFields(text.slice('{{'.length, -'}}'.length))
+  if (parsed.problem !== null) return parsed
+  const fields = parsed.value
+
   const problems: string[] = []
-  const scalar = (name: string): number => {
+  const numberField = (name: string): number => {
     const value = fields.get(name)
     if (value === undefined) return 0
-    if (!new RegExp(`^[+-]?${number}$`).test(value)) problems.push(`error parsing ${name} number: ${value}`)
+    if (!signedNumber.test(value)) problems.push(`error parsing ${name} number: ${value}`)
     return parseNumber(value)
   }
-  const list = (name: string): Float64Array | null => {
+  const listField = (name: string): Float64Array | null => {
     const value = fields.get(name)
     if (value === undefined) return null
     const parts = value.replace(/^\[/, '').replace(/\]$/, '').trim().split(/\s+/)
-    if (!value.startsWith('[') || parts.some((part) => !new RegExp(`^[+-]?${number}$`).test(part)))
+    if (!value.startsWith('[') || parts.some((part) => !signedNumber.test(part)))
       problems.push(`error parsing ${name}: ${value}`)
     return Float64Array.from(parts, parseNumber)
   }
-  const positive = list('buckets') ?? noBuckets
-  const negative = list('n_buckets') ?? noBuckets
-  const spans = (buckets: Float64Array, offset: string): readonly Span[] =>
-    buckets.length === 0 ? noSpans : [{ offset: scalar(offset), length: buckets.length }]
+
+  const positive = listField('buckets') ?? noBuckets
+  const negative = listField('n_buckets') ?? noBuckets
+  const spans = (buckets: Float64Array, offsetKey: string): readonly Span[] =>
+    buckets.length === 0 ? noSpans : [{ offset: numberField(offsetKey), length: buckets.length }]
   const hint = fields.get('counter_reset_hint')
-  if (hint !== undefined && hints[hint] === undefined)
+  if (hint !== undefined && hintsByName[hint] === undefined)
     problems.push(`error parsing counter_reset_hint: unknown value ${hint}`)
+
   const histogram: Histogram = {
     isFloat: true,
-    schema: scalar('schema'),
-    zeroThreshold: scalar('z_bucket_w'),
-    zeroCount: scalar('z_bucket'),
-    count: scalar('count'),
-    sum: scalar('sum'),
+    schema: numberField('schema'),
+    zeroThreshold: numberField('z_bucket_w'),
+    zeroCount: numberField('z_bucket'),
+    count: numberField('count'),
+    sum: numberField('sum'),
     positiveSpans: spans(positive, 'offset'),
     negativeSpans: spans(negative, 'n_offset'),
     positiveBuckets: positive,
     negativeBuckets: negative,
-    customBounds: list('custom_values'),
-    counterReset: hint === undefined ? counterReset.unknown : (hints[hint] ?? counterReset.unknown),
+    customBounds: listField('custom_values'),
+    counterReset: hint === undefined ? counterReset.unknown : (hintsByName[hint] ?? counterReset.unknown),
   }
   for (const name of fields.keys())
     if (!histogramKeys.has(name)) problems.push(`unknown key "${name}" in histogram description`)

@@ -7,54 +7,66 @@ import { compileMatchers } from '../../core/model/matching.ts'
 import type { SampleColumns, SelectQuery, SeriesSet, SeriesSource } from '../../core/model/samples.ts'
 import { isStale } from '../../core/model/staleness.ts'
 
+export const unknownStartTimeMs = 0
+
 type StoredSeries = {
   labels: Labels
   times: number[]
   /** Staleness markers are stored as bits: see core/model/staleness.ts. */
   values: number[]
   histograms: (Histogram | null)[]
-  /** The start time of each sample's counter; 0 if it is unknown. */
+  /** The start time of each sample's counter, or `unknownStartTimeMs`. */
   startTimes: number[]
   hasHistograms: boolean
-  /** Histograms with the hints that a storage would return; null if samples were added since. */
+  /** Histograms with the counter reset hints that a storage would return; null if samples were added since. */
   hinted: (Histogram | null)[] | null
 }
 
 export class MemoryStorage implements SeriesSource {
   readonly #series = new Map<string, StoredSeries>()
+
   clear(): void {
     this.#series.clear()
   }
+
   /** Samples of a series may be added in any order. Among equal times, the last one counts. */
-  append(labels: Labels, timeMs: number, value: number, histogram: Histogram | null = null, startTimeMs = 0): void {
+  append(
+    labels: Labels,
+    timeMs: number,
+    value: number,
+    histogram: Histogram | null = null,
+    startTimeMs = unknownStartTimeMs,
+  ): void {
     const key = labelsKey(labels)
     let series = this.#series.get(key)
     if (series === undefined) {
       series = { labels, times: [], values: [], histograms: [], startTimes: [], hasHistograms: false, hinted: null }
       this.#series.set(key, series)
     }
-    let at = series.times.length
-    while (at > 0 && series.times[at - 1]! >= timeMs) at--
-    const replaced = series.times[at] === timeMs ? 1 : 0
-    series.times.splice(at, replaced, timeMs)
-    series.values.splice(at, replaced, value)
-    series.histograms.splice(at, replaced, histogram)
-    series.startTimes.splice(at, replaced, startTimeMs)
+
+    let index = series.times.length
+    while (index > 0 && series.times[index - 1]! >= timeMs) index--
+    const replacedCount = series.times[index] === timeMs ? 1 : 0
+    series.times.splice(index, replacedCount, timeMs)
+    series.values.splice(index, replacedCount, value)
+    series.histograms.splice(index, replacedCount, histogram)
+    series.startTimes.splice(index, replacedCount, startTimeMs)
     series.hinted = null
     series.hasHistograms ||= histogram !== null
   }
+
   /** Selects series, sorted by labels. */
   select({ matchers, startMs, endMs }: SelectQuery): SeriesSet {
     const compiled = compileMatchers(matchers)
-    const found = [...this.#series.values()]
-      .filter((series) => compiled.every((m) => m.matches(labelValue(series.labels, m.name))))
+    const selected = [...this.#series.values()]
+      .filter((series) => compiled.every((matcher) => matcher.matches(labelValue(series.labels, matcher.name))))
       .sort((a, b) => compareLabels(a.labels, b.labels))
     return {
-      length: found.length,
-      labels: (index) => found[index]!.labels,
+      length: selected.length,
+      labels: (index) => selected[index]!.labels,
       read: (index, into) => {
         into.clear()
-        copySamples(found[index]!, startMs, endMs, into)
+        copySamples(selected[index]!, startMs, endMs, into)
       },
     }
   }
@@ -63,9 +75,9 @@ export class MemoryStorage implements SeriesSource {
 function copySamples(series: StoredSeries, startMs: number, endMs: number, into: SampleColumns): void {
   if (series.hasHistograms) series.hinted ??= withHints(series)
   for (let i = 0; i < series.times.length; i++) {
-    const time = series.times[i]!
-    if (time < startMs || time > endMs) continue
-    into.push(time, series.values[i]!, series.hasHistograms ? series.hinted![i]! : null, series.startTimes[i]!)
+    const timeMs = series.times[i]!
+    if (timeMs < startMs || timeMs > endMs) continue
+    into.push(timeMs, series.values[i]!, series.hasHistograms ? series.hinted![i]! : null, series.startTimes[i]!)
   }
 }
 
@@ -78,34 +90,35 @@ const chunkRangeMs = 7_200_000
  * A new chunk begins after floats and staleness markers, at resets, when the layout changes, and with each chunk range.
  */
 function withHints(series: StoredSeries): (Histogram | null)[] {
-  let before: Histogram | null = null
-  let timeBefore = 0
+  let previous: Histogram | null = null
+  let previousMs = 0
   return series.histograms.map((histogram, i) => {
-    const time = series.times[i]!
+    const timeMs = series.times[i]!
     if (histogram === null) {
-      before = null
+      previous = null
       return null
     }
     if (isStale(histogram.sum)) {
-      before = null
+      previous = null
       return histogram
     }
-    let hint: CounterReset
+
+    const isInSameChunkRange = Math.floor(timeMs / chunkRangeMs) === Math.floor(previousMs / chunkRangeMs)
+    let hint: CounterReset = counterReset.unknown
     if (histogram.counterReset === counterReset.gauge) hint = counterReset.gauge
-    else {
-      const continues =
-        before !== null &&
-        before.counterReset !== counterReset.gauge &&
-        histogram.counterReset !== counterReset.reset &&
-        Math.floor(time / chunkRangeMs) === Math.floor(timeBefore / chunkRangeMs) &&
-        histogram.schema === before.schema &&
-        histogram.zeroThreshold === before.zeroThreshold &&
-        !detectReset(withCounterReset(histogram, counterReset.unknown), before) &&
-        (histogram.customBounds === null || boundsMatch(histogram.customBounds, before.customBounds))
-      hint = continues ? counterReset.notReset : counterReset.unknown
-    }
-    before = histogram
-    timeBefore = time
+    else if (previous !== null && isInSameChunkRange && continuesChunk(histogram, previous))
+      hint = counterReset.notReset
+
+    previous = histogram
+    previousMs = timeMs
     return withCounterReset(histogram, hint)
   })
+}
+
+/** Whether a counter histogram can follow `previous` in one chunk: it has the same layout, and is no reset. */
+function continuesChunk(histogram: Histogram, previous: Histogram): boolean {
+  if (previous.counterReset === counterReset.gauge || histogram.counterReset === counterReset.reset) return false
+  if (histogram.schema !== previous.schema || histogram.zeroThreshold !== previous.zeroThreshold) return false
+  if (detectReset(withCounterReset(histogram, counterReset.unknown), previous)) return false
+  return histogram.customBounds === null || boundsMatch(histogram.customBounds, previous.customBounds)
 }

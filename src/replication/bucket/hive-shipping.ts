@@ -51,10 +51,10 @@ export class HiveShipping {
    * long. The assigned node may be unable to reach the bucket, or may have been started without one.
    */
   async isAtWork(): Promise<boolean> {
-    const { clock, shipping, isOwn, rank } = this.#deps
+    const { clock, shipping, isOwn: isAssignedHere, rank } = this.#deps
     this.#noteProgress()
-    if (isOwn()) this.#hasTakenOver = false
-    if (isOwn() || this.#hasTakenOver) return true
+    if (isAssignedHere()) this.#hasTakenOver = false
+    if (isAssignedHere() || this.#hasTakenOver) return true
 
     const waitMs = baseWaitMs + rank() * waitPerRankMs
     const isStalled = clock.nowMs() - this.#progressMs > waitMs

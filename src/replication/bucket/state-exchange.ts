@@ -29,21 +29,21 @@ export class StateExchange {
   /** The targets of the other nodes. `last`: each node's latest one. `all`: every one since this node's start. */
   readonly targets = { last: new Map<NodeId, string>(), all: new Set<string>() }
   readonly #deps: StateExchangeDependencies
-  readonly #subscriptions: readonly (() => void)[]
+  readonly #unsubscribers: readonly (() => void)[]
 
   constructor(deps: StateExchangeDependencies) {
     const { state } = deps
     const { number } = deps.membership
     this.#deps = deps
-    this.#subscriptions = [
+    this.#unsubscribers = [
       this.#serve(subjects.historySummary(number), async (checksum) => ({
         target: state.target,
         revision: state.coverage.revision,
         deletions: checksum === this.#deletionsChecksum() ? [] : state.deletions,
       })),
       this.#serve(subjects.historyCoverage(number), async () => ({ target: state.target, coverage: state.coverage })),
-      this.#serve(subjects.historyPull(number), async (from) => {
-        await this.pull([from])
+      this.#serve(subjects.historyPull(number), async (announcer) => {
+        await this.pull([announcer])
         return null
       }),
     ]
@@ -53,22 +53,24 @@ export class StateExchange {
    * Adopts the deletions and any newer coverage of other nodes. Skips nodes that do not respond. Throws if the disk
    * fails.
    */
-  async pull(nodes = this.#others()): Promise<void> {
+  async pull(nodes = this.#otherNodes()): Promise<void> {
     const { state } = this.#deps
     const checksum = this.#deletionsChecksum()
     const summaries = await Promise.all(
       nodes.map((node) => this.#request(subjects.historySummary(node), checksum, deadlinesMs.summary)),
     )
+
     for (const [i, summary] of summaries.entries()) {
       if (summary === null) continue
-      this.targets.last.set(nodes[i]!, summary.target)
+      const node = nodes[i]!
+      this.targets.last.set(node, summary.target)
       this.targets.all.add(summary.target)
       // Stores the deletions that are new to this node
       await state.noteApplied(summary.deletions)
 
       const hasNewerCoverage = summary.target === state.target && summary.revision > state.coverage.revision
       if (!hasNewerCoverage) continue
-      const newer = await this.#request(subjects.historyCoverage(nodes[i]!), null, deadlinesMs.coverage)
+      const newer = await this.#request(subjects.historyCoverage(node), null, deadlinesMs.coverage)
       if (newer !== null) state.record(newer.target, newer.coverage)
     }
   }
@@ -76,11 +78,13 @@ export class StateExchange {
   /** Resolves when all nodes that respond have this node's state. */
   async announce(): Promise<void> {
     const { number } = this.#deps.membership
-    await Promise.all(this.#others().map((node) => this.#request(subjects.historyPull(node), number, deadlinesMs.pull)))
+    await Promise.all(
+      this.#otherNodes().map((node) => this.#request(subjects.historyPull(node), number, deadlinesMs.pull)),
+    )
   }
 
   close(): void {
-    for (const unsubscribe of this.#subscriptions) unsubscribe()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
   }
 
   /** Sent with a request, so that a node with the same deletions can omit them from its response. */
@@ -92,9 +96,9 @@ export class StateExchange {
    * Includes nodes that seem to be down, because a node that has just started has not yet received everyone's
    * heartbeats.
    */
-  #others(): NodeId[] {
-    const { table, number: own } = this.#deps.membership
-    return otherNodes(table, own).map(({ number }) => number)
+  #otherNodes(): NodeId[] {
+    const { table, number: localNumber } = this.#deps.membership
+    return otherNodes(table, localNumber).map(({ number }) => number)
   }
 
   /** Null if the node is down, has no bucket, or runs an earlier release. */

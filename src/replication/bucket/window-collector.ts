@@ -4,13 +4,12 @@
 // with in-sync replicas. Spooled records wait on their writer's disk for NATS. Owed samples are those of a lost log
 // that a node has yet to write again.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
-import { appendAll } from '../../core/base/append-all.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
 import { makeDurableDirectory, type Disk } from '../../core/ports/disk.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../../protocols/bus/peer-message.ts'
-import { operationRequest } from '../peers/operation-request.ts'
+import { operationRequest, readAtLogEnd } from '../peers/operation-request.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
@@ -39,7 +38,7 @@ export type WindowCollectorDependencies = Readonly<{
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
   directory: string,
-  { membership, peers, fetcher, own, disk }: WindowCollectorDependencies,
+  { membership, peers, fetcher, own: localResponder, disk }: WindowCollectorDependencies,
 ): Promise<string[]> {
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
@@ -51,9 +50,9 @@ export async function collectWindow(
     const nodeDirectory = `${directory}/${node}`
     let files: FileTransfer['files']
     if (node === membership.number) {
-      const transfer = await own.window(request)
+      const transfer = await localResponder.window(request)
       // Moves the files instead of downloading them. `copy` is the transfer's id; without shards there is no transfer.
-      if (shards.length > 0) own.take(transfer.copy, nodeDirectory)
+      if (shards.length > 0) localResponder.take(transfer.copy, nodeDirectory)
       files = transfer.files
     } else {
       const transfer = await peers.request(node, request, transferDeadlineMs)
@@ -65,8 +64,10 @@ export async function collectWindow(
       }
       files = transfer.files
     }
+
     // A file's name begins with the directory of its block
-    appendAll(blockPaths, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
+    const blockNames = new Set(files.map(({ name }) => name.split('/')[0]))
+    for (const blockName of blockNames) blockPaths.push(`${node}/${blockName}`)
   }
   return blockPaths
 }
@@ -80,20 +81,19 @@ export type BlockLists = ResponseOf<typeof operations.blocks>[]
 export async function collectedBlocks({
   membership,
   peers,
-  own,
+  own: localResponder,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
-  // `isLookedUp`: each replica first catches up with the end of its log, so the request names no offsets (0)
-  const readOptions = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
+  const shardCount = membership.table.rows.length
   // Ends this node's own work early if another node fails
-  const ownRequest = new Cancel()
-  const lists = Array.from(shardsByNode(membership, Infinity), async ([node, shards]) => {
+  const localRequest = new Cancel()
+  const lists = Array.from(shardsByNode(membership), async ([node, shards]) => {
     if (shards.length === 0) return []
-    const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...readOptions })
+    const request = operationRequest(operations.blocks, null, readAtLogEnd(shards, shardCount))
     return node === membership.number
-      ? own.respond(request, ownRequest)
+      ? localResponder.respond(request, localRequest)
       : peers.request(node, request, requestDeadlineMs)
   })
-  return (await Promise.all(lists).finally(() => ownRequest.cancel())).flat()
+  return (await Promise.all(lists).finally(() => localRequest.cancel())).flat()
 }
 
 /**
@@ -101,9 +101,8 @@ export async function collectedBlocks({
  * the minimum. Shards without a report do not count.
  */
 export function freeBytesForWindow(membership: HiveMembership): number {
-  return smallest(
-    membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0),
-  )
+  const freeBytesByShard = membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready))
+  return smallest(freeBytesByShard.filter((bytes) => bytes >= 0))
 }
 
 /** −∞ if none of the live nodes has reported its disk. */
@@ -116,19 +115,17 @@ function mostFreeBytes(membership: HiveMembership, nodes: readonly number[]): nu
 /**
  * Chooses a node for each shard, and returns the shards of each node. The remaining live nodes get an empty list, and
  * a request too, because a node fails the request while it has spooled records, which may have samples of the window.
- * @param startMs the start of the window, from which on no samples may be owed; Infinity skips that check.
+ * @param startMs the start of the window, from which on no samples may be owed. By default, that is not checked.
  */
-function shardsByNode(membership: HiveMembership, startMs: number): ReadonlyMap<number, number[]> {
-  const { number: ownNumber, table } = membership
+function shardsByNode(membership: HiveMembership, startMs = Infinity): ReadonlyMap<number, number[]> {
+  const { number: localNumber, table } = membership
   const byNode = new Map<number, number[]>()
   for (const node of table.nodes)
-    if (node.number === ownNumber || (!hasLeft(node) && membership.isAlive(node.number))) byNode.set(node.number, [])
+    if (node.number === localNumber || (!hasLeft(node) && membership.isAlive(node.number))) byNode.set(node.number, [])
 
   table.rows.forEach(({ ready }, shard) => {
-    const node = chooseSource(
-      membership,
-      ready.filter((one) => byNode.has(one)),
-    )
+    const liveInSync = ready.filter((candidate) => byNode.has(candidate))
+    const node = chooseSource(membership, liveInSync)
     // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to
     // the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
@@ -138,7 +135,7 @@ function shardsByNode(membership: HiveMembership, startMs: number): ReadonlyMap<
   return byNode
 }
 
-/** The node that writes a shard's window: preferably this one, unless another has far more free disk space. */
+/** The node that writes a shard's window: preferably this one, unless another has over twice the free disk space. */
 function chooseSource(membership: HiveMembership, liveInSync: readonly number[]): number | undefined {
   const freeBytesMin = mostFreeBytes(membership, liveInSync) / 2
   const withRoom = liveInSync.filter((node) => (membership.diskOf(node)?.freeBytes ?? Infinity) >= freeBytesMin)

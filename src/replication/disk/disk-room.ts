@@ -36,16 +36,16 @@ export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
   /**
-   * `replicas`: the bytes of each replica. `shards`: the number of shards when they were measured. `pending`: the bytes
+   * `replicas`: pairs of shard and bytes. `shards`: the number of shards when they were measured. `pending`: the bytes
    * that they have yet to import. Null until the first measurement.
    */
   #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
-  /** The last measurement. `inputs` describes the table, replicas and imports; a change causes a new measurement. */
-  #measured = { inputs: '', atMs: -Infinity }
+  /** `inputs` describes the table, replicas and imports at that time; a change causes a new measurement. */
+  #lastMeasurement: Readonly<{ inputs: string; atMs: number }> | null = null
   /** The real sizes of the copies that have failed the second check. */
   readonly #oversized = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
@@ -62,12 +62,13 @@ export class DiskRoom {
   async #poll(): Promise<void> {
     const { membership, clock, imports } = this.#deps
     const inputs = [membership.table.revision, ...this.#heldShards(), ...imports.pendingSizes()].join()
-    if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
-      this.#measured = { inputs, atMs: clock.monotonicMs() }
+    const last = this.#lastMeasurement
+    if (last === null || inputs !== last.inputs || clock.monotonicMs() - last.atMs >= housekeepingEveryMs) {
+      this.#lastMeasurement = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
       await this.#measure().catch(() => {})
     }
-    if (!this.#stopped) this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => void this.#poll())
+    if (!this.#isStopped) this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => void this.#poll())
   }
 
   #measure(): Promise<void> {
@@ -75,7 +76,8 @@ export class DiskRoom {
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
       const pending = imports.pendingSizes()
-      this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
+      const sizesByWorker = await workers.requestAll(operations.replicaSizes, null)
+      this.#sizes = { shards, pending, replicas: sizesByWorker.flat() }
     })
   }
 
@@ -119,7 +121,8 @@ export class DiskRoom {
       const isRecent = oversized !== undefined && clock.monotonicMs() - oversized.atMs < rememberMs
       return isRecent ? oversized.bytes : space.sizeOf(membership.number, shard)
     }
-    const bytes = new Set([...this.#heldShards(), ...added]).values().reduce((sum, shard) => sum + sizeOf(shard), 0)
+    const shards = new Set([...this.#heldShards(), ...added])
+    const bytes = shards.values().reduce((sum, shard) => sum + sizeOf(shard), 0)
     return space.fits(membership.number, bytes)
   }
 
@@ -127,20 +130,21 @@ export class DiskRoom {
    * The second check: measures a replica that was just copied, and returns whether the node stays within its retention
    * limit. If not, remembers the replica's size for `admits`.
    */
-  async keeps(shard: ShardId): Promise<boolean> {
+  async fitsAfterCopy(shard: ShardId): Promise<boolean> {
     const { limitBytes, clock } = this.#deps
     if (limitBytes() === 0) return true
     await this.#measure()
     const { replicas } = this.#sizes!
-    if (replicas.reduce((sum, [, bytes]) => sum + bytes, 0) <= limitBytes()) return true
+    const totalBytes = replicas.reduce((sum, [, bytes]) => sum + bytes, 0)
+    if (totalBytes <= limitBytes()) return true
 
-    const copiedBytes = replicas.find(([id]) => id === shard)?.[1] ?? 0
+    const [, copiedBytes = 0] = replicas.find(([id]) => id === shard) ?? []
     this.#oversized.set(shard, { bytes: copiedBytes, atMs: clock.monotonicMs() })
     return false
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     this.#timer?.cancel()
   }
 }

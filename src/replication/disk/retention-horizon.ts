@@ -23,7 +23,7 @@ export class RetentionHorizon {
   }
 
   /**
-   * Some node with this limit had no room for blocks that end at or before the returned time; -Infinity if no cutoff is
+   * The cutoff for this limit: some node had no room for blocks that end at or before it. -Infinity if no cutoff is
    * known.
    */
   fromMs(limit: string): number {
@@ -40,7 +40,8 @@ export class RetentionHorizon {
   #advance(limit: string, fromMs: number): void {
     // The cutoff never exceeds the present. A wrong clock may have left a block that ends in the future, and with that
     // end as the cutoff, all nodes would delete every new block until that time.
-    this.#cutoffMsByLimit.set(limit, Math.min(this.#clock.nowMs(), Math.max(fromMs, this.fromMs(limit))))
+    const latestMs = Math.max(fromMs, this.fromMs(limit))
+    this.#cutoffMsByLimit.set(limit, Math.min(this.#clock.nowMs(), latestMs))
   }
 
   stop(): void {

@@ -16,7 +16,7 @@ const digestLength = 16
 export class TableRuleAgreement implements RuleAgreement {
   readonly #membership: Membership
   /** What this node has published about its rules; undefined if it has none. */
-  #own: StatedRules | undefined
+  #published: StatedRules | undefined
 
   constructor(membership: Membership) {
     this.#membership = membership
@@ -24,8 +24,8 @@ export class TableRuleAgreement implements RuleAgreement {
 
   publish({ rules, delayMs }: RetentionRules, state: Omit<StatedRules, 'digest'>): void {
     const digest = sha256Hex(`${delayMs} ${rulesKey(rules)}`).slice(0, digestLength)
-    this.#own = rules.length === 0 ? undefined : { digest, ...state }
-    this.#membership.stateRetentionRules(this.#own)
+    this.#published = rules.length === 0 ? undefined : { digest, ...state }
+    this.#membership.stateRetentionRules(this.#published)
   }
 
   /** Why this node's rules must not act; null if all members have them. */
@@ -35,7 +35,7 @@ export class TableRuleAgreement implements RuleAgreement {
     if (isPartitioned || fence !== null) return 'this node cannot reach the hive, whose rules may have changed'
 
     const differing = currentNodes(table)
-      .filter((node) => node.number !== number && node.retentionRules?.digest !== this.#own?.digest)
+      .filter((node) => node.number !== number && node.retentionRules?.digest !== this.#published?.digest)
       .map(({ name }) => name)
     if (differing.length === 0) return null
     // If an older release cannot have rules, advise an upgrade instead
@@ -51,22 +51,24 @@ export class TableRuleAgreement implements RuleAgreement {
     // Only live nodes count: a dead node's entry may be months old, and the hive may have had other rules since
     return currentNodes(membership.table)
       .filter(({ number }) => number !== membership.number && membership.isAlive(number))
-      .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#own?.digest)
+      .some(({ retentionRules: stated }) => stated?.isInForce === true && stated.digest === this.#published?.digest)
   }
 
   /** Whether all other members have also cancelled a change and returned to these rules, or have them in force. */
   isCancelled(): boolean {
-    return this.#others.every(
+    return this.#otherMembers.every(
       ({ retentionRules: stated }) => stated?.isCancelled === true || stated?.isInForce === true,
     )
   }
 
   /** The other members whose file differs from their loaded rules, which pauses the delay. */
   pausingNodes(): string[] {
-    return this.#others.filter(({ retentionRules }) => retentionRules?.hasOtherFile === true).map(({ name }) => name)
+    return this.#otherMembers
+      .filter(({ retentionRules }) => retentionRules?.hasOtherFile === true)
+      .map(({ name }) => name)
   }
 
-  get #others(): ClusterNode[] {
+  get #otherMembers(): ClusterNode[] {
     return currentNodes(this.#membership.table).filter(({ number }) => number !== this.#membership.number)
   }
 

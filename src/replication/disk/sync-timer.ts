@@ -12,7 +12,7 @@ export class SyncTimer {
   readonly #clock: Clock
   /** The start of the running operation; null if none is running. */
   #startMs: number | null = null
-  #last = { durationMs: 0, endMs: -Infinity }
+  #lastFinished: Readonly<{ durationMs: number; endMs: number }> | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -21,8 +21,9 @@ export class SyncTimer {
   /** The duration of the last operation, or of the current one if that is longer; 0 if there was none recently. */
   get durationMs(): number {
     const nowMs = this.#clock.monotonicMs()
-    const lastMs = nowMs - this.#last.endMs < validMs ? this.#last.durationMs : 0
-    const runningMs = nowMs - (this.#startMs ?? nowMs)
+    const last = this.#lastFinished
+    const lastMs = last !== null && nowMs - last.endMs < validMs ? last.durationMs : 0
+    const runningMs = this.#startMs === null ? 0 : nowMs - this.#startMs
     return Math.max(lastMs, runningMs)
   }
 
@@ -33,7 +34,7 @@ export class SyncTimer {
       await operation()
     } finally {
       const endMs = this.#clock.monotonicMs()
-      this.#last = { durationMs: endMs - startMs, endMs }
+      this.#lastFinished = { durationMs: endMs - startMs, endMs }
       this.#startMs = null
     }
   }

@@ -15,6 +15,7 @@ import type { Logger } from '../../core/base/logger.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { Clock, Timer } from '../../core/ports/clock.ts'
 import { assumedReachability } from '../older-releases/reachability.ts'
+import { readAtLogEnd } from '../peers/operation-request.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
@@ -23,6 +24,7 @@ import type { HiveLog } from '../writing/hive-log.ts'
 export type AvailabilityDependencies = Readonly<{
   membership: Membership
   replicas: Pick<ShardReplicas, 'status' | 'isMoving' | 'matchesTable'>
+  /** Reads this node's replicas. */
   own: Pick<OwnReplicas, 'prepare'>
   hiveLog: Pick<HiveLog, 'status'>
   peers: Pick<Peers, 'request'>
@@ -39,6 +41,8 @@ const aloneMsMax = 5_000
 const blockedMsMax = 60_000
 /** How long it waits for replicas that show no progress. Opening or verifying a large one takes minutes. */
 const stalledMsMax = 600_000
+/** The test of a replica reads no samples, so it need not hide unfinished appends as a query does. */
+const noHiddenAppends = [] as const
 
 export class Availability {
   readonly #deps: AvailabilityDependencies
@@ -50,7 +54,7 @@ export class Availability {
    * The best state of each replica so far, so that the repeats of a failing download are no progress. `behind` is the
    * number of records that the replica has yet to receive.
    */
-  readonly #best = new Map<ShardId, Readonly<{ bytesFetched: number; behind: number }>>()
+  readonly #bestProgress = new Map<ShardId, Readonly<{ bytesFetched: number; behind: number }>>()
   #timer: Timer | null = null
   #isStopped = false
 
@@ -69,9 +73,9 @@ export class Availability {
   async watch(): Promise<void> {
     const { membership, clock, logger } = this.#deps
     const others = otherNodes(membership.table, membership.number)
-    const reports = await Promise.all(others.map((other) => this.#reportOf(other)))
+    const reports = await Promise.all(others.map((other) => this.#requestReachability(other)))
     const unreachedBy = others.filter((_, i) => !reports[i]!.isReached).map(({ name }) => name)
-    const obstacle = (await this.#obstacleOfReplicas()) ?? obstacleOfPeers(unreachedBy)
+    const obstacle = (await this.#findReplicaObstacle()) ?? obstacleOfPeers(unreachedBy)
     if (this.#isStopped) return
 
     const isAlone = !reports.some(({ isAvailable }) => isAvailable)
@@ -91,7 +95,7 @@ export class Availability {
       )
   }
 
-  /** Responds to `#reportOf` on a starting node, by testing whether this node reaches that one. */
+  /** Responds to a starting node's `#requestReachability`, by testing whether this node reaches that one. */
   async reach(node: NodeId): Promise<Reachability> {
     const [ping] = await Promise.allSettled([this.#deps.peers.request(node, { kind: 'ping' }, viewDeadlineMs)])
     return { isReached: ping.status === 'fulfilled', isAvailable: this.#reason === null }
@@ -103,7 +107,7 @@ export class Availability {
   }
 
   /** Asks another node whether it reaches this node (`isReached`), and whether it is available itself. */
-  async #reportOf({ number }: ClusterNode): Promise<Reachability> {
+  async #requestReachability({ number }: ClusterNode): Promise<Reachability> {
     const { membership, peers, clock } = this.#deps
     try {
       const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
@@ -118,7 +122,7 @@ export class Availability {
     }
   }
 
-  async #obstacleOfReplicas(): Promise<Obstacle | null> {
+  async #findReplicaObstacle(): Promise<Obstacle | null> {
     const { membership, hiveLog } = this.#deps
     if (membership.isPartitioned || hiveLog.status.isDown)
       return { reason: 'this node has no contact to NATS', isBlocked: true }
@@ -129,21 +133,19 @@ export class Availability {
       [...ready, ...learning].includes(membership.number) ? [shard] : [],
     )
     const checks = await Promise.allSettled(assigned.map((shard) => this.#catchUp(shard)))
-    const lacking = assigned.filter((_, i) => checks[i]!.status === 'rejected')
-    if (lacking.length === 0) return null
+    const notInSync = assigned.filter((_, i) => checks[i]!.status === 'rejected')
+    if (notInSync.length === 0) return null
 
     return {
-      reason: `${assigned.length - lacking.length} of this node's ${assigned.length} replicas are in sync`,
-      isBlocked: hiveLog.status.isUnresponsive || !lacking.some((shard) => this.#canAdvance(shard)),
+      reason: `${assigned.length - notInSync.length} of this node's ${assigned.length} replicas are in sync`,
+      isBlocked: hiveLog.status.isUnresponsive || !notInSync.some((shard) => this.#canAdvance(shard)),
     }
   }
 
   /** Rejects unless the replica can answer a query with all acknowledged samples. The table does not show that. */
   async #catchUp(shard: ShardId): Promise<void> {
-    const { own, membership } = this.#deps
-    const total = totalOf(membership.table)
-    // `isLookedUp`: the replica fetches the end of its log from NATS, and must reach it
-    await own.prepare({ shards: [shard], total, offsets: [0], isLookedUp: true, isLastAttempt: false }, [])
+    const { own: replicaReader, membership } = this.#deps
+    await replicaReader.prepare(readAtLogEnd([shard], totalOf(membership.table)), noHiddenAppends)
   }
 
   /** Whether a replica is reading its log, or is being copied from a live node to a disk with room. */
@@ -173,12 +175,12 @@ export class Availability {
 
   #noteProgress(nowMs: number): void {
     for (const status of this.#deps.replicas.status()) {
-      const before = this.#best.get(status.shard) ?? { bytesFetched: 0, behind: Infinity }
-      const bytesFetched = Math.max(before.bytesFetched, status.bytesFetched)
+      const best = this.#bestProgress.get(status.shard) ?? { bytesFetched: 0, behind: Infinity }
+      const bytesFetched = Math.max(best.bytesFetched, status.bytesFetched)
       // Ignore `behind` if it is 0, because a replica that is not open yet also reports 0
-      const behind = Math.min(before.behind, status.behind || Infinity)
-      if (bytesFetched > before.bytesFetched || behind < before.behind) this.#lastMs.progress = nowMs
-      this.#best.set(status.shard, { bytesFetched, behind })
+      const behind = status.behind === 0 ? best.behind : Math.min(best.behind, status.behind)
+      if (bytesFetched > best.bytesFetched || behind < best.behind) this.#lastMs.progress = nowMs
+      this.#bestProgress.set(status.shard, { bytesFetched, behind })
     }
   }
 }

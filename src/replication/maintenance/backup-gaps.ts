@@ -13,15 +13,17 @@ import { testQuery } from './test-query.ts'
 export async function backupGaps(holders: Pick<SeriesHolders, 'requestAll'>): Promise<Backup['gaps']> {
   const queryAs = async (caller: 'client' | 'rule'): Promise<Gaps> => {
     const gaps = new Gaps({ startMs: testQuery.startMs, isOfRule: caller === 'rule' })
-    await holders.requestAll(operations.labelNames, testQuery, undefined, gaps)
+    const noSignal = undefined
+    await holders.requestAll(operations.labelNames, testQuery, noSignal, gaps)
     return gaps
   }
-  const ofClient = await queryAs('client')
-  if (ofClient.isEmpty) return undefined
+
+  const clientGaps = await queryAs('client')
+  if (clientGaps.isEmpty) return undefined
 
   // Without NATS, clients are warned for as long as a machine is dead, because it might still be writing. No sample is
   // then known to be missing (`isOnlyUnconfirmed`), and such a warning must not fail every backup. So the backup counts
   // as complete if a rule would get no warning: rules disregard a node whose work the others have taken over
-  const isComplete = ofClient.isOnlyUnconfirmed && (await queryAs('rule')).isEmpty
-  return { warnings: ofClient.warnings(), isComplete }
+  const isComplete = clientGaps.isOnlyUnconfirmed && (await queryAs('rule')).isEmpty
+  return { warnings: clientGaps.warnings(), isComplete }
 }

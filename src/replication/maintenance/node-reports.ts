@@ -7,7 +7,7 @@ import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { lossesOf } from '../../storage/shards/shared/losses.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
-import { operationRequest } from '../peers/operation-request.ts'
+import { operationRequest, readAtLogEnd } from '../peers/operation-request.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { NodeReport } from './stop-obstacles.ts'
@@ -16,6 +16,7 @@ import { viewRequest } from '../peers/questions.ts'
 
 export type NodeReportDependencies = Readonly<{
   membership: Membership
+  /** Responds for this node, as `peers` does for the others. */
   own: Pick<OwnReplicas, 'request' | 'view'>
   peers: Pick<Peers, 'request'>
 }>
@@ -26,25 +27,30 @@ export async function nodeReports(deps: NodeReportDependencies): Promise<Map<Nod
   const reports = new Map<NodeId, NodeReport>()
   // `isTakenOver`: the node is dead or unreachable, and others do its work
   const running = membership.table.nodes.filter(({ number }) => !membership.isTakenOver(number))
-  await Promise.allSettled(running.map(async ({ number }) => reports.set(number, await reportOf(number, deps))))
+  const requests = running.map(async ({ number }) => {
+    reports.set(number, await requestReport(number, deps))
+  })
+  await Promise.allSettled(requests)
   return reports
 }
 
-async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<NodeReport> {
-  const { membership, own, peers } = deps
+async function requestReport(node: NodeId, deps: NodeReportDependencies): Promise<NodeReport> {
+  const { membership, own: localNode, peers } = deps
   const { rows, revision } = membership.table
   const shards = [...rows.keys()]
-  // A node's view is what it knows about the logs. `kept` has an entry for each shard with spooled records. A node also
-  // has unsent samples if it `owes` some: those of a lost log, which it has yet to write to the new log
+
+  // A node's view is what it knows about the logs and its spool, where records wait on its disk for NATS
   const view = await (node === membership.number
-    ? own.view(shards, revision)
+    ? localNode.view(shards, revision)
     : peers.request(node, viewRequest(shards, revision), viewDeadlineMs))
+  const hasSpooledRecords = view.kept.length > 0
 
   // The shards for which the table lists an in-sync replica (`ready`) on this node
-  const listed = shards.filter((shard) => rows[shard]!.ready.includes(node))
+  const listedInSync = shards.filter((shard) => rows[shard]!.ready.includes(node))
   return {
-    ...(await testReplicas(node, listed, deps)),
-    hasUnsentSamples: view.kept.length > 0 || rows.some((row) => owes(row, node)),
+    ...(await testReplicas(node, listedInSync, deps)),
+    // A node owes the samples of a lost log until it has written them to the new log
+    hasUnsentSamples: hasSpooledRecords || rows.some((row) => owes(row, node)),
     isDiskFull: diskSpaceOf(membership).isFull(node),
   }
 }
@@ -56,13 +62,11 @@ async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<Nod
 async function testReplicas(
   node: NodeId,
   shards: readonly ShardId[],
-  { membership, own, peers }: NodeReportDependencies,
+  { membership, own: localNode, peers }: NodeReportDependencies,
 ): Promise<Pick<NodeReport, 'inSync' | 'incomplete'>> {
-  const total = totalOf(membership.table)
-  // `isLookedUp`: each replica first catches up with the end of its log
-  const options = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
+  const options = readAtLogEnd(shards, totalOf(membership.table))
   try {
-    if (node === membership.number) await own.request(operations.labelNames, testQuery, options)
+    if (node === membership.number) await localNode.request(operations.labelNames, testQuery, options)
     else await peers.request(node, operationRequest(operations.labelNames, testQuery, options), requestDeadlineMs)
     return { inSync: shards, incomplete: [] }
   } catch (thrown) {

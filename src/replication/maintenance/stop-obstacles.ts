@@ -8,7 +8,7 @@ import { describeLoss, lossesWithout, type ReplicaReport } from '../status/node-
 
 export type NodeReport = ReplicaReport &
   Readonly<{
-    /** Whether the node has samples that the logs lack: spooled ones, or those of a lost log. */
+    /** Whether the node has samples that the logs lack: spooled on its disk for NATS, or from a lost log. */
     hasUnsentSamples: boolean
     isDiskFull: boolean
   }>
@@ -27,7 +27,8 @@ type Nodes = readonly ClusterNodeStatus[]
 
 export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck {
   const { status, reports } = facts
-  const check = (reasons: string[], warnings: string[] = []): StopCheck => ({
+  /** The node may be stopped if there are no `reasons` against it. */
+  const verdict = (reasons: string[], warnings: string[] = []): StopCheck => ({
     node: node.name,
     ok: reasons.length === 0,
     reasons,
@@ -35,10 +36,10 @@ export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck 
   })
 
   // A node that has left the hive has neither replicas nor work, so only its own unsent samples matter
-  if (hasLeft(node)) return check(unsentObstacles([node], facts))
-  if (currentNodes(status).length === 1) return check([`${node.name} is the only node`])
+  if (hasLeft(node)) return verdict(unsentObstacles([node], facts))
+  if (currentNodes(status).length === 1) return verdict([`${node.name} is the only node`])
   // `status.node` is the node that runs this check
-  if (status.cutOff) return check([`${status.node} has no contact to NATS`])
+  if (status.cutOff) return verdict([`${status.node} has no contact to NATS`])
 
   // What the hive would lack without the node. An obstacle forbids the stop, and other losses are only warnings.
   const losses = lossesWithout({ nodes: [node], kind: 'stop' }, { ...status, reports })
@@ -46,8 +47,8 @@ export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck 
   const warnings = losses.filter(({ isObstacle }) => !isObstacle).map((loss) => describeLoss(loss, [node]))
 
   const others = otherNodes(status, node.number).filter(({ number, alive }) => alive && reports.has(number))
-  if (others.length === 0) return check(reasons, warnings)
-  return check([...reasons, ...natsObstacles(node, others, facts), ...unsentObstacles(status.nodes, facts)], warnings)
+  if (others.length === 0) return verdict(reasons, warnings)
+  return verdict([...reasons, ...natsObstacles(node, others, facts), ...unsentObstacles(status.nodes, facts)], warnings)
 }
 
 function unsentObstacles(nodes: Nodes, { reports }: StopFacts): string[] {
@@ -58,17 +59,20 @@ function unsentObstacles(nodes: Nodes, { reports }: StopFacts): string[] {
 
 function* natsObstacles(node: ClusterNodeStatus, others: Nodes, facts: StopFacts): Iterable<string> {
   const { laggingServers, managedServers, reports } = facts
-  if (laggingServers === null) return yield 'a stream of NATS has no leader'
+  if (laggingServers === null) {
+    yield 'a stream of NATS has no leader'
+    return
+  }
 
   // If the hive runs NATS itself, a node without a server does not affect NATS. External servers are always checked,
   // because one may share the node's machine
-  const ownServer = managedServers.find((server) => server.node === node.number)
-  if (managedServers.length > 0 && ownServer === undefined) return
+  const serverOnNode = managedServers.find((server) => server.node === node.number)
+  if (managedServers.length > 0 && serverOnNode === undefined) return
 
   // NATS needs some seconds to notice that a server has stopped together with its node
   const stopped = managedServers.filter((server) => !reports.has(server.node)).map(({ name }) => name)
   for (const name of new Set([...laggingServers, ...stopped]))
-    if (name !== ownServer?.name) yield `the NATS server ${name} is missing or behind`
+    if (name !== serverOnNode?.name) yield `the NATS server ${name} is missing or behind`
 
   // A hive of two has one server. While that is down, the other node spools its samples
   if (managedServers.length === 1 && others.every(({ number }) => reports.get(number)!.isDiskFull))

@@ -1,6 +1,7 @@
 // Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this node
-// had before it joined (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file
-// `told-‹node›` when that node has done so. When no node needs the blocks, it removes the directory.
+// had before it joined: the brought blocks (sealed-blocks.ts). This node sends each node a `bring` request to fetch
+// them, and writes the empty file `told-‹node›` when that node has done so. When no node needs the blocks, it removes
+// the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -34,18 +35,18 @@ export type BroughtBlocksDependencies = Readonly<{
 
 /** Starts the distribution if this node has blocks from before it joined. Returns a function that stops it. */
 export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => void {
-  const { peers, membership, disk, clock, logger, dataDirectory, give } = deps
+  const { peers, membership, disk, clock, logger, dataDirectory, give: offerFiles } = deps
   const directory = broughtDirectory(dataDirectory)
   if (!disk.exists(directory)) return () => {}
 
   const files = transferredFiles(disk, directory, `${directory}/blocks`)
-  const markerOf = (node: NodeId): string => `${directory}/told-${node}`
+  const markerPath = (node: NodeId): string => `${directory}/told-${node}`
   const notifying = new Set<NodeId>()
   const notify = async (node: NodeId): Promise<void> => {
     notifying.add(node)
     try {
       await peers.request(node, { kind: 'bring', from: membership.number, files }, transferDeadlineMs)
-      disk.write(markerOf(node), new Uint8Array(0))
+      disk.write(markerPath(node), new Uint8Array(0))
     } catch (thrown) {
       logger.debug(
         { node, err: messageOf(thrown) },
@@ -58,9 +59,10 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   const poll = (): void => {
     // Once all members can import blocks, no node needs a copy
     const nodes = allSupport(membership.table, 'blockImports') ? [] : currentNodes(membership.table)
-    const missing = nodes.filter(({ number }) => !disk.exists(markerOf(number)))
-    for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
-    if (missing.length > 0) return
+    const nodesLackingBlocks = nodes.filter(({ number }) => !disk.exists(markerPath(number)))
+    for (const { number } of nodesLackingBlocks)
+      if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
+    if (nodesLackingBlocks.length > 0) return
 
     stop()
     disk.remove(directory)
@@ -68,7 +70,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   }
 
   const stop = every(clock, slowRetryMs, poll)
-  give(broughtTransferId, directory, files)
+  offerFiles(broughtTransferId, directory, files)
   poll()
   return stop
 }
@@ -82,11 +84,17 @@ export function broughtBlocksReceiver(
   { disk, dataDirectory }: Pick<BroughtBlocksDependencies, 'disk' | 'dataDirectory'>,
 ): (files: readonly CopiedFile[], from: NodeId) => Promise<void> {
   const serial = new Serial()
+  const hasBlockOf = ({ name }: CopiedFile): boolean => {
+    // Names are blocks/‹ULID›/…
+    const [, ulid] = name.split('/')
+    return disk.exists(`${dataDirectory}/${ulid}`)
+  }
+
   return (offered, from) =>
     serial.run(async () => {
       const directory = `${dataDirectory}/promhive/incoming/${broughtTransferId}-${from}`
-      // Names are blocks/‹ULID›/…. Skip the blocks that this node already has
-      const files = offered.filter(({ name }) => !disk.exists(`${dataDirectory}/${name.split('/')[1]}`))
+      const files = offered.filter((file) => !hasBlockOf(file))
+      // `copy` is the transfer's id
       await fetcher.fetchTransfer(from, { copy: broughtTransferId, files }, directory)
       fetcher.placeBlocks(directory)
       disk.remove(directory)

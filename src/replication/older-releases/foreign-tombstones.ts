@@ -1,5 +1,5 @@
 // Keeps deleted samples of foreign blocks from returning after an upgrade from release 0.2. A foreign block has series
-// of all shards, such as one that Prometheus wrote, and is today imported into the shards. That release imported no
+// of all shards, such as one that Prometheus wrote, and is today imported into the shards. Release 0.2 imported no
 // foreign blocks: each node had a copy, and recorded deletions only in the tombstones of that copy. So a copy that has
 // missed deletions either gets the tombstones of another node's copy, or is no longer used.
 import type { Logger } from '../../core/base/logger.ts'

@@ -36,7 +36,8 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'copy':
       // `until` is the offset that the copied replica must reach, so 0 demands nothing
       return { until: 0, ...(response as OlderResponses['copy']) }
-    // Early builds of 0.1 list no refused hints, and releases before 0.3 no losses of a snapshot
+    // Both responses are lists: of the shards that refused hints, and of what a snapshot lacks. Early builds of 0.1
+    // do not send the first, and releases before 0.3 do not send the second
     case 'early':
     case 'snapshot':
       return response ?? []
@@ -48,7 +49,8 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
       return response ?? refuse('it runs a version before 0.3.0')
     case 'pushgateway':
       // An empty response to the step `digests` shows an older node. To the step `pull`, it is a valid response
-      return request.step === 'digests' ? (response ?? refuse('the node runs an earlier release')) : response
+      if (request.step !== 'digests') return response
+      return response ?? refuse('the node runs an earlier release')
     default:
       return response
   }

@@ -17,29 +17,31 @@ import type { Peers } from './peers.ts'
  *   that is known to be incomplete needs only this node's part.
  * - A backup or verification tolerates nodes that fail: the result has the error in place of the node's response.
  * - A verification also returns an error for each node that is down.
- * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a
+ * @param onlyNodeName if set, only this node gets the request, even if it is unresponsive. Used to read the files of a
  * backup from the node that has them.
- * @param own this node's work on the same order.
+ * @param localWork this node's work on the same order.
  */
 export async function orderOthers<Order extends AdminOrder>(
   order: Order,
-  only: string | undefined,
+  onlyNodeName: string | undefined,
   membership: Pick<Membership, 'table' | 'number' | 'isAlive'>,
   peers: Pick<Peers, 'request'>,
-  own: Promise<unknown> = Promise.resolve(),
+  localWork: Promise<unknown> = Promise.resolve(),
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
   const tableBefore = membership.table
   const includesDownNodes = order.kind === 'cleanTombstones' || order.kind === 'verify'
-  const recipients = currentNodes(tableBefore).filter(({ number, name }) =>
-    only === undefined ? includesDownNodes || membership.isAlive(number) : name === only,
-  )
+  const recipients = currentNodes(tableBefore).filter(({ number, name }) => {
+    if (onlyNodeName !== undefined) return name === onlyNodeName
+    return includesDownNodes || membership.isAlive(number)
+  })
   /** By node: the message of its tolerated failure. */
   const failures = new Map<number, string>()
 
   // Throws if a snapshot or backup would lack a shard. `ready` lists the nodes with its in-sync replicas.
   const checkAllShardsCovered = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
-    if (order.kind === 'startBackup' && order.isIncomplete === true && !failures.has(membership.number)) return
+    const mayLackShards = order.kind === 'startBackup' && order.isIncomplete === true
+    if (mayLackShards && !failures.has(membership.number)) return
 
     // The same node must have the shard both before and after the order. Nodes take their snapshots at different times,
     // so a shard that moves meanwhile may be in the snapshot of neither its old nor its new node.
@@ -48,25 +50,28 @@ export async function orderOthers<Order extends AdminOrder>(
       recipients.some(({ number }) => number === node) &&
       membership.table.rows[shard]!.ready.includes(node)
     // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
-    const inSyncBefore = (shard: number): readonly number[] =>
-      tableBefore.rows[shardOfHash(shard, tableBefore.rows.length)]!.ready
-    const shard = membership.table.rows.findIndex((_, i) => !inSyncBefore(i).some((node) => coversShard(node, i)))
-    if (shard < 0) return
+    const inSyncBefore = (shard: number): readonly number[] => {
+      const formerShard = shardOfHash(shard, tableBefore.rows.length)
+      return tableBefore.rows[formerShard]!.ready
+    }
 
-    const why =
-      inSyncBefore(shard)
-        .flatMap((node) => failures.get(node) ?? [])
-        .join('; ') || `no live node has shard ${shard}, or it has just moved`
-    throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
+    for (const shard of membership.table.rows.keys()) {
+      const nodes = inSyncBefore(shard)
+      if (nodes.some((node) => coversShard(node, shard))) continue
+      const messages = nodes.flatMap((node) => failures.get(node) ?? [])
+      const why = messages.join('; ') || `no live node has shard ${shard}, or it has just moved`
+      throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
+    }
   }
 
   const isTolerated = (node: number, thrown: unknown): boolean => {
-    if (order.kind !== 'cleanTombstones') return order.kind === 'startBackup' || order.kind === 'verify'
+    if (order.kind === 'startBackup' || order.kind === 'verify') return true
+    if (order.kind !== 'cleanTombstones') return false
     // The node is down or starting. Any other failure, such as a full disk, fails the order
     return node !== membership.number && thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
   }
 
-  const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
+  const catchTolerated = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
       if (!isTolerated(node, thrown)) throw thrown
       failures.set(node, messageOf(thrown))
@@ -75,13 +80,12 @@ export async function orderOthers<Order extends AdminOrder>(
 
   checkAllShardsCovered()
   const others = recipients.filter(({ number }) => number !== membership.number)
-  const responses = await Promise.all(
-    others.map(
-      async ({ number, name }) =>
-        [name, await outcomeOf(number, peers.request(number, order, longDeadlineMs))] as const,
-    ),
-  )
-  await outcomeOf(membership.number, own)
+  const requests = others.map(async ({ number, name }) => {
+    const response = await catchTolerated(number, peers.request(number, order, longDeadlineMs))
+    return [name, response] as const
+  })
+  const responses = await Promise.all(requests)
+  await catchTolerated(membership.number, localWork)
 
   checkAllShardsCovered()
   return new Map(responses)

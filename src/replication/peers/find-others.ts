@@ -9,10 +9,11 @@ import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Peers } from './peers.ts'
 import { viewRequest } from './questions.ts'
 
-/** Also passes on to the membership what NATS would have brought: newer tables, and whose disk is full. */
+/** Also passes on to the membership what NATS would have delivered: newer tables, and whose disk is full. */
 export async function findOthers(membership: Membership, peers: Peers): Promise<OtherMembers> {
-  // [] asks about no shard. A response has the member's table only if that is newer than this revision.
-  const request = viewRequest([], membership.table.revision)
+  const noShards = [] as const
+  // A response has the member's table only if that is newer than this revision.
+  const request = viewRequest(noShards, membership.table.revision)
   const others = otherNodes(membership.table, membership.number).map(({ number }) => number)
   const outcomes = await Promise.allSettled(others.map((node) => peers.request(node, request, viewDeadlineMs)))
   const views = outcomes.flatMap((outcome, i) =>
@@ -23,10 +24,9 @@ export async function findOthers(membership: Membership, peers: Peers): Promise<
   for (const { node, isFull } of views) membership.fullNodes.setFull(node, isFull === true)
 
   return {
-    // `isCutOff` means partitioned from NATS
-    connectedToNats: views.filter(({ isCutOff }) => !isCutOff).length,
+    connectedToNats: views.filter(({ isCutOff: isPartitionedFromNats }) => !isPartitionedFromNats).length,
     unresponsive: others.filter((_, i) => outcomes[i]!.status === 'rejected'),
-    // A member whose NATS servers lack the table lists, in `here`, the members whose heartbeats it receives.
-    groups: views.flatMap(({ here }) => (here === undefined ? [] : [here])),
+    // A member whose NATS servers lack the table also lists the members whose heartbeats it receives.
+    groups: views.map(({ here: membersInContact }) => membersInContact).filter((members) => members !== undefined),
   }
 }

@@ -21,6 +21,8 @@ type OpenTransfer = {
   usedMs: number
 }
 
+const transferIdBytes = 8
+
 export class OutgoingTransfers {
   readonly #deps: OutgoingTransfersDependencies
   readonly #transfers = new Map<string, OpenTransfer>()
@@ -61,7 +63,7 @@ export class OutgoingTransfers {
   /** Offers the files that `write` puts into a new directory. */
   async create(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
     const { disk, random, clock } = this.#deps
-    const transferId = randomHex(random, 8)
+    const transferId = randomHex(random, transferIdBytes)
     const directory = `${this.#root}/${transferId}`
     makeDurableDirectory(disk, directory)
     const files = await write(directory).catch((thrown: unknown) => {
@@ -87,7 +89,8 @@ export class OutgoingTransfers {
     const file = disk.open(`${transfer.directory}/${name}`, 'read')
     try {
       const bytes = new Uint8Array(Math.min(bytesMax, file.size() - position))
-      return bytes.subarray(0, file.read(bytes, position))
+      const bytesRead = file.read(bytes, position)
+      return bytes.subarray(0, bytesRead)
     } finally {
       file.close()
     }

@@ -4,8 +4,7 @@
 //
 // Some names on the wire differ: `ask` runs a storage operation, `early` brings hinted records, `look` requests this
 // node's view of shards, and the field `copy` is a transfer's id. `total` is the number of shards that the requesting
-// node knows, and `isPatient` marks a query's last attempt. `isLookedUp` makes a replica catch up with the end of its
-// log before it is read.
+// node knows, and `isPatient` marks a query's last attempt.
 //
 // Hinted records wait in their writer's spool for NATS, and go directly to the replicas meanwhile. A view is what a
 // node knows about the logs and its replicas.
@@ -46,6 +45,7 @@ import { foreignBlocksWorker } from '../../storage/shards/shared/worker-protocol
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
+import { readAtLogEnd } from './operation-request.ts'
 import { OutgoingTransfers } from './outgoing-transfers.ts'
 
 export type PeerResponderDependencies = Readonly<{
@@ -85,8 +85,8 @@ export type PeerResponderDependencies = Readonly<{
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
 type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
-/** Read options that make a replica catch up with the end of its log first. */
-const catchUpFirst = { isLookedUp: true, isLastAttempt: false }
+/** The id of a transfer without files, which is never read. */
+const emptyTransferId = ''
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(
@@ -121,15 +121,19 @@ const memoryWaitMs = 15_000
  * The memory of a response above this size stays reserved until it is sent. Smaller responses leave the process at
  * once.
  */
-const heldBytesMin = 1 << 20
+const largeResponseBytes = 1 << 20
+/** Memory is reserved for the responses, for their encoded message, and for the buffers that the encoder outgrows. */
+const responseCopies = 3
 
 export class PeerResponder {
   readonly #deps: PeerResponderDependencies
+  readonly #replicaReader: OwnReplicas
   readonly #transfers: OutgoingTransfers
   readonly #startMs: number
 
   constructor(deps: PeerResponderDependencies) {
     this.#deps = deps
+    this.#replicaReader = deps.own
     this.#startMs = deps.clock.monotonicMs()
     this.#transfers = new OutgoingTransfers(deps)
   }
@@ -187,16 +191,16 @@ export class PeerResponder {
         return this.#deps.clock.monotonicMs() - this.#startMs
       case 'reach':
         return this.#deps.availability.reach(request.node)
-      // Besides the unfinished appends: whether this node has many spooled records, and its newest records that it has
-      // acknowledged to clients but replicas may lack
+      // The response lists the unfinished appends. It also says whether this node has many spooled records, and names
+      // the newest records that it has acknowledged to clients but replicas may lack
       case 'appends':
         return {
           ...this.#deps.appender.hidden(),
-          ...(this.#deps.own.hasBacklog && { hasBacklog: true }),
+          ...(this.#replicaReader.hasBacklog && { hasBacklog: true }),
           ...unappliedPartOf(this.#deps.membership),
         }
       case 'look':
-        return this.#deps.own.view(request.shards, request.revision)
+        return this.#replicaReader.view(request.shards, request.revision)
     }
   }
 
@@ -205,7 +209,7 @@ export class PeerResponder {
    * that memory.
    */
   #runOperation(request: OperationRequest, signal: Cancellation): Promise<unknown[]> {
-    const { own, workers, clock } = this.#deps
+    const { workers, clock } = this.#deps
     const operation = peerOperations.get(request.operation)
     if (operation === undefined)
       throw new PromhiveError('BAD_REQUEST', `this node does not support the operation ${request.operation}`)
@@ -224,15 +228,14 @@ export class PeerResponder {
     return workers.queryMemory.run(demand, async (reservation) => {
       // `handOver` releases the workers' memory once they have responded. Their responses are reserved below.
       const responses = await reservation.handOver(() =>
-        own.request(operation, questionOf(request), options, reservation),
+        this.#replicaReader.request(operation, questionOf(request), options, reservation),
       )
 
-      // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the
-      // encoder outgrows.
       const bytes = copiedBytes(responses)
-      reservation.reserve(3 * bytes)
-      if (bytes > heldBytesMin && !signal.aborted)
+      reservation.reserve(responseCopies * bytes)
+      if (bytes > largeResponseBytes && !signal.aborted)
         signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
+      // If asked, append how long the workers have worked, which counts towards the costs of the query
       return request.reportsWork === true ? [...responses, reservation.workMs] : responses
     })
   }
@@ -259,46 +262,47 @@ export class PeerResponder {
    * uploads to the bucket. Fails while this node has spooled records, because the window might lack their samples.
    */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
-    const { own, disk, recordsSpooled } = this.#deps
+    const { disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0)
       throw new PromhiveError(
         'UNAVAILABLE',
         `${recordsSpooled()} records are still spooled on this node, and wait for NATS`,
       )
     // An empty transfer gets no directory, because the disk may be full
-    if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
+    if (shards.length === 0) return Promise.resolve({ copy: emptyTransferId, files: [] })
 
     return this.#transfers.create(async (directory) => {
-      const options = { shards, total, offsets: shards.map(() => 0), ...catchUpFirst }
-      await own.request(operations.writeWindow, { directory, startMs, endMs }, options)
+      const options = readAtLogEnd(shards, total)
+      await this.#replicaReader.request(operations.writeWindow, { directory, startMs, endMs }, options)
       return transferredFiles(disk, directory)
     })
   }
 
   /**
    * Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples.
-   * With `key`, the samples come from that foreign block instead. `lacking` has the ranges that this node lacks too.
+   * If the request has the key of a foreign block, the samples come from that block instead. In the response, `lacking`
+   * has the ranges that this node lacks too.
    */
-  async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
-    const { own, workers, disk, membership } = this.#deps
+  async extract({ shard, total, offset, span, key: foreignKey }: ExtractRequest): Promise<ExtractResponse> {
+    const { workers, disk, membership } = this.#deps
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#transfers.create(async (directory) => {
       // Dense blocks are a more compact format, which older releases cannot read
       const mayBeDense = allSupport(membership.table, 'denseBlocks')
+      // A series belongs to the shard if its hash modulo `modulus` is the shard's number
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
-      if (key === undefined) {
-        const responses = await own.request(repairOperations.extract, extraction, {
-          shards: [shard],
-          total,
-          offsets: [offset],
-          ...catchUpFirst,
-        })
+      if (foreignKey === undefined) {
+        const options = { ...readAtLogEnd([shard], total), offsets: [offset] }
+        const responses = await this.#replicaReader.request(repairOperations.extract, extraction, options)
         // If no worker has returned a result, the whole range is lacking
-        lacking = responses.find((one) => one !== null) ?? [span]
+        lacking = responses.find((response) => response !== null) ?? [span]
       } else {
         // A foreign block gets its deletions from the log of any replica on this node.
         await this.#catchUpOneReplica()
-        lacking = await workers.request(foreignBlocksWorker, repairOperations.extractForeign, { ...extraction, key })
+        lacking = await workers.request(foreignBlocksWorker, repairOperations.extractForeign, {
+          ...extraction,
+          key: foreignKey,
+        })
       }
       return transferredFiles(disk, directory)
     })
@@ -307,10 +311,11 @@ export class PeerResponder {
 
   /** Every operation makes its replicas catch up, so this runs a cheap one, whose result does not matter. */
   #catchUpOneReplica(): Promise<unknown> {
-    const { own, membership } = this.#deps
-    const { table, number } = membership
-    const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
-    return own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...catchUpFirst })
+    const { table, number } = this.#deps.membership
+    // `ready` lists the nodes with in-sync replicas of a shard
+    const inSyncShards = [...table.rows.keys()].filter((shard) => table.rows[shard]!.ready.includes(number))
+    const options = readAtLogEnd(inSyncShards.slice(0, 1), totalOf(table))
+    return this.#replicaReader.request(operations.lacking, null, options)
   }
 
   /** Moves the files of a transfer that this node has requested from itself to `directory`. */

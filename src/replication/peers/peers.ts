@@ -29,7 +29,18 @@ import { PeerLink, pingEveryMs } from './peer-link.ts'
 const responseBytesMax = 1 << 30
 /** Bytes of memory for each byte of a response; see `expansionOf`. */
 const expansion = { usual: 3, withSeriesObjects: 8 }
-const ping = { kind: 'ping' } as const
+const pingRequest = { kind: 'ping' } as const
+const unsetTlsOptions = {
+  ca: '',
+  caFile: '',
+  cert: '',
+  certFile: '',
+  key: '',
+  keyFile: '',
+  serverName: '',
+  minVersion: '',
+  maxVersion: '',
+} as const
 
 export class Peers {
   readonly #membership: Membership
@@ -52,13 +63,13 @@ export class Peers {
   #client({ certificate }: ClusterNode): HttpClient {
     let client = this.#clients.get(certificate)
     if (client === undefined) {
-      const files = { ca: '', caFile: '', cert: '', certFile: '', key: '', keyFile: '' }
       const verification =
         certificate === undefined
           ? { insecureSkipVerify: true }
           : { insecureSkipVerify: false, knownCertificate: certificate }
-      const tls = { ...files, serverName: '', minVersion: '', maxVersion: '', ...verification } as const
-      this.#clients.set(certificate, (client = this.#http.client({ followRedirects: false, enableHttp2: false, tls })))
+      const tls = { ...unsetTlsOptions, ...verification }
+      client = this.#http.client({ followRedirects: false, enableHttp2: false, tls })
+      this.#clients.set(certificate, client)
     }
     return client
   }
@@ -76,8 +87,8 @@ export class Peers {
     if (peer === undefined)
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
 
-    const stop = new Cancel()
-    const cancel = (): void => stop.cancel()
+    const cancellation = new Cancel()
+    const cancel = (): void => cancellation.cancel()
     if (signal?.aborted === true) cancel()
     else signal?.addEventListener('abort', cancel, { once: true })
     // A node that already has no heartbeats may still respond by HTTP, so only a change cancels the request.
@@ -97,10 +108,10 @@ export class Peers {
     const message = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
 
     const send = (remainingMs: number): Promise<HttpResponse> =>
-      this.#send(peer, message, remainingMs, stop, reservedBody)
+      this.#send(peer, message, remainingMs, cancellation, reservedBody)
     let response: HttpResponse
     try {
-      response = await this.#link(node).request(send, { timeoutMs, signal: stop, lost: cancel })
+      response = await this.#link(node).request(send, { timeoutMs, signal: cancellation, lost: cancel })
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: ${messageOf(thrown)}`, { node })
@@ -149,7 +160,10 @@ export class Peers {
 
   #link(node: NodeId): PeerLink {
     let link = this.#links.get(node)
-    if (link === undefined) this.#links.set(node, (link = new PeerLink(this.#clock, () => this.requestUptime(node))))
+    if (link === undefined) {
+      link = new PeerLink(this.#clock, () => this.requestUptime(node))
+      this.#links.set(node, link)
+    }
     return link
   }
 
@@ -157,8 +171,8 @@ export class Peers {
   async requestUptime(node: NodeId): Promise<number> {
     const peer = nodeOf(this.#membership.table, node)
     if (peer === undefined) throw new PromhiveError('UNAVAILABLE', 'the hive does not know it')
-    const { status, body } = await this.#send(peer, ping, pingEveryMs)
-    return status === 200 ? currentResponse(node, ping, decodePeerMessage(body)) : 0
+    const { status, body } = await this.#send(peer, pingRequest, pingEveryMs)
+    return status === 200 ? currentResponse(node, pingRequest, decodePeerMessage(body)) : 0
   }
 
   async close(): Promise<void> {
@@ -174,6 +188,7 @@ export class Peers {
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return expansion.usual
   const { latest, samples, chunks, runLeaves } = operations
+  // A raw leaf returns the samples of a range selector as they are
   const isRaw =
     request.operation === runLeaves.name &&
     (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')

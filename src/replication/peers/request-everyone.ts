@@ -44,7 +44,7 @@ type HiveChannel<Q, Item> = Readonly<{
 function channelEntry<Q, Item>(
   channel: Channel<Q, readonly Item[]>,
   merge = (lists: NodeLists<Item>): readonly Item[] => lists.flat(),
-  needs: Capability | null = null,
+  { needs = null }: Readonly<{ needs?: Capability | null }> = {},
 ) {
   // The table below holds channels of different types
   return [channel.name, { channel, merge, needs } as HiveChannel<unknown, unknown>] as const
@@ -68,22 +68,22 @@ const hiveChannels = new Map([
   channelEntry(channels.shardReplicas),
   channelEntry(channels.historyWork),
   channelEntry(channels.metricUse),
-  channelEntry(channels.queryCosts, mergeCosts, 'queryCosts'),
+  channelEntry(channels.queryCosts, mergeCosts, { needs: 'queryCosts' }),
 ])
 
 /** Divides a list into pieces whose encoding has at most `pieceBytesMax`, unless a single item is larger. */
-function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
+function* splitIntoPieces(items: readonly unknown[]): Iterable<unknown[]> {
   let piece: unknown[] = []
   let bytes = 0
   for (const item of items) {
-    const { length } = encodePeerMessage(item)
-    if (piece.length > 0 && bytes + length > pieceBytesMax) {
+    const itemBytes = encodePeerMessage(item).length
+    if (piece.length > 0 && bytes + itemBytes > pieceBytesMax) {
       yield piece
       piece = []
       bytes = 0
     }
     piece.push(item)
-    bytes += length
+    bytes += itemBytes
   }
   if (piece.length > 0) yield piece
 }
@@ -95,12 +95,12 @@ function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
 export function requestEveryone({
   bus,
   membership,
-  request: requestOwn,
+  request: requestLocal,
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
   const unsubscribers = Array.from(hiveChannels.values(), ({ channel }) =>
     servePieces(bus, statusSubject(membership.number, channel), async (payload) =>
-      piecesOf(await requestOwn(channel, payload)),
+      splitIntoPieces(await requestLocal(channel, payload)),
     ),
   )
 
@@ -130,17 +130,20 @@ export function requestEveryone({
   return {
     async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
       const hiveChannel = hiveChannels.get(channel.name)
-      if (hiveChannel === undefined) return requestOwn(channel, payload)
+      if (hiveChannel === undefined) return requestLocal(channel, payload)
 
       const { needs } = hiveChannel
-      const own = requestOwn(hiveChannel.channel, payload)
-      const ofOthers: Promise<readonly unknown[]>[] = []
+      const localResponse = requestLocal(hiveChannel.channel, payload)
+      const otherResponses: Promise<readonly unknown[]>[] = []
       for (const { number, name } of otherNodes(membership.table, membership.number)) {
         if (!membership.isAlive(number)) onMissing?.(name, 'down')
         else if (needs !== null && !nodeSupports(membership.table, number, needs)) onMissing?.(name, 'older')
-        else ofOthers.push(requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, 'unresponsive')))
+        else
+          otherResponses.push(
+            requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, 'unresponsive')),
+          )
       }
-      return hiveChannel.merge(await Promise.all([own, ...ofOthers])) as A
+      return hiveChannel.merge(await Promise.all([localResponse, ...otherResponses])) as A
     },
     close() {
       for (const unsubscribe of unsubscribers) unsubscribe()

@@ -8,9 +8,8 @@ export type NodeLists<Item> = readonly (readonly Item[])[]
 
 /** While a target moves to another node, two nodes have it: the most recent scrape is used. */
 export function mergeTargets(lists: NodeLists<ActiveTarget>): ActiveTarget[] {
-  return newest(lists.flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
-    (a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl),
-  )
+  const targets = newestOfEachKey(lists.flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs)
+  return targets.sort((a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl))
 }
 
 /**
@@ -20,7 +19,7 @@ export function mergeTargets(lists: NodeLists<ActiveTarget>): ActiveTarget[] {
 export function mergeTargetCounts(lists: NodeLists<TargetCount>): TargetCount[] {
   const counts = lists.flat()
   const sums = counts.filter(({ moving }) => !moving)
-  const movingTargets = newest(
+  const movingTargets = newestOfEachKey(
     counts.filter(({ moving }) => moving),
     ({ moving }) => moving!.key,
     ({ moving }) => moving!.lastScrapeMs,
@@ -30,13 +29,13 @@ export function mergeTargetCounts(lists: NodeLists<TargetCount>): TargetCount[] 
 
 /** Several nodes may report the same rule group: the most recent evaluation is used. */
 export function mergeRuleGroups(lists: NodeLists<RuleGroupStatus>): RuleGroupStatus[] {
-  return newest(
+  const newest = newestOfEachKey(
     lists.flatMap(withKeys),
     ({ key }) => key,
     ({ group }) => group.lastEvaluationMs,
   )
-    .map(({ group }) => group)
-    .sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
+  const groups = newest.map(({ group }) => group)
+  return groups.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
 }
 
 /**
@@ -44,22 +43,23 @@ export function mergeRuleGroups(lists: NodeLists<RuleGroupStatus>): RuleGroupSta
  * a counter for equal names. Files with the same name are in the same order on all nodes.
  */
 function withKeys(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
-  const seen = new Map<string, number>()
+  const countByName = new Map<string, number>()
   return groups.map((group) => {
-    const name = labelsKey([group.file.slice(group.file.lastIndexOf('/') + 1), group.name])
-    const nth = seen.get(name) ?? 0
-    seen.set(name, nth + 1)
-    return { key: `${name}\xff${nth}`, group }
+    const fileName = group.file.slice(group.file.lastIndexOf('/') + 1)
+    const name = labelsKey([fileName, group.name])
+    const occurrence = countByName.get(name) ?? 0
+    countByName.set(name, occurrence + 1)
+    return { key: `${name}\xff${occurrence}`, group }
   })
 }
 
 /** Keeps the newest item for each key. */
-function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (item: T) => number): T[] {
-  const found = new Map<string, T>()
+function newestOfEachKey<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (item: T) => number): T[] {
+  const newestByKey = new Map<string, T>()
   for (const item of items) {
     const key = keyOf(item)
-    const known = found.get(key)
-    if (known === undefined || timeOf(item) > timeOf(known)) found.set(key, item)
+    const previous = newestByKey.get(key)
+    if (previous === undefined || timeOf(item) > timeOf(previous)) newestByKey.set(key, item)
   }
-  return [...found.values()]
+  return [...newestByKey.values()]
 }

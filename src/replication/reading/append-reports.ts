@@ -66,10 +66,10 @@ export class AppendReports {
   async forRule(timeMs: number): Promise<AppendReport | null> {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
-    const quick = this.#lateReports.get(timeMs) ?? (await this.#byBus())
-    if (quick !== null) return quick
+    const quickReport = this.#lateReports.get(timeMs) ?? (await this.#requestByBus())
+    if (quickReport !== null) return quickReport
 
-    const report = await this.#byHttp({ unresponsiveWaitMs: shortWaitMs })
+    const report = await this.#requestByHttp({ unresponsiveWaitMs: shortWaitMs })
     if (report !== null && clock.monotonicMs() - startMs > shortWaitMs) {
       this.#lateReports.set(timeMs, report)
       clock.after(reuseMs, () => this.#lateReports.delete(timeMs))
@@ -80,11 +80,13 @@ export class AppendReports {
   /** Like `forRule`, with a shorter wait. Skips a slow node, which has handed over its scrapes and rules. */
   async forClient(): Promise<AppendReport | null> {
     const { membership, clock } = this.#deps
-    if (clock.monotonicMs() < this.#clientsSkipUntilMs || membership.slowPartOf(this.#node) !== undefined) return null
+    if (clock.monotonicMs() < this.#clientsSkipUntilMs) return null
+    const isSlow = membership.slowPartOf(this.#node) !== undefined
+    if (isSlow) return null
 
     const pending = this.#mayUseBus
-      ? this.#byBus()
-      : this.#within(clientWaitMs, this.#byHttp({ unresponsiveWaitMs: 0 }))
+      ? this.#requestByBus()
+      : this.#waitAtMost(clientWaitMs, this.#requestByHttp({ unresponsiveWaitMs: 0 }))
     const report = await pending
     if (report === null) this.#clientsSkipUntilMs = clock.monotonicMs() + skipMs
     return report
@@ -95,7 +97,7 @@ export class AppendReports {
     return !membership.isPartitioned && membership.isAlive(this.#node) && clock.monotonicMs() >= this.#skipBusUntilMs
   }
 
-  async #byBus(): Promise<AppendReport | null> {
+  async #requestByBus(): Promise<AppendReport | null> {
     if (!this.#mayUseBus) return null
     try {
       const report = await sendRequest(this.#deps.bus, subjects.appends(this.#node), null, busDeadlineMs)
@@ -111,16 +113,18 @@ export class AppendReports {
    * An unresponsive node gets one request at a time. The caller waits only `unresponsiveWaitMs` for it, but the request
    * continues, so that a late response still marks the node as responsive.
    */
-  async #byHttp({ unresponsiveWaitMs }: Readonly<{ unresponsiveWaitMs: number }>): Promise<HiddenAppends | null> {
+  async #requestByHttp({
+    unresponsiveWaitMs,
+  }: Readonly<{ unresponsiveWaitMs: number }>): Promise<HiddenAppends | null> {
     switch (this.#state) {
       case 'responsive': {
         // A node whose work others have taken over may still be running behind a partition, but is more likely dead.
         const isLikelyDead = this.#deps.membership.isTakenOver(this.#node)
-        return isLikelyDead ? this.#within(shortWaitMs, this.#sendHttpRequest()) : this.#sendHttpRequest()
+        return isLikelyDead ? this.#waitAtMost(shortWaitMs, this.#sendHttpRequest()) : this.#sendHttpRequest()
       }
       case 'unresponsive':
         this.#state = 'retrying'
-        return this.#within(unresponsiveWaitMs, this.#sendHttpRequest())
+        return this.#waitAtMost(unresponsiveWaitMs, this.#sendHttpRequest())
       case 'retrying':
         return null
     }
@@ -137,7 +141,8 @@ export class AppendReports {
     // meanwhile. Or the failure was quick, like a refused connection, so that trying again delays no query.
     const latest = this.#latest
     const hasResponded = latest !== null && latest.arrivedMs >= startMs
-    this.#state = hasResponded || endMs - startMs <= shortWaitMs ? 'responsive' : 'unresponsive'
+    const wasQuick = endMs - startMs <= shortWaitMs
+    this.#state = hasResponded || wasQuick ? 'responsive' : 'unresponsive'
 
     // Return this request's report, or one that was requested later. Neither hides an append that was finished before
     // this request began
@@ -145,7 +150,7 @@ export class AppendReports {
   }
 
   /** Null if the response takes longer than `waitMs`. The request itself continues. */
-  #within<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
+  #waitAtMost<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
     const timeout = Promise.withResolvers<null>()
     const timer = this.#deps.clock.after(waitMs, () => timeout.resolve(null))
     return Promise.race([response, timeout.promise]).finally(() => timer.cancel())

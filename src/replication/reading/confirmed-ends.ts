@@ -15,25 +15,26 @@ type Progress = {
 }
 
 export class ConfirmedEnds {
-  readonly #shards: Progress[] = []
+  readonly #progressByShard: Progress[] = []
   /** By shard: the first end that NATS has confirmed to this process. */
   readonly #firstEnds: number[] = []
 
-  #of(shard: ShardId): Progress {
-    return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, pending: null })
+  #progressOf(shard: ShardId): Progress {
+    this.#progressByShard[shard] ??= { received: 0, completeMs: -Infinity, pending: null }
+    return this.#progressByShard[shard]
   }
 
   /** Notes that the log had no record after `end` at the monotonic time `atMs`. */
   confirm(shard: ShardId, end: Offset, atMs: number): void {
     this.#firstEnds[shard] ??= end
-    const progress = this.#of(shard)
+    const progress = this.#progressOf(shard)
     if (end <= progress.received) progress.completeMs = Math.max(progress.completeMs, atMs)
     else progress.pending ??= { end, atMs }
   }
 
   /** Notes that the replica has received all records up to `offset`. */
   receive(shard: ShardId, offset: Offset): void {
-    const progress = this.#of(shard)
+    const progress = this.#progressOf(shard)
     progress.received = offset
     if (progress.pending === null || offset < progress.pending.end) return
 
@@ -43,7 +44,7 @@ export class ConfirmedEnds {
 
   /** The monotonic time before which the replica has all records; -Infinity until a confirmed end is reached. */
   completeMs(shard: ShardId): number {
-    return this.#of(shard).completeMs
+    return this.#progressOf(shard).completeMs
   }
 
   /**

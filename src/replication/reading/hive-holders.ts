@@ -99,7 +99,7 @@ type Attempt = Readonly<{
  */
 export class HiveHolders implements SeriesHolders {
   readonly #membership: Membership
-  readonly #own: OwnReplicas
+  readonly #replicaReader: OwnReplicas
   readonly #peers: Peers
   readonly #clock: Clock
   readonly #leaders: SettledLeaders
@@ -132,7 +132,7 @@ export class HiveHolders implements SeriesHolders {
     }>,
   ) {
     this.#membership = deps.membership
-    this.#own = deps.own
+    this.#replicaReader = deps.own
     this.#peers = deps.peers
     this.#clock = deps.clock
     this.#poller = new ViewPoller(deps)
@@ -145,7 +145,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** This node's part of a read index; null if it is unreliable now. */
   progress(): ShardProgress | null {
-    return this.#own.progress()
+    return this.#replicaReader.progress()
   }
 
   /** Another node's unfinished appends, which queries must hide. Works without NATS. */
@@ -155,7 +155,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** Whether this node has so many spooled records that replicas may lack some. */
   hasBacklog(): boolean {
-    return this.#own.hasBacklog
+    return this.#replicaReader.hasBacklog
   }
 
   /** Notes that another node has such a backlog, or is assumed to have one for some time. */
@@ -185,12 +185,13 @@ export class HiveHolders implements SeriesHolders {
     const shards = [...membership.table.rows.keys()]
     const isNothingOwed = (shard: ShardId): boolean => owedUntilMs(membership, shard) === -Infinity
     const hasAllSamples = (): boolean => membership.fence === null && shards.every(isNothingOwed)
-    const mayReadHere = this.#mayReadFollowers && !this.#isSplitting && this.#leaders.isValidIndex(index, shards)
-    if (!mayReadHere || !hasAllSamples()) return null
+    const mayReadLocally = this.#mayReadFollowers && !this.#isSplitting && this.#leaders.isValidIndex(index, shards)
+    if (!mayReadLocally || !hasAllSamples()) return null
 
+    // The replicas catch up to the read index (`isIndexed`), and need not fetch the ends of their logs (`isLookedUp`)
     const options = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
     try {
-      const read = await this.#own.prepare({ ...options, isLookedUp: false, isLastAttempt: false }, isolation)
+      const read = await this.#replicaReader.prepare({ ...options, isLookedUp: false, isLastAttempt: false }, isolation)
       const verify = async (): Promise<void> => {
         await read.verify()
         if (!hasAllSamples()) throw new PromhiveError('UNAVAILABLE', 'other nodes may have samples that this one lacks')
@@ -255,6 +256,7 @@ export class HiveHolders implements SeriesHolders {
         query.markUnreadable(withoutReplica)
       }
 
+      // Send the requests
       const attempt = { view: query.view, signal }
       const outcomes = await this.#sendAll(assignments, (assignment) =>
         this.#requestFromNode(assignment, operation, request, attempt),
@@ -281,14 +283,12 @@ export class HiveHolders implements SeriesHolders {
 
     // Name the nodes that receive writes but have not responded, because they may have acknowledged some
     const hasResponded = (node: NodeId): boolean => query.view?.hasResponded(node) === true
-    for (const name of query.unapplied?.unreachableReceivers(hasResponded) ?? []) gaps?.mayLackWritesOf(name)
+    const unreachableReceivers = query.unapplied?.unreachableReceivers(hasResponded) ?? []
+    for (const name of unreachableReceivers) gaps?.mayLackWritesOf(name)
 
     this.#throwIfFenced()
-    if (responses.length === 0)
-      throw (
-        unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read any shard: no node with a replica responds')
-      )
-    return responses
+    if (responses.length > 0) return responses
+    throw unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read any shard: no node with a replica responds')
   }
 
   /**
@@ -334,7 +334,9 @@ export class HiveHolders implements SeriesHolders {
   ): void {
     // A replica that says what it lacks has not failed: it may be read again, with a gap, if no other is better.
     const isLoss = losses.note(node, reason)
-    if (isLoss || unapplied?.noteRefusal(node, reason) === true) return
+    if (isLoss) return
+    const lacksUnapplied = unapplied?.noteRefusal(node, reason) === true
+    if (lacksUnapplied) return
 
     if (signal?.aborted === true || !(reason instanceof PromhiveError)) throw reason
     // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
@@ -376,7 +378,7 @@ export class HiveHolders implements SeriesHolders {
   #probeNats(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#lastProbe.startMs > partitionedMs) {
-      const finished = Promise.race([this.#own.probe(), this.#clock.sleep(probeWaitMs)])
+      const finished = Promise.race([this.#replicaReader.probe(), this.#clock.sleep(probeWaitMs)])
       this.#lastProbe = { startMs: nowMs, finished }
     }
     return this.#lastProbe.finished
@@ -410,10 +412,10 @@ export class HiveHolders implements SeriesHolders {
       node: NodeId,
       shards: ShardId[],
       kind: ReplicaKind,
-      asked: Operation<R, B>,
+      sentOperation: Operation<R, B>,
       body: R,
     ): Promise<B[]> =>
-      this.#requestFromNode({ node, shards, fetchesLogEnd: true }, asked, body, {
+      this.#requestFromNode({ node, shards, fetchesLogEnd: true }, sentOperation, body, {
         view: null,
         signal,
         partial: { total, kind },
@@ -423,7 +425,7 @@ export class HiveHolders implements SeriesHolders {
       gaps,
       signal,
       read: (node, shards, kind) => send(node, shards, kind, operation, request),
-      lacking: async (node, shards, kind) => (await send(node, shards, kind, operations.lacking, null)).flat(),
+      requestSkipped: async (node, shards, kind) => (await send(node, shards, kind, operations.lacking, null)).flat(),
     })
   }
 
@@ -436,7 +438,11 @@ export class HiveHolders implements SeriesHolders {
     // The offset that each replica must have applied. One that cannot catch up is read as it is.
     const offsets = shards.map((shard) => {
       const stuckAt = view?.stuckAt(shard, node)
-      return stuckAt ?? Math.max(this.#own.written(shard), view?.endOf(shard) ?? 0, index?.offsets[shard] ?? 0)
+      if (stuckAt !== undefined) return stuckAt
+      const writtenByThisNode = this.#replicaReader.written(shard)
+      const polledEnd = view?.endOf(shard) ?? 0
+      const indexedEnd = index?.offsets[shard] ?? 0
+      return Math.max(writtenByThisNode, polledEnd, indexedEnd)
     })
     const total = partial === undefined ? totalOf(this.#membership.table) : partial.total
     const options = {
@@ -452,17 +458,19 @@ export class HiveHolders implements SeriesHolders {
       ...(required.length > 0 && { required }),
     }
 
-    if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
-    const whole = operationRequest(operation, request, options)
+    if (node === this.#membership.number) return this.#replicaReader.request(operation, request, options, signal)
+
+    const fullRequest = operationRequest(operation, request, options)
     // Where possible, send only the part of the isolation (the appends that the query must not see) that concerns these
     // shards
     const mayNarrow = allSupport(this.#membership.table, 'shardIsolation')
-    const message = mayNarrow ? narrowIsolation(whole) : whole
+    const message = mayNarrow ? narrowIsolation(fullRequest) : fullRequest
     const reservation = reservationOf(signal)
     if (reservation === null || operation.name !== operations.runLeaves.name)
       return this.#peers.request(node, message, longDeadlineMs, signal)
 
-    // The other node's work counts towards the costs of the query
+    // The other node's work counts towards the costs of the query. With `reportsWork`, the node appends the
+    // milliseconds of that work to its responses, unless it runs an older release
     return this.#peers.request(node, { ...message, reportsWork: true }, longDeadlineMs, signal).then((responses) => {
       if (typeof responses.at(-1) === 'number') reservation.workMs += responses.pop() as number
       return responses
@@ -471,7 +479,7 @@ export class HiveHolders implements SeriesHolders {
 
   async #beginLastAttempt(query: QueryProgress, gaps: Gaps | undefined): Promise<void> {
     query.hasBegunLastAttempt = true
-    this.#hasFailedWhileSpooling = this.#own.isSpooling
+    this.#hasFailedWhileSpooling = this.#replicaReader.isSpooling
     if (!this.#membership.isPartitioned) await this.#clock.sleep(lastAttemptDelayMs)
     await this.#pollFor(query, gaps)
   }
@@ -491,18 +499,19 @@ export class HiveHolders implements SeriesHolders {
    * again, or read a replica without noticing that it lacks spooled records.
    */
   async #needsViewForSpooled(): Promise<boolean> {
-    if (!this.#own.isSpooling) this.#hasFailedWhileSpooling = false
-    return this.#hasFailedWhileSpooling || (this.#poller.suspectsBacklog && (await this.#poller.pollForBacklog()))
+    if (!this.#replicaReader.isSpooling) this.#hasFailedWhileSpooling = false
+    if (this.#hasFailedWhileSpooling) return true
+    return this.#poller.suspectsBacklog && (await this.#poller.pollForBacklog())
   }
 
   /** Whether JetStream has not responded for some seconds: it may be down, or this node may be idle. */
   get #isNatsQuiet(): boolean {
-    return this.#own.quietMs > partitionedMs
+    return this.#replicaReader.quietMs > partitionedMs
   }
 
   /** Whether this node cannot use NATS now. */
   get #isNatsUnusable(): boolean {
-    return this.#membership.isPartitioned || this.#own.areLogsDown
+    return this.#membership.isPartitioned || this.#replicaReader.areLogsDown
   }
 
   /** Divides the pending shards among the nodes. `withoutReplica`: those whose in-sync replicas have all failed. */
@@ -517,7 +526,8 @@ export class HiveHolders implements SeriesHolders {
     const isIndexed = mayBypassLeader && this.#leaders.isValidIndex(index, pending)
 
     // Rules ask few nodes. Clients stay with the leaders, because more nodes finish a large query sooner.
-    const wantsFewNodes = isIndexed && reservationOf(signal)?.rank.priority === priorities.rule
+    const isRule = reservationOf(signal)?.rank.priority === priorities.rule
+    const wantsFewNodes = isIndexed && isRule
     const choices = this.#chooseNodes(query, { mayBypassLeader, wantsFewNodes })
 
     const assignments = new Map<NodeId, Assignment>()
@@ -574,7 +584,7 @@ export class HiveHolders implements SeriesHolders {
 
   #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
     const why = inSyncNodes(this.#membership, shard)
-      .map((one) => failures.get(one))
+      .map((node) => failures.get(node))
       .join('; ')
     return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node with a replica responds: ${why}`, {
       shard,
@@ -585,7 +595,8 @@ export class HiveHolders implements SeriesHolders {
   #rank(shard: ShardId, { failures, losses, unapplied, view }: QueryProgress): Ranking | null {
     const membership = this.#membership
     const { table, number } = membership
-    const zone = nodeOf(table, number)?.zone ?? ''
+    const localZone = nodeOf(table, number)?.zone
+    const hasZone = localZone !== undefined && localZone !== ''
     const factsOf = (node: NodeId): ReplicaFacts => ({
       node,
       isLocal: node === number,
@@ -594,7 +605,7 @@ export class HiveHolders implements SeriesHolders {
       isAlive: membership.isAlive(node),
       isReachable: this.#poller.isReachable(node),
       isSlow: membership.slowPartOf(node) !== undefined || this.#responseTimes.isSlow(node),
-      isInSameZone: zone !== '' && nodeOf(table, node)?.zone === zone,
+      isInSameZone: hasZone && nodeOf(table, node)?.zone === localZone,
       polled: view?.replica(shard, node) ?? null,
     })
 

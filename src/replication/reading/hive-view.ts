@@ -74,8 +74,9 @@ export class HiveView {
 
   /** The highest end of the log that any node has reported. An earlier query may have seen the records up to there. */
   endOf(shard: ShardId): Offset {
-    const at = this.#indexOfShard.get(shard)!
-    return Math.max(0, largest(this.#poll.views.values().map(({ ends }) => ends[at]!)))
+    const index = this.#indexOfShard.get(shard)!
+    const reportedEnds = this.#poll.views.values().map(({ ends }) => ends[index]!)
+    return Math.max(0, largest(reportedEnds))
   }
 
   /**
@@ -84,7 +85,7 @@ export class HiveView {
    * or if one machine with both the shard's leader and NATS dies just after an ack.
    */
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
-    const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
+    const isLogDown = this.#poll.isWithoutLogs && !this.#isEndConfirmed(shard)
     const cannotCatchUp = isLogDown || this.#nodesWith('isLost', shard).includes(node)
     if (!this.acceptsGaps || !cannotCatchUp) return undefined
 
@@ -118,10 +119,11 @@ export class HiveView {
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
     const withoutLog = this.#nodesWith('isLost', shard)
-    if (withoutLog.some((one) => !this.#isInRetiredLog(shard, one))) return gaps.lacksLog(shard)
+    if (withoutLog.some((other) => !this.#isInRetiredLog(shard, other))) return gaps.lacksLog(shard)
     if (withoutLog.length > 0) return gaps.awaitsMovedLog(shard)
+
     // The end of the log is confirmed, so there are no unknown records
-    if (this.#nodesWith('isSure', shard).length > 0) return
+    if (this.#isEndConfirmed(shard)) return
     // The newest samples may be missing: from an unknown time after crashes, or else since the replica was complete
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
     else if (this.#mayHaveUnknownRecords(shard) || this.stuckAt(shard, node) !== undefined)
@@ -144,8 +146,13 @@ export class HiveView {
    * long partition. Rules have run without that writer, and must not stop for its backlog.
    */
   #isBacklogUnreadable(shard: ShardId): boolean {
-    const lacks = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
-    return this.#nodesWith('isSure', shard).length > 0 && this.#poll.shards.get(shard)!.ready.every(lacks)
+    const lacksRecords = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
+    return this.#isEndConfirmed(shard) && this.#poll.shards.get(shard)!.ready.every(lacksRecords)
+  }
+
+  /** Whether NATS has just confirmed the end of the log to some responding node. */
+  #isEndConfirmed(shard: ShardId): boolean {
+    return this.#nodesWith('isSure', shard).length > 0
   }
 
   /** Even a replica that lacks only one record may keep a query waiting, if it gets its log from a slow server. */
@@ -159,14 +166,19 @@ export class HiveView {
     return offset !== undefined && this.endOf(shard) - offset > farBehindRecords
   }
 
-  /** Undefined if the node has not reported the position of its replica. */
+  /** The log and last offset of the node's replica; null if the node has not reported them. */
+  #positionOf(shard: ShardId, node: NodeId): PeerView['places'][number] {
+    const index = this.#indexOfShard.get(shard)!
+    return this.#poll.views.get(node)?.places[index] ?? null
+  }
+
   #offsetOf(shard: ShardId, node: NodeId): Offset | undefined {
-    return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset
+    return this.#positionOf(shard, node)?.offset
   }
 
   /** Whether the replica is still in a log that a planned move of NATS has left behind, which is no loss. */
   #isInRetiredLog(shard: ShardId, node: NodeId): boolean {
-    const log = this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.log
+    const log = this.#positionOf(shard, node)?.log
     return log !== undefined && log === this.#poll.retiredLogs?.[shard]
   }
 
@@ -183,7 +195,8 @@ export class HiveView {
     // Writer and leader each know of an acked record, so it takes two crashes to forget it, including one of a replica.
     // For a shard with a single replica, that replica's crash counts as enough
     const crashed = this.#nodesWith('isForgotten', shard)
-    return crashed.length >= Math.min(2, ready.length) && crashed.some((node) => ready.includes(node))
+    const crashesNeeded = Math.min(2, ready.length)
+    return crashed.length >= crashesNeeded && crashed.some((node) => ready.includes(node))
   }
 
   /**
@@ -197,12 +210,15 @@ export class HiveView {
 
   /** The wall time until which a replica had received all records. 0 if that is unknown. */
   #completeMs(shard: ShardId, node: NodeId): number {
-    return this.#poll.views.get(node)?.completeMs[this.#indexOfShard.get(shard)!] ?? 0
+    const index = this.#indexOfShard.get(shard)!
+    return this.#poll.views.get(node)?.completeMs[index] ?? 0
   }
 
   /** The responding nodes whose view has this flag set for the shard. */
   #nodesWith(flag: 'isSure' | 'isLost' | 'isForgotten', shard: ShardId): NodeId[] {
-    const at = this.#indexOfShard.get(shard)!
-    return [...this.#poll.views].flatMap(([node, view]) => (view[flag][at] === true ? [node] : []))
+    const index = this.#indexOfShard.get(shard)!
+    const nodes: NodeId[] = []
+    for (const [node, view] of this.#poll.views) if (view[flag][index] === true) nodes.push(node)
+    return nodes
   }
 }

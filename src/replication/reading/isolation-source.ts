@@ -26,36 +26,36 @@ type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders;
 /**
  * Returns a function that a query calls when it begins, and that never rejects. Only rules pass a timestamp to it. Also
  * serves this node's list to the other nodes, until the bus is closed.
- * @param own lists this node's unfinished appends.
+ * @param listLocalAppends lists this node's unfinished appends.
  * @param hive null for a lone node.
  */
 export function isolationSource(
-  own: () => HiddenAppends,
+  listLocalAppends: () => HiddenAppends,
   clock: Clock,
   hive: Hive | null,
 ): (ruleTimeMs?: number) => Promise<Visibility> {
-  if (hive === null) return async () => ({ isolation: [own()] })
+  if (hive === null) return async () => ({ isolation: [listLocalAppends()] })
 
   const { bus, membership, holders, metrics } = hive
-  const report = (): AppendReport => ({
-    ...own(),
+  const localReport = (): AppendReport => ({
+    ...listLocalAppends(),
     progress: holders.progress?.(),
     ...(holders.hasBacklog?.() && { hasBacklog: true }),
     ...unappliedPartOf(membership),
   })
-  serve(bus, subjects.appends(membership.number), report)
+  serve(bus, subjects.appends(membership.number), localReport)
 
-  const waited = metrics.counter(
+  const waitSeconds = metrics.counter(
     'promhive_cluster_isolation_wait_seconds_total',
     'Time that queries of rules have waited for other nodes to list their unfinished appends.',
   )
-  const missed = metrics.counter(
+  const failures = metrics.counter(
     'promhive_cluster_isolation_failures_total',
     'Queries of rules that may have seen a part of a scrape, because a live node did not list its unfinished appends.',
   )
 
   const deps = { bus, membership, clock, requestByHttp: holders.appendsOf!.bind(holders) }
-  const peers: AppendReports[] = []
+  const fetchersByNode: AppendReports[] = []
   return async (ruleTimeMs) => {
     const isRule = ruleTimeMs !== undefined
     const { table } = membership
@@ -68,29 +68,32 @@ export function isolationSource(
       const isGone = state === 'left' && !membership.isAlive(number)
       if (number === membership.number || isGone) return [number, null] as const
 
-      const peer = (peers[number] ??= new AppendReports(number, deps))
-      return [number, await (isRule ? peer.forRule(ruleTimeMs) : peer.forClient())] as const
+      fetchersByNode[number] ??= new AppendReports(number, deps)
+      const fetcher = fetchersByNode[number]
+      const report = await (isRule ? fetcher.forRule(ruleTimeMs) : fetcher.forClient())
+      return [number, report] as const
     })
     const reports = new Map(await Promise.all(requests))
-    if (reports.values().some((one) => one?.hasBacklog === true)) holders.noteBacklog!()
-    reports.set(membership.number, report())
+    if (reports.values().some((report) => report?.hasBacklog === true)) holders.noteBacklog!()
+    reports.set(membership.number, localReport())
 
     if (isRule) {
-      waited.inc((clock.monotonicMs() - startMs) / 1000)
+      waitSeconds.inc((clock.monotonicMs() - startMs) / 1000)
       const lacksReport = table.nodes.some(
         ({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number),
       )
-      if (lacksReport) missed.inc()
+      if (lacksReport) failures.inc()
     }
 
-    const isolation = [...reports.values()].filter((one) => one !== null).map((one) => hiddenAppendsOf(one, isRule))
+    const received = [...reports.values()].filter((report) => report !== null)
+    const isolation = received.map((report) => hiddenAppendsOf(report, isRule))
     return { isolation, index: readIndex(table, reports), unapplied: unappliedByNode(reports) }
   }
 }
 
 /**
- * The part of a report that replicas need. Only rules wait for the records in `unacked` (unacked-wait.ts). Their
- * writers have stopped waiting for their acks.
+ * The part of a report that replicas need. `unacked` lists records whose writers have stopped waiting for an ack.
+ * Only rules wait for these (unacked-wait.ts).
  */
 function hiddenAppendsOf(report: AppendReport, isRule: boolean): HiddenAppends {
   const { progress: _progress, hasBacklog: _hasBacklog, unapplied: _unapplied, unacked, ...hidden } = report
@@ -98,7 +101,9 @@ function hiddenAppendsOf(report: AppendReport, isRule: boolean): HiddenAppends {
 }
 
 function unappliedByNode(reports: ReadonlyMap<number, AppendReport | null>): UnappliedByNode {
-  return new Map([...reports].flatMap(([node, report]) => (report === null ? [] : [[node, report.unapplied ?? []]])))
+  const byNode = new Map<number, NonNullable<AppendReport['unapplied']>>()
+  for (const [node, report] of reports) if (report !== null) byNode.set(node, report.unapplied ?? [])
+  return byNode
 }
 
 /**
@@ -117,7 +122,10 @@ function readIndex(
     if (hasLeft(node) && reports.get(number) === null) continue
     const progress = reports.get(number)?.progress
     if (progress?.revision !== revision) return undefined
-    progress.offsets.forEach((offset, shard) => (offsets[shard] = Math.max(offsets[shard]!, offset)))
+
+    progress.offsets.forEach((offset, shard) => {
+      offsets[shard] = Math.max(offsets[shard]!, offset)
+    })
     for (const shard of progress.led) leaders[shard] = number
   }
   return { revision, offsets, leaders }

@@ -35,28 +35,28 @@ export async function ownView(
   const spooled = hiveLog.newestSpooled(shards)
   const pendingEnds = shards.map((shard) => endOfLog(deps, shard, table, isPartitioned))
 
-  const { here } = membership
+  const { here: membersInContact } = membership
   const ends = await Promise.all(pendingEnds)
+  const toWallMs = (monotonicMs: number): number => clock.nowMs() - clock.monotonicMs() + monotonicMs
   return {
     isCutOff: isPartitioned,
     ...(membership.fullNodes.has(membership.number) && { isFull: true }),
     ends: ends.map(({ end }) => end),
     // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
-    ...(here !== undefined && { here }),
+    ...(membersInContact !== undefined && { here: membersInContact }),
     // Each replica's log and last offset; null without a replica
     places: shards.map((shard) => workers.positionOf(shard)),
-    // Of this node's own records: the last that it no longer keeps for resending, and the last that was acked
+    // The last record that this node wrote and no longer keeps for resending
     applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
+    // The last record that this node wrote and a replica has acked
     acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
     isSure: ends.map(({ isSure }) => isSure),
     // NATS has lost the log, and this node has yet to find where its replica continues
     isLost: shards.map((shard) => !workers.isFollowing(shard) && !awaitsFirstLog(shard, table, workers)),
     // After a crash, this node may not know its last records until NATS confirms the end of the log
     isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
-    // The time up to which each replica has all records, converted from monotonic time to wall time; 0 if unknown
-    completeMs: shards.map((shard) =>
-      Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
-    ),
+    // The time up to which each replica has all records; 0 if unknown
+    completeMs: shards.map((shard) => Math.max(0, toWallMs(hiveLog.status.confirmed.completeMs(shard)))),
     kept: spooled,
     table: table.revision > revision ? encodeTable(table) : null,
   }
@@ -71,7 +71,8 @@ function awaitsFirstLog(shard: ShardId, { rows }: Membership['table'], workers: 
   if (row === undefined) return true
 
   const position = workers.positionOf(shard)
-  return row.logs?.at(-1)?.splitMs !== undefined && position !== null && endsAtBase(row, position)
+  const isLogFromSplit = row.logs?.at(-1)?.splitMs !== undefined
+  return isLogFromSplit && position !== null && endsAtBase(row, position)
 }
 
 /** The end of a log. `isSure`: NATS has confirmed it in time; otherwise it is the highest offset known here. */
@@ -83,23 +84,24 @@ async function endOfLog(
 ): Promise<{ end: Offset; isSure: boolean }> {
   const { workers, hiveLog, log, clock } = deps
   const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-  const knownHere = {
+  const unconfirmedEnd = {
     end: Math.max(hiveLog.writer(shard).written, received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
     isSure: false,
   }
-  if (isPartitioned) return knownHere
+  if (isPartitioned) return unconfirmedEnd
 
-  const confirm = async (): Promise<typeof knownHere> => {
+  const confirm = async (): Promise<typeof unconfirmedEnd> => {
     const end = await hiveLog.status.endOf(shard)
     // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
     // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
     const row = table.rows[shard]
     const endOfEmptyLog = row === undefined ? 0 : logOf(row) - 1
-    const isLongEnough = end >= Math.max(knownHere.end, endOfEmptyLog)
-    const isIntact = isLongEnough && (end > 0 || (await log.isThere(shard)))
-    return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
+    const isLongEnough = end >= Math.max(unconfirmedEnd.end, endOfEmptyLog)
+    if (!isLongEnough) return unconfirmedEnd
+    const doesLogExist = end > 0 || (await log.isThere(shard))
+    return doesLogExist && workers.isFollowing(shard) ? { end, isSure: true } : unconfirmedEnd
   }
 
-  const confirmed = confirm().catch(() => knownHere)
-  return Promise.race([confirmed, clock.sleep(replyMs).then(() => knownHere)])
+  const confirmed = confirm().catch(() => unconfirmedEnd)
+  return Promise.race([confirmed, clock.sleep(replyMs).then(() => unconfirmedEnd)])
 }

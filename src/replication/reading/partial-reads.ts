@@ -35,7 +35,7 @@ type PartialRead<A> = Readonly<{
    * Asks which of a node's replicas have skipped records: until what time samples may be missing, and whether the
    * replica has the samples from before the skipped records.
    */
-  lacking: (node: NodeId, shards: ShardId[], kind: ReplicaKind) => Promise<ResponseOf<Operations['lacking']>>
+  requestSkipped: (node: NodeId, shards: ShardId[], kind: ReplicaKind) => Promise<ResponseOf<Operations['lacking']>>
 }>
 
 /** How long a replica must have received new samples before rules trust it. By then most targets have been scraped. */
@@ -62,17 +62,17 @@ export class PartialReads {
     const unread = new Set(shards)
 
     for (const kind of ['partial', 'stale'] as const) {
-      const tryNode = async ([node, itsShards]: [NodeId | undefined, ShardId[]]): Promise<void> => {
+      const tryNode = async ([node, nodeShards]: [NodeId | undefined, ShardId[]]): Promise<void> => {
         if (node === undefined) return
         try {
-          responses.push(await this.#readNode(node, itsShards, kind, query))
-          for (const shard of itsShards) unread.delete(shard)
+          responses.push(await this.#readNode(node, nodeShards, kind, query))
+          for (const shard of nodeShards) unread.delete(shard)
         } catch (thrown) {
           const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
           if (query.signal?.aborted === true || !isUnavailable) throw thrown
         }
       }
-      const shardsByNode = Map.groupBy(unread, (shard) => this.#nodeFor(shard, kind))
+      const shardsByNode = Map.groupBy(unread, (shard) => this.#chooseNode(shard, kind))
       await Promise.all(Array.from(shardsByNode, tryNode))
     }
 
@@ -81,19 +81,20 @@ export class PartialReads {
   }
 
   /** The node from which to read this kind of replica; undefined if no such node responds. */
-  #nodeFor(shard: ShardId, kind: ReplicaKind): NodeId | undefined {
+  #chooseNode(shard: ShardId, kind: ReplicaKind): NodeId | undefined {
     const { membership, isGone } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
-    const responds = (node: NodeId): boolean =>
+    const isResponsive = (node: NodeId): boolean =>
       node === membership.number || (membership.isAlive(node) && !isGone(node))
-    if (kind === 'partial') return partial.find(responds)
+    if (kind === 'partial') return partial.find(isResponsive)
 
     // Leave out other nodes with in-sync replicas (`ready`), because they have just failed this query.
-    const nodes = nodesWithFiles(membership, shard).filter(
-      (node) => responds(node) && (node === membership.number || !ready.includes(node)),
-    )
+    const hasJustFailed = (node: NodeId): boolean => node !== membership.number && ready.includes(node)
+    const nodes = nodesWithFiles(membership, shard).filter((node) => isResponsive(node) && !hasJustFailed(node))
     // Prefer a partial replica, which has followed the log, and then the local one, which needs no request.
-    return nodes.find((node) => partial.includes(node)) ?? nodes.find((node) => node === membership.number) ?? nodes[0]
+    const withPartialReplica = nodes.find((node) => partial.includes(node))
+    if (withPartialReplica !== undefined) return withPartialReplica
+    return nodes.includes(membership.number) ? membership.number : nodes[0]
   }
 
   async #readNode<A>(node: NodeId, shards: ShardId[], kind: ReplicaKind, query: PartialRead<A>): Promise<A[]> {
@@ -123,9 +124,9 @@ export class PartialReads {
   #untrustedStaleShards(node: NodeId, shards: readonly ShardId[], gaps: Gaps): Set<ShardId> {
     const untrusted = new Set<ShardId>()
     for (const shard of shards) {
-      const otherHolders = this.#otherHolders(shard, node)
-      this.#trackGone(otherHolders)
-      const isTrusted = gaps.isOfRule && this.#areGoneForWarmUp(otherHolders)
+      const otherReplicaNodes = this.#otherReplicaNodes(shard, node)
+      this.#trackGone(otherReplicaNodes)
+      const isTrusted = gaps.isOfRule && this.#areGoneForWarmUp(otherReplicaNodes)
       if (!isTrusted) untrusted.add(shard)
     }
     return untrusted
@@ -136,10 +137,10 @@ export class PartialReads {
     node: NodeId,
     shards: ShardId[],
     kind: ReplicaKind,
-    { gaps, lacking }: PartialRead<unknown>,
+    { gaps, requestSkipped }: PartialRead<unknown>,
   ): Promise<ReadonlyMap<ShardId, number>> {
     const completeFromMs = new Map<ShardId, number>()
-    for (const [shard, untilMs, hasOlderSamples = false] of await lacking(node, shards, kind)) {
+    for (const [shard, untilMs, hasOlderSamples = false] of await requestSkipped(node, shards, kind)) {
       // `#untrustedStaleShards` checks the warm-up of a stale replica.
       const isWarm = kind === 'stale' || this.#deps.clock.nowMs() - untilMs >= warmUpMs
       const mayIgnore = gaps.isOfRule && hasOlderSamples && isWarm
@@ -149,7 +150,7 @@ export class PartialReads {
   }
 
   /** The other nodes that could ack the shard's records. While all are gone, `node` gets new records as hints. */
-  #otherHolders(shard: ShardId, node: NodeId): NodeId[] {
+  #otherReplicaNodes(shard: ShardId, node: NodeId): NodeId[] {
     const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
     return [...ready, ...partial].filter((other) => other !== node)
   }
@@ -162,6 +163,7 @@ export class PartialReads {
     }
   }
 
+  /** Whether all these nodes have been gone for at least `warmUpMs`. */
   #areGoneForWarmUp(nodes: readonly NodeId[]): boolean {
     const nowMs = this.#deps.clock.monotonicMs()
     const goneForMs = (node: NodeId): number => nowMs - (this.#goneSinceMs.get(node) ?? nowMs)

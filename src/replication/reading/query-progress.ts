@@ -35,7 +35,7 @@ export class QueryProgress {
   readonly #membership: Membership
   /** Collects what the result lacks, and needs the number of shards. Undefined if the query must be complete. */
   readonly #gaps: Gaps | undefined
-  readonly #read = new Set<ShardId>()
+  readonly #readShards = new Set<ShardId>()
   #shardCount: number
 
   /** @param reported the `unapplied` records that the nodes have named when the query began. */
@@ -64,9 +64,12 @@ export class QueryProgress {
     if (!this.hasMissedSplit) return
 
     while (this.hasMissedSplit) {
-      const child = this.#shardCount++
-      if (this.pending.includes(parentOf(child))) this.pending.push(child)
-      if (this.unreadable.includes(parentOf(child))) this.unreadable.push(child)
+      // Each split adds one shard, which gets the next number
+      const child = this.#shardCount
+      this.#shardCount++
+      const parent = parentOf(child)
+      if (this.pending.includes(parent)) this.pending.push(child)
+      if (this.unreadable.includes(parent)) this.unreadable.push(child)
     }
     if (this.#gaps !== undefined) this.#gaps.shards = this.#shardCount
 
@@ -82,7 +85,7 @@ export class QueryProgress {
   }
 
   markRead(shard: ShardId): void {
-    assert(!this.#read.has(shard), 'a query has read a shard twice, and would count its series twice')
-    this.#read.add(shard)
+    assert(!this.#readShards.has(shard), 'a query has read a shard twice, and would count its series twice')
+    this.#readShards.add(shard)
   }
 }

@@ -70,8 +70,8 @@ const healthWhilePartitioned: readonly Preference[] = [
   ({ isLocal }) => isLocal,
 ]
 
-/** Ranks below health: such records are few, and no reason to wait for a node that is probably down. */
-const hasUnapplied: Preference = ({ lacksUnapplied }) => !lacksUnapplied
+/** Ranks below health, because a few missing records are no reason to wait for a node that is probably down. */
+const hasAcknowledgedRecords: Preference = ({ lacksUnapplied }) => !lacksUnapplied
 
 const speed: readonly Preference[] = [({ isSlow }) => !isSlow, ({ isInSameZone }) => isInSameZone]
 
@@ -82,10 +82,11 @@ const speed: readonly Preference[] = [({ isSlow }) => !isSlow, ({ isInSameZone }
  */
 export function rankReplicas(replicas: readonly ReplicaFacts[], isPartitioned: boolean): Ranking | null {
   const complete = narrow(replicas, completeness)
-  const [safest] = narrow(complete, [...(isPartitioned ? healthWhilePartitioned : health), hasUnapplied])
+  const healthPreferences = isPartitioned ? healthWhilePartitioned : health
+  const [safest] = narrow(complete, [...healthPreferences, hasAcknowledgedRecords])
   if (safest === undefined) return null
 
-  const quickest = narrow(complete.filter(isHealthy), [hasUnapplied, ...speed])
+  const quickest = narrow(complete.filter(isHealthy), [hasAcknowledgedRecords, ...speed])
   return { safest: safest.node, quickest: quickest.map(({ node }) => node) }
 }
 
@@ -100,18 +101,23 @@ function narrow(replicas: readonly ReplicaFacts[], preferences: readonly Prefere
  * Chooses among equally good replicas so that few nodes are asked: this node, and then repeatedly the node with the
  * most remaining shards (greedy set cover). A shard without candidates gets no node.
  */
-export function onFewestNodes(candidates: ReadonlyMap<ShardId, readonly NodeId[]>, own: NodeId): Map<ShardId, NodeId> {
+export function onFewestNodes(
+  candidates: ReadonlyMap<ShardId, readonly NodeId[]>,
+  localNode: NodeId,
+): Map<ShardId, NodeId> {
   // Of equally good peers, each node picks the next by number after itself, so that not all nodes pick the same peer.
   // `>>> 0` wraps negative differences around, so lower numbers come last.
-  const distance = (node: NodeId): number => (node - own) >>> 0
+  const distance = (node: NodeId): number => (node - localNode) >>> 0
   const chosen = new Map<ShardId, NodeId>()
   let remaining = [...candidates].filter(([, nodes]) => nodes.length > 0)
 
   while (remaining.length > 0) {
-    const counts = new Map<NodeId, number>()
-    for (const node of remaining.flatMap(([, nodes]) => nodes)) counts.set(node, (counts.get(node) ?? 0) + 1)
-    const byCount = [...counts.keys()].sort((a, b) => counts.get(b)! - counts.get(a)! || distance(a) - distance(b))
-    const next = counts.has(own) ? own : byCount[0]!
+    const shardCounts = new Map<NodeId, number>()
+    for (const node of remaining.flatMap(([, nodes]) => nodes)) shardCounts.set(node, (shardCounts.get(node) ?? 0) + 1)
+    const byCount = [...shardCounts.keys()].sort(
+      (a, b) => shardCounts.get(b)! - shardCounts.get(a)! || distance(a) - distance(b),
+    )
+    const next = shardCounts.has(localNode) ? localNode : byCount[0]!
 
     for (const [shard, nodes] of remaining) if (nodes.includes(next)) chosen.set(shard, next)
     remaining = remaining.filter(([shard]) => !chosen.has(shard))

@@ -26,7 +26,7 @@ import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { Isolation } from '../../storage/shards/shared/isolation.ts'
 import { isolationOf } from './shard-isolation.ts'
-import { lacksUnapplied } from './unapplied-records.ts'
+import { unappliedRecordsError } from './unapplied-records.ts'
 import { UnackedWait } from './unacked-wait.ts'
 import { missingRecordsRequest } from '../peers/questions.ts'
 import { ownView, type OwnViewDependencies } from './own-view.ts'
@@ -61,7 +61,10 @@ export interface OwnReplicas {
 
 export type ReplicaResponderDependencies = OwnViewDependencies &
   Readonly<{
-    replicas: Pick<ShardReplicas, 'matchesTable' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
+    replicas: Pick<
+      ShardReplicas,
+      'matchesTable' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'moveCount' | 'dropCount'
+    >
   }>
 
 /** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
@@ -74,15 +77,17 @@ const behindRecordsMax = 20
 const appliedPollMs = 5
 /** How long a read waits for required records. The wait is short, because another replica may already have them. */
 const requiredWaitMs = 250
+/** The log of any shard shows whether NATS responds. */
+const probedShard = 0
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
   /** Lets a rule wait for records whose ack is overdue, so that it does not see half a scrape. */
-  readonly #unacked: UnackedWait
+  readonly #unackedWait: UnackedWait
 
   constructor(deps: ReplicaResponderDependencies) {
     this.#deps = deps
-    this.#unacked = new UnackedWait(deps.clock, (records) => {
+    this.#unackedWait = new UnackedWait(deps.clock, (records) => {
       deps.workers.sendDeferred(records.map(({ shard }) => shard))
       return this.lacks(records)
     })
@@ -105,11 +110,9 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   probe(): Promise<void> {
-    // The log of any shard will do. `refresh` itself records whether NATS has responded.
-    return this.#deps.hiveLog.status.refresh(0).then(
-      () => {},
-      () => {},
-    )
+    // `refresh` itself records whether NATS has responded.
+    const ignore = (): void => {}
+    return this.#deps.hiveLog.status.refresh(probedShard).then(ignore, ignore)
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
@@ -134,15 +137,18 @@ export class ReplicaResponder implements OwnReplicas {
     // The replica follows the shard's current log, and is not being created, replaced or dropped
     const isSteady = (shard: ShardId): boolean =>
       replicas.matchesTable(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
-    const led = shards.filter(
-      (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLackAckedRecords(shard),
-    )
+    const isLeader = (shard: ShardId): boolean => {
+      const [leader] = table.rows[shard]!.ready
+      return leader === number
+    }
+    const ledShards = shards.filter((shard) => isLeader(shard) && isSteady(shard) && !this.#mayLackAckedRecords(shard))
 
     const offsets = shards.map((shard) => this.written(shard))
     // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log
     // counts too
-    for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
-    return { revision: table.revision, offsets, led }
+    for (const shard of ledShards)
+      offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
+    return { revision: table.revision, offsets, led: ledShards }
   }
 
   async request<Q, A>(
@@ -153,10 +159,8 @@ export class ReplicaResponder implements OwnReplicas {
   ): Promise<A[]> {
     const { workers } = this.#deps
     const { shards, accepted = [] } = options
-    const read =
-      options.isStale === true
-        ? this.#prepareStale(options)
-        : await this.prepare(options, isolationOf(operation, request) ?? [])
+    const isolation = isolationOf(operation, request) ?? []
+    const read = options.isStale === true ? this.#prepareStale(options) : await this.prepare(options, isolation)
 
     // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
     // fails, so that the caller can try another replica.
@@ -166,8 +170,10 @@ export class ReplicaResponder implements OwnReplicas {
     const isAccepted = (loss: Loss): boolean =>
       (acceptsGaps && isGap(loss)) || accepted.some(({ shard, id }) => shard === loss.shard && id === loss.id)
     const isRefused = (loss: Loss): boolean => shards.includes(loss.shard) && !isAccepted(loss)
-    const throwIfSamplesLost = (losses: readonly Loss[]): void =>
-      refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
+    const throwIfSamplesLost = (losses: readonly Loss[]): void => {
+      const lossesInReadRange = affecting(losses, spansOf(operation.name, request))
+      refuseLosses(lossesInReadRange.filter(isRefused))
+    }
 
     // Check before and after the read, which may itself find damage
     throwIfSamplesLost(workers.losses.all)
@@ -189,31 +195,32 @@ export class ReplicaResponder implements OwnReplicas {
     // Let replicas finish a split, or their switch from a lost log to a new one
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
-    const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
+    const waitsLonger = isLastAttempt && !isPartitioned
+    const waitMs = waitsLonger ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
-    if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+    if (waitsLonger && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
 
-    // `movesOf` counts how often a replica was created, replaced or dropped, so that `verify` can notice a change
-    const moves = shards.map((shard) => replicas.movesOf(shard))
-    const received = shards.map((shard) => workers.receivedTo(shard))
+    // `moveCount` counts how often a replica was created, replaced or dropped, so that `verify` can notice a change
+    const moveCounts = shards.map((shard) => replicas.moveCount(shard))
+    const receivedOffsets = shards.map((shard) => workers.receivedTo(shard))
     // Received records are normally held back to be applied in a batch. Pass them to the workers now
     workers.sendDeferred(shards)
 
-    const needed = await this.#neededOffsets(options, received, isPartitioned)
-    await this.#untilApplied(shards, needed, waitMs)
+    const neededOffsets = await this.#neededOffsets(options, receivedOffsets, isPartitioned)
+    await this.#waitUntilApplied(shards, neededOffsets, waitMs)
     // `isolation` lists the appends that the query must not see, and the records whose ack is overdue
-    await this.#unacked.wait(isolation, shards)
-    if (options.required !== undefined) await this.#untilReceived(options.required)
+    await this.#unackedWait.wait(isolation, shards)
+    if (options.required !== undefined) await this.#waitUntilReceived(options.required)
 
     const verify = async (): Promise<void> => {
-      this.#checkNotMoved(shards, moves)
+      this.#checkNotMoved(shards, moveCounts)
 
       // The caller learns of a split from the table, and then requests both parent and child.
-      const split = shards.find((shard) => !this.#hasExpectedSeries(shard, options.total))
-      if (split !== undefined) {
+      const splitShard = shards.find((shard) => !this.#hasExpectedSeries(shard, options.total))
+      if (splitShard !== undefined) {
         // Let the split finish first, so that the caller's next attempt finds the child in the table.
         await this.#waitWhile(isSplitting, waitMs)
-        throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
+        throw new PromhiveError('UNAVAILABLE', `shard ${splitShard} has split in the meantime`, { shard: splitShard })
       }
     }
     return { shards, verify }
@@ -221,11 +228,11 @@ export class ReplicaResponder implements OwnReplicas {
 
   /**
    * The offset that each replica must apply before it is read. Rejects if this node may not answer for a shard.
-   * @param received the offset that each replica has received so far.
+   * @param receivedOffsets the offset that each replica has received so far.
    */
   #neededOffsets(
     { shards, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false }: ReadOptions,
-    received: readonly Offset[],
+    receivedOffsets: readonly Offset[],
     isPartitioned: boolean,
   ): Promise<Offset[]> {
     return Promise.all(
@@ -233,7 +240,7 @@ export class ReplicaResponder implements OwnReplicas {
         this.#checkReadable(shard, isPartial, isLastAttempt)
 
         const knownEnd = this.#deps.log.end(shard)
-        const isBehind = !isLastAttempt && knownEnd - received[i]! > behindRecordsMax
+        const isBehind = !isLastAttempt && knownEnd - receivedOffsets[i]! > behindRecordsMax
         const offset = isBehind ? Math.max(offsets[i]!, knownEnd) : offsets[i]!
 
         // Fetch the end from NATS if the caller demands it (`isLookedUp`), or if acked records may lie beyond `offset`.
@@ -247,8 +254,8 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** If a replica was dropped or replaced during a read, the result may be incomplete. */
-  #checkNotMoved(shards: readonly ShardId[], movesBefore: readonly number[]): void {
-    const shard = shards.find((one, i) => this.#deps.replicas.movesOf(one) !== movesBefore[i])
+  #checkNotMoved(shards: readonly ShardId[], moveCountsBefore: readonly number[]): void {
+    const shard = shards.find((candidate, i) => this.#deps.replicas.moveCount(candidate) !== moveCountsBefore[i])
     if (shard !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} was moved in the meantime`, { shard })
   }
@@ -266,7 +273,10 @@ export class ReplicaResponder implements OwnReplicas {
   /** Throws UNAVAILABLE unless this node may answer for a shard. */
   #checkReadable(shard: ShardId, isPartial: boolean, isLastAttempt: boolean): void {
     const { replicas, workers, membership } = this.#deps
-    const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
+    // The caller may know a shard that this node's table lacks
+    const row = membership.table.rows[shard]
+    const ready = row?.ready ?? []
+    const partial = row?.partial ?? []
     const isListed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
     if (!isListed || !replicas.matchesTable(shard) || replicas.isMoving(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
@@ -282,14 +292,14 @@ export class ReplicaResponder implements OwnReplicas {
   /** Like `prepare`, for replicas that cannot catch up. They stay readable while their replacement is downloaded. */
   #prepareStale({ shards, total }: ReadOptions): LocalRead {
     const { replicas, workers } = this.#deps
-    // Unlike `movesOf`, this count stays the same during that download
-    const drops = shards.map((shard) => replicas.dropsOf(shard))
+    // Unlike `moveCount`, this count stays the same during that download
+    const dropCounts = shards.map((shard) => replicas.dropCount(shard))
     const isReadable = (shard: ShardId, i: number): boolean =>
       workers.positionOf(shard) !== null &&
-      replicas.dropsOf(shard) === drops[i] &&
+      replicas.dropCount(shard) === dropCounts[i] &&
       this.#hasExpectedSeries(shard, total)
     const check = (): void => {
-      const shard = shards.find((one, i) => !isReadable(one, i))
+      const shard = shards.find((candidate, i) => !isReadable(candidate, i))
       if (shard !== undefined)
         throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no replica`, { shard })
     }
@@ -317,10 +327,13 @@ export class ReplicaResponder implements OwnReplicas {
    */
   #mayLackAckedRecords(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // NATS has responded without a pause for `sureMs`, and the peers' heartbeats have arrived for `steadyMs`. A
-    // partition interrupts both, so the longer time counts. Either alone also pauses for harmless reasons: responses if
-    // there are few writes, and heartbeats if a peer is down.
-    const sincePartitionMs = Math.max(hiveLog.status.sureMs, membership.steadyMs)
+    // A partition interrupts both the responses of NATS and the peers' heartbeats, so the longer time without a pause
+    // counts. Either alone also pauses for harmless reasons: responses if there are few writes, and heartbeats if a
+    // peer is down.
+    const natsRespondingForMs = hiveLog.status.sureMs
+    const heartbeatsArrivingForMs = membership.steadyMs
+    const sincePartitionMs = Math.max(natsRespondingForMs, heartbeatsArrivingForMs)
+
     // Another node may have led the shard until its heartbeats stopped claiming that, or unnoticed during the
     // partition.
     const sinceOtherLeaderMs = Math.min(sincePartitionMs, membership.unclaimedMs(shard))
@@ -343,19 +356,19 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** Rejects unless the replicas soon have these records, from the log or as hints. */
-  async #untilReceived(records: readonly SpooledId[]): Promise<void> {
+  async #waitUntilReceived(records: readonly SpooledId[]): Promise<void> {
     const { workers, clock } = this.#deps
     const endMs = clock.monotonicMs() + requiredWaitMs
     for (;;) {
       workers.sendDeferred(records.map(({ shard }) => shard))
-      const lacking = await this.lacks(records)
-      if (lacking.length === 0) return
-      if (clock.monotonicMs() > endMs) throw lacksUnapplied(lacking)
+      const lackingShards = await this.lacks(records)
+      if (lackingShards.length === 0) return
+      if (clock.monotonicMs() > endMs) throw unappliedRecordsError(lackingShards)
       await clock.sleep(busyPollMs)
     }
   }
 
-  async #untilApplied(shards: readonly ShardId[], offsets: readonly Offset[], waitMs: number): Promise<void> {
+  async #waitUntilApplied(shards: readonly ShardId[], offsets: readonly Offset[], waitMs: number): Promise<void> {
     const { workers, clock } = this.#deps
     const endMs = clock.monotonicMs() + waitMs
     for (const [i, shard] of shards.entries())
@@ -364,9 +377,7 @@ export class ReplicaResponder implements OwnReplicas {
           throw new PromhiveError(
             'UNAVAILABLE',
             `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offsets[i]} records here`,
-            {
-              shard,
-            },
+            { shard },
           )
         await clock.sleep(appliedPollMs)
         // More records may have been received and held back meanwhile

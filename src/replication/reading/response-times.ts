@@ -22,9 +22,10 @@ export class ResponseTimes {
   /** Records how long each node took for its part of one read. `shards` is the number of shards in that part. */
   note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
     const quickestMsPerShard = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
-    for (const { node, shards, ms } of parts)
-      if (ms > slowFactor * quickestMsPerShard * shards + slowMs)
-        this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
+    for (const { node, shards, ms } of parts) {
+      const limitMs = slowFactor * quickestMsPerShard * shards + slowMs
+      if (ms > limitMs) this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
+    }
   }
 
   isSlow(node: NodeId): boolean {

@@ -5,8 +5,8 @@
 // A request's `question` is the argument of its storage operation. There, `sequences` is indexed by shard; in
 // `shardIsolation`, it follows the order of the request's `shards`.
 //
-// A publisher's records after its sequence are hidden. `unacked` has each shard's newest record for whose ack it has
-// stopped waiting. Entries of `unfinished` and `unacked` are arrays that begin with their shard.
+// A publisher's records after its sequence are hidden. `unacked` has, for each shard, the newest record whose ack the
+// publisher no longer waits for. Entries of `unfinished` and `unacked` are arrays that begin with their shard.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
 import type { Isolation } from '../../storage/shards/shared/isolation.ts'
@@ -21,20 +21,21 @@ export function isolationOf(operation: Readonly<{ name: string }>, request: unkn
 /** Replaces the isolation in a request's question by `shardIsolation`. */
 export function narrowIsolation<Request extends OperationRequest>(request: Request): Request {
   const { operation: name, question, shards } = request
+  const isolation = isolationOf({ name }, question)
+  if (!isolation) return request
+
   const isOfReadShard = ([shard]: readonly number[]): boolean => shards.includes(shard!)
-  const shardIsolation = isolationOf({ name }, question)?.map(({ publisher, sequences, unfinished, unacked }) => ({
+  const shardIsolation = isolation.map(({ publisher, sequences, unfinished, unacked }) => ({
     publisher,
     // Nothing is hidden in a shard that the publisher does not know yet
     sequences: shards.map((shard) => sequences[shard] ?? Infinity),
     unfinished: unfinished.filter(isOfReadShard),
     ...(unacked && { unacked: unacked.filter(isOfReadShard) }),
   }))
-  return shardIsolation
-    ? { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation }
-    : request
+  return { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation }
 }
 
-/** The question of a request, with the isolation that `narrowIsolation` has moved. */
+/** Undoes `narrowIsolation`: returns the request's question with its isolation. */
 export function questionOf({ question, shards, shardIsolation }: OperationRequest): unknown {
   const byShard = (hidden: HiddenAppends): HiddenAppends => {
     const sequences: number[] = []

@@ -14,5 +14,12 @@ export function sharedRequest<T>(clock: Clock, gapMs: number, request: () => Pro
     startedMs = clock.monotonicMs()
     return request()
   }
-  return () => (next ??= clock.sleep(Math.max(0, startedMs + gapMs - clock.monotonicMs())).then(start))
+
+  return () => {
+    if (next === null) {
+      const waitMs = Math.max(0, startedMs + gapMs - clock.monotonicMs())
+      next = clock.sleep(waitMs).then(start)
+    }
+    return next
+  }
 }

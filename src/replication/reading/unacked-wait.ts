@@ -24,35 +24,40 @@ const skipMs = 30_000
 
 export class UnackedWait {
   readonly #clock: Clock
-  readonly #lacks: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>
+  readonly #findLackingShards: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>
   readonly #skippedPublishers = new Set<number>()
 
-  /** @param lacks returns the shards whose replica has one of these records neither from the log nor as a hint. */
-  constructor(clock: Clock, lacks: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>) {
+  /** @param findLackingShards returns the shards whose replica has not got a record, from the log or as a hint. */
+  constructor(clock: Clock, findLackingShards: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>) {
     this.#clock = clock
-    this.#lacks = lacks
+    this.#findLackingShards = findLackingShards
   }
 
   async wait(isolation: Isolation, shards: readonly ShardId[]): Promise<void> {
-    const waits = isolation.flatMap(({ publisher, unacked = [] }) => {
+    const waits: Promise<void>[] = []
+    for (const { publisher, unacked = [] } of isolation) {
       // An isolation numbers records as the appender does. Replicas know them by their sequences in the log.
-      const records = unacked.flatMap(([shard, sequence]) =>
-        shards.includes(shard) ? { shard, publisher, sequence: logSequenceOf(sequence) } : [],
-      )
-      return records.length === 0 ? [] : this.#waitFor(publisher, records)
-    })
+      const records = unacked
+        .filter(([shard]) => shards.includes(shard))
+        .map(([shard, sequence]) => ({ shard, publisher, sequence: logSequenceOf(sequence) }))
+      if (records.length > 0) waits.push(this.#waitFor(publisher, records))
+    }
     await Promise.all(waits)
   }
 
   async #waitFor(publisher: number, records: readonly SpooledId[]): Promise<void> {
     const clock = this.#clock
     const endMs = clock.monotonicMs() + waitMsMax
-    while (!this.#skippedPublishers.has(publisher) && (await this.#lacks(records)).length > 0) {
-      if (clock.monotonicMs() < endMs) await clock.sleep(pollMs)
-      else {
+    while (!this.#skippedPublishers.has(publisher)) {
+      const lackingShards = await this.#findLackingShards(records)
+      if (lackingShards.length === 0) return
+
+      if (clock.monotonicMs() >= endMs) {
         this.#skippedPublishers.add(publisher)
         clock.after(skipMs, () => this.#skippedPublishers.delete(publisher))
+        return
       }
+      await clock.sleep(pollMs)
     }
   }
 }

@@ -32,9 +32,9 @@ export class UnappliedRecords {
   readonly #reported: UnappliedByNode
   readonly #records: readonly SpooledId[]
   /** By node: the shards for which it has refused the query. */
-  readonly #lacking = new Map<NodeId, readonly ShardId[]>()
+  readonly #lackingShardsByNode = new Map<NodeId, readonly ShardId[]>()
 
-  /** @param reported by the nodes that have responded when the query began. */
+  /** @param reported the unapplied records of each node that has responded when the query began. */
   constructor(membership: Membership, reported: UnappliedByNode = new Map()) {
     this.#membership = membership
     this.#reported = reported
@@ -49,16 +49,17 @@ export class UnappliedRecords {
   }
 
   lacks(shard: ShardId, node: NodeId): boolean {
-    return this.#lacking.get(node)?.includes(shard) === true
+    return this.#lackingShardsByNode.get(node)?.includes(shard) === true
   }
 
-  /** Remembers the shards that a node's error names. Returns false if the error is not from `lacksUnapplied`. */
+  /** Remembers the shards that a node's error names. Returns false if the error is no `unappliedRecordsError`. */
   noteRefusal(node: NodeId, thrown: unknown): boolean {
-    const shards =
-      thrown instanceof PromhiveError ? (thrown.detail['lackingShards'] as ShardId[] | undefined) : undefined
+    if (!(thrown instanceof PromhiveError)) return false
+    const shards = thrown.detail['lackingShards'] as ShardId[] | undefined
     if (shards === undefined) return false
 
-    this.#lacking.set(node, [...(this.#lacking.get(node) ?? []), ...shards])
+    const earlierShards = this.#lackingShardsByNode.get(node) ?? []
+    this.#lackingShardsByNode.set(node, [...earlierShards, ...shards])
     return true
   }
 
@@ -88,7 +89,7 @@ export function unappliedPartOf(membership: Membership): Pick<HiddenAppends, 'un
 }
 
 /** The error with which a node refuses a read, because its replicas of these shards lack required records. */
-export function lacksUnapplied(lackingShards: readonly ShardId[]): PromhiveError {
+export function unappliedRecordsError(lackingShards: readonly ShardId[]): PromhiveError {
   return new PromhiveError(
     'UNAVAILABLE',
     `cannot answer for shard ${lackingShards[0]}: acknowledged samples have not reached this replica yet`,

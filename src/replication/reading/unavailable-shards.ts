@@ -20,7 +20,7 @@ export class UnavailableShards {
   readonly #peers: Peers
   readonly #clock: Clock
   readonly #shards = new Set<ShardId>()
-  #pingedMs = -Infinity
+  #lastPingMs = -Infinity
 
   constructor(deps: Readonly<{ membership: Membership; peers: Peers; clock: Clock }>) {
     this.#membership = deps.membership
@@ -45,11 +45,9 @@ export class UnavailableShards {
   has(shard: ShardId): boolean {
     const { ready } = this.#membership.table.rows[shard]!
     const { number, isPartitioned } = this.#membership
-    return (
-      !isPartitioned &&
-      this.#shards.has(shard) &&
-      !ready.some((node) => node === number || this.#membership.isAlive(node))
-    )
+    if (isPartitioned || !this.#shards.has(shard)) return false
+    const hasLiveReplica = ready.some((node) => node === number || this.#membership.isAlive(node))
+    return !hasLiveReplica
   }
 
   /**
@@ -59,14 +57,15 @@ export class UnavailableShards {
   async ping(): Promise<void> {
     const { rows } = this.#membership.table
     for (const shard of this.#shards) if (!this.has(shard)) this.#shards.delete(shard)
-    if (this.#shards.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
+    if (this.#shards.size === 0 || this.#clock.monotonicMs() - this.#lastPingMs < pingEveryMs) return
 
-    this.#pingedMs = this.#clock.monotonicMs()
-    const ping = async (node: NodeId): Promise<void> => {
+    this.#lastPingMs = this.#clock.monotonicMs()
+    const pingNode = async (node: NodeId): Promise<void> => {
       await this.#peers.request(node, { kind: 'ping' }, viewDeadlineMs)
       for (const shard of this.#shards) if (rows[shard]!.ready.includes(node)) this.#shards.delete(shard)
     }
     const unresponsive = new Set([...this.#shards].flatMap((shard) => rows[shard]!.ready))
-    await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
+    const pings = Promise.allSettled(Array.from(unresponsive, pingNode))
+    await Promise.race([pings, this.#clock.sleep(pingWaitMs)])
   }
 }

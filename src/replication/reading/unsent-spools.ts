@@ -1,4 +1,5 @@
-// Lets queries warn of samples that exist only in the spool of a node that is down.
+// Lets queries warn of samples that exist only in the spool of a node that is down. A spool is where records wait on
+// their writer's disk until NATS accepts them.
 //
 // If this node and NATS were down together, the other nodes have spooled records that this node has not seen. One of
 // them may stop before it has sent its spool, as in a series of reboots. Then nobody can tell that samples are missing.
@@ -16,6 +17,7 @@ import { viewRequest } from '../peers/questions.ts'
 
 type UnsentSpoolsDependencies = Readonly<{
   membership: Pick<Membership, 'table' | 'number'>
+  /** This node's replicas. */
   own: Pick<OwnReplicas, 'lacks'>
   peers: Pick<Peers, 'request'>
   clock: Clock
@@ -24,7 +26,7 @@ type UnsentSpoolsDependencies = Readonly<{
 export class UnsentSpools {
   readonly #deps: UnsentSpoolsDependencies
   /** By node: its newest spooled record of each shard. */
-  readonly #newest = new Map<NodeId, readonly SpooledId[]>()
+  readonly #newestSpooledByNode = new Map<NodeId, readonly SpooledId[]>()
   #isStopped = false
 
   constructor(deps: UnsentSpoolsDependencies) {
@@ -33,12 +35,12 @@ export class UnsentSpools {
   }
 
   get isEmpty(): boolean {
-    return this.#newest.size === 0
+    return this.#newestSpooledByNode.size === 0
   }
 
   /** The shards whose local replica lacks one of the remembered records. */
   lackingShards(): Promise<ShardId[]> {
-    return this.#deps.own.lacks([...this.#newest.values()].flat())
+    return this.#deps.own.lacks([...this.#newestSpooledByNode.values()].flat())
   }
 
   stop(): void {
@@ -54,11 +56,11 @@ export class UnsentSpools {
       const view = await peers.request(node, request, viewDeadlineMs).catch(() => null)
 
       // `kept` lists the node's newest spooled records. While the node is down, its last response stays valid.
-      const newest = view?.kept ?? this.#newest.get(node) ?? []
+      const newest = view?.kept ?? this.#newestSpooledByNode.get(node) ?? []
       if (newest.length === 0) break
-      this.#newest.set(node, newest)
+      this.#newestSpooledByNode.set(node, newest)
       await clock.sleep(pollEveryMs)
     }
-    this.#newest.delete(node)
+    this.#newestSpooledByNode.delete(node)
   }
 }

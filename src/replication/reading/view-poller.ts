@@ -83,9 +83,9 @@ export class ViewPoller {
 
   /** Whether a query has reason to call `pollForBacklog`. */
   get suspectsBacklog(): boolean {
-    const { clock, own } = this.#deps
+    const { clock, own: localNode } = this.#deps
     const isAssumed = this.#backlog.kind === 'assumed' && clock.monotonicMs() < this.#backlog.untilMs
-    return isAssumed || this.#backlog.kind === 'reported' || own.hasBacklog
+    return isAssumed || this.#backlog.kind === 'reported' || localNode.hasBacklog
   }
 
   /** Returns whether a responding replica lacks spooled records, and updates `suspectsBacklog`. */
@@ -110,7 +110,9 @@ export class ViewPoller {
     for (const node of polled) if (this.isGone(node)) void this.#ping(node)
 
     const views = new Map<NodeId, PeerView>()
-    const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#requestView(node, shards))
+    const collect = async (node: NodeId): Promise<void> => {
+      views.set(node, await this.#requestView(node, shards))
+    }
     await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
 
     // `kept` lists a node's newest spooled records.
@@ -147,11 +149,12 @@ export class ViewPoller {
   }
 
   async #requestView(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
-    const { membership, own, peers, clock } = this.#deps
+    const { membership, own: localNode, peers, clock } = this.#deps
     const { revision } = membership.table
-    if (node === membership.number) return own.view(shards, revision)
+    if (node === membership.number) return localNode.view(shards, revision)
 
-    const deadlineMs = this.isReachable(node) && !membership.isTakenOver(node) ? viewDeadlineMs : shortViewDeadlineMs
+    const isLikelyUp = this.isReachable(node) && !membership.isTakenOver(node)
+    const deadlineMs = isLikelyUp ? viewDeadlineMs : shortViewDeadlineMs
     const view = await peers.request(node, viewRequest(shards, revision), deadlineMs).catch((thrown: unknown) => {
       this.#pollFailedMs.set(node, clock.monotonicMs())
       throw thrown
@@ -167,7 +170,8 @@ export class ViewPoller {
     if (this.#pinging.has(node)) return
     this.#pinging.add(node)
     // The view of no shards serves as a ping. `#requestView` notes whether it succeeds.
-    await Promise.allSettled([this.#requestView(node, [])])
+    const noShards: ShardId[] = []
+    await Promise.allSettled([this.#requestView(node, noShards)])
     this.#pinging.delete(node)
   }
 
@@ -181,7 +185,7 @@ export class ViewPoller {
     hasResponded: boolean,
     spooled: readonly SpooledId[],
   ): Promise<readonly ShardId[]> {
-    const { membership, own, peers } = this.#deps
+    const { membership, own: localNode, peers } = this.#deps
     // Only the shards of which the node has an in-sync replica (`ready`) count
     const expected = spooled.filter(({ shard }) => membership.table.rows[shard]!.ready.includes(node))
     const allShards = expected.map(({ shard }) => shard)
@@ -189,7 +193,7 @@ export class ViewPoller {
 
     const response =
       node === membership.number
-        ? own.lacks(expected)
+        ? localNode.lacks(expected)
         : peers.request(node, missingRecordsRequest(expected), viewDeadlineMs)
     return response.catch(() => allShards)
   }
@@ -198,9 +202,9 @@ export class ViewPoller {
   #trackReplicas(shard: ShardId): InSyncReplicas {
     const { membership, clock } = this.#deps
     const { ready } = membership.table.rows[shard]!
-    const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
-    const hasDropped = known.ready.some((node) => !ready.includes(node))
-    const replicas = { ready, droppedMs: hasDropped ? clock.nowMs() : known.droppedMs }
+    const previous = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
+    const hasDropped = previous.ready.some((node) => !ready.includes(node))
+    const replicas = { ready, droppedMs: hasDropped ? clock.nowMs() : previous.droppedMs }
     this.#replicas[shard] = replicas
     return replicas
   }

@@ -52,14 +52,14 @@ export class BlockImports {
   /** The newest state of each node, including this one. */
   readonly #states = new Map<NodeId, ImportState>()
   /** Each node's foreign blocks by key, because each poll looks up every block for each shard. */
-  readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
+  readonly #blocksByNode = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
   #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   /** Measures what this node's foreign blocks will add to each shard. */
   readonly #sizes: MeasuredSizes
-  /** Detects blocks that were imported before, and have been brought again. */
+  /** Detects blocks that were imported before, and have been copied to this node again. */
   readonly #repeats = new RepeatedImports()
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
   readonly diskWaits = new Map<ShardId, string>()
@@ -70,8 +70,8 @@ export class BlockImports {
     this.#sizes = new MeasuredSizes(deps, directory)
     this.#room = new ImportRoom({
       ...deps,
-      isOn: () => this.isOn,
-      pending: () => this.#pending,
+      isEnabled: () => this.isEnabled,
+      pending: () => this.#pendingImports,
       blockOf: (key) => this.holders(key)[0]!.block,
     })
   }
@@ -80,15 +80,19 @@ export class BlockImports {
    * While imports are off, replicas read foreign blocks where they are. They are off while a member runs a release
    * without them.
    */
-  get isOn(): boolean {
+  get isEnabled(): boolean {
     return allSupport(this.#deps.membership.table, 'blockImports')
   }
 
   /** The live nodes that have a block: intact copies before damaged ones, and this node before others. */
   holders(key: string): Holder[] {
     const { membership } = this.#deps
-    const rank = ({ node, block }: Holder): number => 2 * Number(block.isDamaged) + Number(node !== membership.number)
-    return [...this.#blocks]
+    const rank = ({ node, block }: Holder): number => {
+      const isLocal = node === membership.number
+      if (block.isDamaged) return isLocal ? 2 : 3
+      return isLocal ? 0 : 1
+    }
+    return [...this.#blocksByNode]
       .flatMap(([node, byKey]) => (byKey.get(key) ?? []).map((block) => ({ node, block })))
       .filter(({ node }) => membership.isAlive(node))
       .sort((a, b) => rank(a) - rank(b))
@@ -102,7 +106,7 @@ export class BlockImports {
   /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
   mayHaveBlocks(node: NodeId): boolean {
     const { membership } = this.#deps
-    if (!this.isOn) return false
+    if (!this.isEnabled) return false
     const blocks = this.#states.get(node)?.blocks
     if (blocks === undefined) return membership.isAlive(node)
     return membership.sinceHeartbeatMs(node) <= lostMs && blocks.length > 0
@@ -120,15 +124,14 @@ export class BlockImports {
 
   /** Why an import or a repair waits for disk space; null if none does. */
   get diskWait(): string | null {
-    const { all } = this.#deps.workers.losses
-    const waiting = all.find(({ shard }) => this.diskWaits.has(shard))
+    const waiting = this.#deps.workers.losses.all.find(({ shard }) => this.diskWaits.has(shard))
     if (waiting !== undefined) return this.diskWaits.get(waiting.shard)!
-    return this.#pending.length > 0 ? this.#sizes.diskWait : null
+    return this.#pendingImports.length > 0 ? this.#sizes.diskWait : null
   }
 
   /** Ends the wait for room, on an operator's order. Returns whether imports were waiting. */
   async stopWaiting(): Promise<boolean> {
-    if (!this.isOn || !(await this.awaitsRoom())) return false
+    if (!this.isEnabled || !(await this.awaitsRoom())) return false
     for (const { id } of this.#deps.workers.losses.all) this.#room.forcedKeys.add(id)
     return true
   }
@@ -139,7 +142,7 @@ export class BlockImports {
   }
 
   /** The imports whose blocks a live node has. */
-  get #pending(): Loss[] {
+  get #pendingImports(): Loss[] {
     return this.#deps.workers.losses.all.filter(({ id, isImport }) => isImport && this.holders(id).length > 0)
   }
 
@@ -149,13 +152,11 @@ export class BlockImports {
    */
   async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
     const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
-    const states = await this.#exchangeWithLive([])
+    const states = await this.#exchangeWithLive(noAnnouncements.deletions)
     // Nodes that have not responded may still have the blocks that they last announced
-    const lastAnnounced = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
-    return {
-      imports: [...new Set([...states.flatMap(keysOf), ...lastAnnounced])].filter((key) => !this.isGone(key)),
-      arrivedBeforeMs,
-    }
+    const lastAnnounced = this.#otherNodes.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
+    const keys = new Set([...states.flatMap(mentionedKeys), ...lastAnnounced])
+    return { imports: [...keys].filter((key) => !this.isGone(key)), arrivedBeforeMs }
   }
 
   /**
@@ -168,9 +169,10 @@ export class BlockImports {
 
   /** Returns the states of the nodes that respond, including this one. */
   async #exchangeWithLive(deletions: readonly BatchDeletion[]): Promise<ImportState[]> {
-    const own = await this.#updateWorkers({ blocks: [], deletions })
-    const live = this.#others.filter((node) => this.isOn && this.#deps.membership.isAlive(node))
-    return [own, ...(await this.#exchangeWith(live, { ...own, deletions }))]
+    const localState = await this.#updateWorkers({ blocks: [], deletions })
+    const live = this.#otherNodes.filter((node) => this.isEnabled && this.#deps.membership.isAlive(node))
+    const otherStates = await this.#exchangeWith(live, { ...localState, deletions })
+    return [localState, ...otherStates]
   }
 
   /** Returns the states of the nodes that respond. */
@@ -178,17 +180,21 @@ export class BlockImports {
     const { membership, peers } = this.#deps
     const outcomes = await Promise.allSettled(
       nodes.map(async (node) => {
-        const other = await peers.request(node, { kind: 'imports', from: membership.number, state }, requestDeadlineMs)
-        await this.exchange(node, other)
-        return other
+        const otherState = await peers.request(
+          node,
+          { kind: 'imports', from: membership.number, state },
+          requestDeadlineMs,
+        )
+        await this.exchange(node, otherState)
+        return otherState
       }),
     )
     return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
   }
 
-  get #others(): NodeId[] {
-    const { table, number: own } = this.#deps.membership
-    return otherNodes(table, own).map(({ number }) => number)
+  get #otherNodes(): NodeId[] {
+    const { table, number: localNode } = this.#deps.membership
+    return otherNodes(table, localNode).map(({ number }) => number)
   }
 
   /** Takes note of another node's state, and returns this node's. */
@@ -198,20 +204,18 @@ export class BlockImports {
   }
 
   #noteState(node: NodeId, state: ImportState): void {
-    const own = this.#deps.membership.number
-    const ownBlocks = node === own ? state.blocks : (this.#states.get(own)?.blocks ?? [])
+    const localNode = this.#deps.membership.number
+    const localBlocks = node === localNode ? state.blocks : (this.#states.get(localNode)?.blocks ?? [])
     // Check for repeated imports twice. A new local block must first be compared with the states from before it was
     // found, and only then with the new state (repeated-imports.ts)
-    this.#repeats.check(ownBlocks, this.#states)
+    this.#repeats.check(localBlocks, this.#states)
     this.#states.set(node, state)
-    this.#repeats.check(ownBlocks, this.#states)
+    this.#repeats.check(localBlocks, this.#states)
 
-    this.#blocks.set(
-      node,
-      Map.groupBy(state.blocks, ({ key }) => key),
-    )
+    const blocksByKey = Map.groupBy(state.blocks, ({ key }) => key)
+    this.#blocksByNode.set(node, blocksByKey)
     for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
-    if (state.blocks.length + state.deletions.length > 0) this.#polling = { kind: 'active' }
+    if (state.blocks.length > 0 || state.deletions.length > 0) this.#polling = { kind: 'active' }
   }
 
   /** Exchanges states with all members, forgets blocks that are gone, and removes this node's fully imported blocks. */
@@ -222,17 +226,17 @@ export class BlockImports {
     // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
       this.#polling = { kind: 'active' }
-    if (!this.isOn || this.#isPaused) return
+    if (!this.isEnabled || this.#isPaused) return
 
     const wasActive = this.#polling.kind === 'active'
     const state = await this.#updateWorkers(noAnnouncements)
     void this.#sizes.measure(state.blocks)
-    const keys = new Set(keysOf(state))
+    const keys = new Set(mentionedKeys(state))
     this.#polling = keys.size === 0 ? { kind: 'idle', untilMs: clock.monotonicMs() + idleMs } : { kind: 'active' }
     // Before a pause, one last exchange tells the others that this node has no blocks
     if (keys.size === 0 && !wasActive) return
 
-    const others = this.#others
+    const others = this.#otherNodes
     const states = await this.#exchangeWith(others, state)
     this.#repeats.endChecks([membership.number, ...others])
     // A block that is imported a second time needs a new key first, or it would be removed below as already imported.
@@ -242,11 +246,9 @@ export class BlockImports {
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
     const haveAllResponded = states.length === others.length
     if (haveAllResponded) {
-      // The keys of the blocks that some member has
-      const held = new Set(
-        [membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)),
-      )
-      await this.#forget([...keys].filter((key) => !held.has(key)))
+      const existingBlocks = [membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks)
+      const existingKeys = new Set(existingBlocks.map(({ key }) => key))
+      await this.#forget([...keys].filter((key) => !existingKeys.has(key)))
     }
 
     // A drain must not wait for a member that is down.
@@ -275,15 +277,15 @@ export class BlockImports {
    * copy may have been made before its source imported the block, and would then need the block itself.
    */
   #isImported(key: string): boolean {
-    const has = (node: NodeId, shard: number): boolean =>
+    const hasImported = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
     const { membership } = this.#deps
-    return membership.table.rows.every(
-      ({ ready, learning }, shard) =>
-        ready.length > 0 &&
-        !learning.some((node) => membership.isAlive(node)) &&
-        inSyncNodes(membership, shard).every((node) => has(node, shard)),
-    )
+    return membership.table.rows.every((row, shard) => {
+      const hasInSyncReplica = row.ready.length > 0
+      const isBeingCopied = row.learning.some((node) => membership.isAlive(node))
+      if (!hasInSyncReplica || isBeingCopied) return false
+      return inSyncNodes(membership, shard).every((node) => hasImported(node, shard))
+    })
   }
 
   /**
@@ -293,9 +295,9 @@ export class BlockImports {
   async #forget(gone: readonly string[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
-    const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
+    const keysToForget = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
     for (const key of gone) this.#room.forcedKeys.delete(key)
-    if (old.length > 0) await this.#updateWorkers(noAnnouncements, old)
+    if (keysToForget.length > 0) await this.#updateWorkers(noAnnouncements, keysToForget)
   }
 
   /** Links blocks under new names, which gives them keys that no replica has imported and no deletion names. */
@@ -325,15 +327,15 @@ export class BlockImports {
    */
   async #updateWorkers(
     { blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>,
-    gone: readonly string[] = [],
+    keysToForget: readonly string[] = [],
   ): Promise<ImportState> {
     const { workers, membership } = this.#deps
-    const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
+    const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone: keysToForget })
     const state = {
-      blocks: responses.flatMap((one) => one.blocks).map((block) => this.#sizes.announced(block)),
-      imported: responses.flatMap((one) => one.imported),
-      pending: responses.flatMap((one) => one.pending),
-      deletions: responses.flatMap((one) => one.deletions),
+      blocks: responses.flatMap((response) => response.blocks).map((block) => this.#sizes.announced(block)),
+      imported: responses.flatMap((response) => response.imported),
+      pending: responses.flatMap((response) => response.pending),
+      deletions: responses.flatMap((response) => response.deletions),
     }
     this.#noteState(membership.number, state)
     return state
@@ -341,7 +343,7 @@ export class BlockImports {
 }
 
 /** The keys of all blocks that a state mentions. */
-function keysOf({ blocks, imported, pending, deletions }: ImportState): string[] {
+function mentionedKeys({ blocks, imported, pending, deletions }: ImportState): string[] {
   return [
     ...blocks.map(({ key }) => key),
     ...imported.flatMap(([, keys]) => keys),

@@ -24,7 +24,8 @@ type Stamp = string
 const scanEveryMs = 10_000
 
 /**
- * Marks the blocks in a directory as the hive's: those that an older release wrote, or the founder while it ran alone.
+ * Marks the blocks in a directory as the hive's: those that an older release wrote, or the hive's first node while it
+ * was a single server.
  */
 export function claimBlocks(disk: Disk, directory: string, hive: string): void {
   for (const meta of readableMetas(disk, directory))
@@ -84,7 +85,8 @@ export class BlockOrigins {
     this.#toConvert = new Map()
 
     let hasConverted = false
-    for (const name of unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []) {
+    const names = unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []
+    for (const name of names) {
       const block = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
       if (block === null) continue
       const { needsConversion, stamp } = block
@@ -93,8 +95,8 @@ export class BlockOrigins {
         continue
       }
 
-      const before = toConvertBefore.get(name)
-      const unchangedScans = before?.stamp === stamp ? before.unchangedScans + 1 : 0
+      const previousScan = toConvertBefore.get(name)
+      const unchangedScans = previousScan?.stamp === stamp ? previousScan.unchangedScans + 1 : 0
       this.#toConvert.set(name, { stamp, unchangedScans })
       if (unchangedScans < unchangedScansMin) continue
 
@@ -133,9 +135,10 @@ export class BlockOrigins {
     }
   }
 
-  /** The blocks whose conversion keeps failing: otherwise their first unchanged scan would have renamed them. */
+  /** The blocks whose conversion keeps failing. A successful one renames the block at its first unchanged scan. */
   get failed(): string[] {
-    return [...this.#toConvert].filter(([, { unchangedScans }]) => unchangedScans > 1).map(([name]) => name)
+    const overdue = [...this.#toConvert].filter(([, { unchangedScans }]) => unchangedScans > 1)
+    return overdue.map(([name]) => name)
   }
 }
 

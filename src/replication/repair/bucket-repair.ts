@@ -61,6 +61,8 @@ type NextAttempt =
 /** How long to wait for a repair from another replica, which is cheaper than one from the bucket. */
 const replicaFirstMs = 20_000
 const attemptEveryMs = 5 * 60_000
+/** A block's `generation` is the modulus of its shard when it was written, or this if the shard had never split. */
+const unsplitGeneration = 1
 
 export class BucketRepair {
   readonly #deps: BucketRepairDependencies
@@ -80,12 +82,13 @@ export class BucketRepair {
       if (this.#isStopped) return
       await this.#recordUploads().catch((thrown: unknown) => this.#warn(thrown))
 
-      const damaged = this.#damaged()
-      const first = this.#attemptAfter(this.#isSingleServer ? 0 : replicaFirstMs)
-      this.#nextAttempts = new Map(damaged.map(({ ulid }) => [ulid, this.#nextAttempts.get(ulid) ?? first]))
+      const damaged = this.#damagedBlocks()
+      const firstAttempt = this.#attemptAfter(this.#isSingleServer ? 0 : replicaFirstMs)
+      this.#nextAttempts = new Map(damaged.map(({ ulid }) => [ulid, this.#nextAttempts.get(ulid) ?? firstAttempt]))
 
       for (const block of damaged) {
-        if (this.#isStopped || (!isUrgent && !this.#isDue(block))) continue
+        if (this.#isStopped) break
+        if (!isUrgent && !this.#isDue(block)) continue
         const outcome = await this.#repair(block).catch((thrown: unknown) => this.#warn(thrown, block.ulid))
         const next: NextAttempt =
           outcome === 'incomplete' ? { kind: 'onlyIfUrgent' } : this.#attemptAfter(attemptEveryMs)
@@ -120,7 +123,7 @@ export class BucketRepair {
     return this.#deps.workers.losses.all.filter(({ id }) => id === ulid)
   }
 
-  #damaged(): UploadedBlock[] {
+  #damagedBlocks(): UploadedBlock[] {
     return this.#deps.state.uploaded.filter(({ ulid }) => this.#lossesOf(ulid).length > 0)
   }
 
@@ -135,37 +138,50 @@ export class BucketRepair {
 
     // After a compaction, the entries of its inputs stay until the new block has an entry, which inherits their sources
     const unrecordedRanges = metas.filter(({ ulid }) => !recorded.has(ulid)).map(rangeOf)
-    const kept = state.uploaded.filter(
+    const retained = state.uploaded.filter(
       ({ ulid, ranges }) => storedOrDamaged.has(ulid) || ranges.some((range) => touches(unrecordedRanges, range)),
     )
 
     const inBucket = union(status().ownBlocks.map(rangeOf))
-    const added = selectUploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
-      .filter(({ ulid }) => !recorded.has(ulid))
-      // Skip times in which the bucket has samples that the storage lacks. Release 0.2 deleted samples only locally, so
-      // a repair could bring them back.
-      .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
-      // Skip blocks whose beginning the bucket's own retention has removed
-      .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
-      .map((meta): UploadedBlock => ({
-        ulid: meta.ulid,
-        shard: meta.shard && { shard: meta.shard.shard, generation: meta.shard.generation },
-        ranges: intersection([rangeOf(meta)], inBucket),
-        hasGaps: difference([rangeOf(meta)], inBucket).length > 0,
-        sources: this.#sourcesEver(rangeOf(meta)),
-        // The count includes deleted samples, so it is of no use if there are tombstones
-        samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
-        deletions: deletionCount,
-      }))
+    const uploaded = selectUploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
+    const added = uploaded
+      .filter((block) => !recorded.has(block.ulid) && this.#isRepairable(block, inBucket))
+      .map((block) => this.#createEntry(block, inBucket, deletionCount))
 
-    if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
+    if (added.length > 0 || retained.length < state.uploaded.length) state.noteUploaded([...retained, ...added])
+  }
+
+  /** @param inBucket the time ranges of the blocks that this storage has uploaded, oldest first. */
+  #isRepairable(block: StoredBlock, inBucket: readonly TimeRange[]): boolean {
+    const range = rangeOf(block)
+    // Skip times in which the bucket has samples that the storage lacks. Release 0.2 deleted samples only locally, so
+    // a repair could bring them back.
+    if (touches(this.#deps.state.coverage.uncovered, range)) return false
+    // Skip blocks whose beginning the bucket's own retention has removed
+    return touches(inBucket, range) && inBucket[0]!.startMs <= block.minTime
+  }
+
+  #createEntry(block: StoredBlock, inBucket: readonly TimeRange[], deletionCount: number): UploadedBlock {
+    const { ulid, shard, stats } = block
+    const range = rangeOf(block)
+    const hasTombstones = (stats.numTombstones ?? 0) > 0
+    return {
+      ulid,
+      shard: shard && { shard: shard.shard, generation: shard.generation },
+      ranges: intersection([range], inBucket),
+      hasGaps: difference([range], inBucket).length > 0,
+      sources: this.#pastAndPresentSources(range),
+      // The count includes deleted samples, so it is of no use if there are tombstones
+      samples: hasTombstones ? null : (stats.numSamples ?? null),
+      deletions: deletionCount,
+    }
   }
 
   /**
    * The sources that the bucket has in a time range, or had when earlier blocks were recorded. `rawBlocks` keeps only
    * the intact blocks that are not downsampled.
    */
-  #sourcesEver(range: TimeRange): number[] {
+  #pastAndPresentSources(range: TimeRange): number[] {
     const { state, status } = this.#deps
     const present = rawBlocks(status().ownBlocks).filter((block) => touches([rangeOf(block)], range))
     const earlier = state.uploaded.filter(({ ranges }) => touches(ranges, range))
@@ -183,7 +199,7 @@ export class BucketRepair {
 
     const span = { startMs: ranges[0]!.startMs, endMs: ranges.at(-1)!.endMs }
     let samples = 0
-    // A foreign block has series of all shards.
+    // A block without a shard, such as one that Prometheus wrote, has series of all shards.
     const shards = block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]
     for (const shard of shards) {
       // Samples are installed only for a loss. A single server cannot tell the shard of a block whose meta.json is
@@ -212,17 +228,18 @@ export class BucketRepair {
   }
 
   /**
-   * Whether the `copied` samples are all that the damaged block had. A block may have been removed from the bucket
+   * Whether the copied samples are all that the damaged block had. A block may have been removed from the bucket
    * since, which looks like a time without samples. Comparing the sample counts reveals that. But deletions and splits
    * lower the count too. After these, the bucket must instead still have all sources, which compactions preserve.
    */
-  #isComplete(damaged: UploadedBlock, copied: number): boolean {
+  #isComplete(damaged: UploadedBlock, copiedSamples: number): boolean {
     const { shard, ranges, hasGaps, sources = [], samples, deletions: earlierDeletionCount } = damaged
     const { state, status, workers, firstShards } = this.#deps
-    if (samples !== null && copied >= samples) return true
+    if (samples !== null && copiedSamples >= samples) return true
 
-    // `generation` is the shard's modulus when it wrote the block, or 1 if it had never split
-    const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
+    // A split doubles the shard's modulus, which begins at `firstShards`
+    const modulusThen = Math.max(firstShards, shard?.generation ?? unsplitGeneration)
+    const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== modulusThen
     const hasDeleted = state.deletions.slice(earlierDeletionCount).some((deletion) => touches(ranges, deletion))
     const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
     const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
@@ -243,7 +260,7 @@ export class BucketRepair {
       await client.call('extract', {
         shard,
         modulus,
-        generation: modulus > firstShards ? modulus : 1,
+        generation: modulus > firstShards ? modulus : unsplitGeneration,
         ranges,
         directory,
       })
@@ -261,6 +278,7 @@ export class BucketRepair {
           shard,
           id,
           path: `${directory}/${name}`,
+          // The whole range of the loss still counts as missing
           rest: { startMs, endMs },
         })
       }

@@ -7,13 +7,16 @@ import type { ForeignBlock, Loss } from '../../../protocols/bus/repair-messages.
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { ShardId } from '../../core/model/ids.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
-import type { MeasuredSizesDependencies } from './measured-sizes.ts'
+import { noSizeLimit, type MeasuredSizesDependencies } from './measured-sizes.ts'
 
 type ImportRoomDependencies = MeasuredSizesDependencies &
   Readonly<{
     /** Whether all members run a release that imports blocks. */
-    isOn: () => boolean
-    /** The imports whose blocks a live node has. Each is a loss of one replica, with the block's key as its `id`. */
+    isEnabled: () => boolean
+    /**
+     * The imports whose blocks a live node has. Each is recorded as a loss of one replica (a time range in which it
+     * lacks samples), with the block's key as its `id`.
+     */
     pending: () => readonly Loss[]
     blockOf: (key: string) => ForeignBlock
   }>
@@ -77,7 +80,7 @@ export class ImportRoom {
   /** To be called regularly. Each new node restarts the wait of `joinWaitMs`. */
   noteJoins(): void {
     const { membership, clock } = this.#deps
-    const { length: nodes } = membership.table.nodes
+    const nodes = membership.table.nodes.length
     if (nodes > this.#lastJoin.nodes) this.#lastJoin = { nodes, atMs: clock.monotonicMs() }
   }
 
@@ -88,17 +91,16 @@ export class ImportRoom {
 
     const waitMs = waitMsOf(fit)
     this.#logWait(fit)
-    this.#waitMs = this.#deps.isOn() ? waitMs : 0
+    this.#waitMs = this.#deps.isEnabled() ? waitMs : 0
     return waitMs > 0
   }
 
   /** By shard: the bytes of the pending imports, except for those that are still being measured. */
   pendingSizes(): PendingSize[] {
-    // 0 means that there is no size limit
-    if (this.#deps.limitBytes() === 0) return []
+    if (this.#deps.limitBytes() === noSizeLimit) return []
     const sizes = new Map<ShardId, number>()
     for (const loss of this.#deps.pending()) {
-      const { kind, bytes } = this.#addedBy(loss)
+      const { kind, bytes } = this.#sizeAddedBy(loss)
       if (kind !== 'bound') sizes.set(loss.shard, (sizes.get(loss.shard) ?? 0) + Math.ceil(bytes))
     }
     return [...sizes]
@@ -106,8 +108,8 @@ export class ImportRoom {
 
   /** Warns once when a wait begins, and once if it runs out. */
   #logWait(fit: Fit): void {
-    const { isOn, logger } = this.#deps
-    const isWaiting = isOn() && waitMsOf(fit) > 0
+    const { isEnabled, logger } = this.#deps
+    const isWaiting = isEnabled() && waitMsOf(fit) > 0
     if (!isWaiting) this.#hasWarned = false
 
     // Do not warn while replicas move, because the room is not known yet
@@ -128,7 +130,7 @@ export class ImportRoom {
     const { membership, workers, clock } = this.#deps
     const limitBytes = this.#deps.limitBytes()
     const pending = this.#deps.pending().filter(({ id }) => !this.forcedKeys.has(id))
-    if (pending.length === 0 || limitBytes === 0) {
+    if (pending.length === 0 || limitBytes === noSizeLimit) {
       this.#approved = null
       return { kind: 'fits' }
     }
@@ -144,35 +146,35 @@ export class ImportRoom {
       imports.isSubsetOf(this.#approved.imports)
     if (isApproved) return { kind: 'fits' }
 
-    const added = pending.map((loss) => this.#addedBy(loss))
-    const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
+    const addedSizes = pending.map((loss) => this.#sizeAddedBy(loss))
+    const addedBytes = addedSizes.reduce((sum, { bytes }) => sum + bytes, 0)
     const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
-    const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
+    const storedBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
 
     const roomBytes = this.#roomBytes(limitBytes, sizes.length)
-    const fillMax = added.every(({ kind }) => kind === 'measured') ? measuredFillMax : estimatedFillMax
-    if (ownBytes + addedBytes <= fillMax * roomBytes) {
+    const fillMax = addedSizes.every(({ kind }) => kind === 'measured') ? measuredFillMax : estimatedFillMax
+    if (storedBytes + addedBytes <= fillMax * roomBytes) {
       this.#approved = { limitBytes, shards, imports }
       return { kind: 'fits' }
     }
 
-    if (added.some(({ kind }) => kind === 'bound')) return { kind: 'measuring' }
+    if (addedSizes.some(({ kind }) => kind === 'bound')) return { kind: 'measuring' }
     if (addedBytes > largerHiveFactor * roomBytes) return { kind: 'tooLarge' }
     return { kind: 'displacesSamples', remainingMs: this.#lastJoin.atMs + joinWaitMs - clock.monotonicMs() }
   }
 
   /**
    * The part of the size limit that this node's present replicas may fill. Before the import, replicas look empty to
-   * the planner, which may give this node more of them: its even share, or at worst all shards while replicas move. If
-   * the node has 2 of 4 expected replicas, these 2 get half the limit.
+   * the node that assigns them, which may give this node more: its even share, or at worst all shards while replicas
+   * move. If this node has 2 of 4 expected replicas, these 2 get half the limit.
    */
-  #roomBytes(limitBytes: number, replicas: number): number {
+  #roomBytes(limitBytes: number, replicaCount: number): number {
     // The table has a row for each shard, and `copies` is the number of replicas of each
     const { rows, nodes, copies } = this.#deps.membership.table
-    const members = nodes.filter(({ state }) => state === 'member').length
-    const expectedShare = this.#areReplicasMoving ? 1 : Math.min(1, copies / members)
+    const memberCount = nodes.filter(({ state }) => state === 'member').length
+    const expectedShare = this.#areReplicasMoving ? 1 : Math.min(1, copies / memberCount)
     const expectedReplicas = expectedShare * rows.length
-    return limitBytes / Math.max(1, expectedReplicas / replicas)
+    return limitBytes / Math.max(1, expectedReplicas / replicaCount)
   }
 
   /** Whether a replica is being built (`learning`), or is about to be removed (`verified`). */
@@ -182,14 +184,15 @@ export class ImportRoom {
     )
   }
 
-  #addedBy({ id, shard }: Loss): AddedSize {
-    const { length: shards } = this.#deps.membership.table.rows
+  #sizeAddedBy({ id, shard }: Loss): AddedSize {
+    const shards = this.#deps.membership.table.rows.length
     const { bytes, sizes } = this.#deps.blockOf(id)
     // `sizes` is undefined if the block's node does not measure. While the node is still measuring, `sizes` is null, or
     // is for another number of shards.
     if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
     if (sizes?.shards !== shards) return { kind: 'bound', bytes }
-    return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
+    const [, measuredBytes = 0] = sizes.bytes.find(([measuredShard]) => measuredShard === shard) ?? []
+    return { kind: 'measured', bytes: measuredBytes }
   }
 }
 

@@ -9,7 +9,7 @@ import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import { largest, smallest } from '../../core/base/extremes.ts'
-import type { NodeId } from '../../core/model/ids.ts'
+import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { every, type Clock } from '../../core/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
@@ -24,7 +24,7 @@ const validMs = 3 * pollEveryMs
 export class LossReports {
   readonly #clock: Clock
   readonly #reports = new Map<NodeId, LossReport & Readonly<{ atMs: number }>>()
-  readonly #ownReport: () => LossReport
+  readonly #localReport: () => LossReport
   readonly stop: () => void
 
   constructor(
@@ -36,22 +36,18 @@ export class LossReports {
     const { bus, clock, membership } = deps
     const { number: node } = membership
     this.#clock = clock
-    this.#ownReport = () => ({
-      node,
-      texts: describePending(
-        nodeOf(membership.table, node)?.name ?? `node ${node}`,
-        losses,
-        imports,
-        origins.failed.length,
-      ),
-      warnings: describeGaps(membership, losses),
-    })
+    this.#localReport = () => {
+      const name = nodeOf(membership.table, node)?.name ?? `node ${node}`
+      const texts = describePending(name, losses, imports, origins.failed.length)
+      return { node, texts, warnings: describeGaps(membership, losses) }
+    }
+
     const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
     })
     const stopPublishing = every(clock, pollEveryMs, () => {
       const hasProblems = losses.all.length > 0 || origins.failed.length > 0
-      if (hasProblems) publish(bus, subjects.losses, this.#ownReport())
+      if (hasProblems) publish(bus, subjects.losses, this.#localReport())
     })
     this.stop = () => {
       stopPublishing()
@@ -61,29 +57,32 @@ export class LossReports {
 
   /** What the nodes have yet to repair or import. */
   texts(): string[] {
-    return this.#all().flatMap(({ texts }) => texts)
+    return this.#validReports().flatMap(({ texts }) => texts)
   }
 
   /** The gaps, which need an operator, because no replica is left to repair them from. */
   warnings(): string[] {
-    return this.#all().flatMap(({ warnings = [] }) => warnings)
+    return this.#validReports().flatMap(({ warnings = [] }) => warnings)
   }
 
-  #all(): LossReport[] {
+  #validReports(): LossReport[] {
     const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
-    return [this.#ownReport(), ...valid]
+    return [this.#localReport(), ...valid]
   }
 }
 
 /** A warning about this node's gaps. Leaves out the replicas that are not in-sync, because they will be replaced. */
-function describeGaps({ table, number }: Membership, { all }: KnownLosses): string[] {
-  const gaps = all.filter((loss) => isGap(loss) && table.rows[loss.shard]?.ready.includes(number))
+function describeGaps({ table, number }: Membership, { all: allLosses }: KnownLosses): string[] {
+  const isInSync = (shard: ShardId): boolean => table.rows[shard]?.ready.includes(number) === true
+  const gaps = allLosses.filter((loss) => isGap(loss) && isInSync(loss.shard))
   if (gaps.length === 0) return []
 
-  const shards = new Set(gaps.map(({ shard }) => shard)).size
+  const shardCount = new Set(gaps.map(({ shard }) => shard)).size
   const span = { startMs: smallest(gaps.map(({ startMs }) => startMs)), endMs: largest(gaps.map(({ endMs }) => endMs)) }
+  const name = nodeOf(table, number)?.name
   return [
-    `On ${nodeOf(table, number)?.name}, ${shards} of ${table.rows.length} shards may lack samples ${printSpan(span)}, because the replicas that had them are gone. ` +
+    `On ${name}, ${shardCount} of ${table.rows.length} shards may lack samples ${printSpan(span)}, ` +
+      'because the replicas that had them are gone. ' +
       'Import a backup if you have one, and end the warnings with `promhive cluster verify --accept-losses`',
   ]
 }
@@ -95,7 +94,7 @@ function describeGaps({ table, number }: Membership, { all }: KnownLosses): stri
  */
 function describePending(
   name: string,
-  { all, uncovered }: KnownLosses,
+  { all: allLosses, uncovered }: KnownLosses,
   { waitMs, diskWait }: Pick<BlockImports, 'waitMs' | 'diskWait'>,
   failedBlocks: number,
 ): string[] {
@@ -103,14 +102,15 @@ function describePending(
 
   const damage = uncovered.filter((loss) => loss.isImport !== true && !isGap(loss))
   if (damage.length > 0) {
-    const more = damage.length > 1 ? `, and ${damage.length - 1} more` : ''
-    texts.push(`${name} needs a repair (${printLoss(damage[0]!)}${more})`)
+    const moreText = damage.length > 1 ? `, and ${damage.length - 1} more` : ''
+    texts.push(`${name} needs a repair (${printLoss(damage[0]!)}${moreText})`)
   }
 
   // Covered imports do not affect queries, so they are shown only while they cannot proceed
   const exceedsRetention = waitMs > 0
-  const shown = exceedsRetention || diskWait !== null ? all : uncovered
-  const blockKeys = new Set(shown.filter(({ isImport }) => isImport).map(({ id }) => id))
+  const areImportsBlocked = exceedsRetention || diskWait !== null
+  const shownLosses = areImportsBlocked ? allLosses : uncovered
+  const blockKeys = new Set(shownLosses.filter(({ isImport }) => isImport).map(({ id }) => id))
   if (blockKeys.size > 0) {
     const blocks = printBlocks(blockKeys.size)
     if (exceedsRetention) texts.push(`${name} has no room to import ${blocks}: ${retentionAdvice(waitMs)}`)

@@ -17,10 +17,11 @@ export type MeasuredSizesDependencies = Readonly<{
   workers: StorageWorkers
   clock: Clock
   logger: Logger
-  /** The size above which retention deletes history; 0 if there is none. */
+  /** The size above which retention deletes history, or `noSizeLimit`. */
   limitBytes: () => number
 }>
 
+export const noSizeLimit = 0
 const retryAfterMs = 60_000
 
 export class MeasuredSizes {
@@ -39,12 +40,14 @@ export class MeasuredSizes {
     this.#directory = directory
   }
 
-  /** The block with its measured sizes, as it is announced to other nodes. Null sizes are not measured yet. */
+  /** The block with its measured sizes, as it is announced to other nodes. `sizes` is null until they are known. */
   announced(block: ForeignBlock): ForeignBlock {
-    if (this.#deps.limitBytes() === 0) return block
+    if (this.#deps.limitBytes() === noSizeLimit) return block
     const sizes = this.#sizes.get(this.#cacheIdOf(block))
     if (sizes === undefined) return { ...block, sizes: null }
-    return { ...block, sizes, bytes: sizes.bytes.reduce((sum, [, bytes]) => sum + bytes, 0) }
+    // `sizes.bytes` has a pair of shard and bytes for each shard
+    const totalBytes = sizes.bytes.reduce((sum, [, bytes]) => sum + bytes, 0)
+    return { ...block, sizes, bytes: totalBytes }
   }
 
   /**
@@ -53,7 +56,7 @@ export class MeasuredSizes {
    */
   async measure(blocks: readonly ForeignBlock[]): Promise<void> {
     const { membership, workers, clock, logger, limitBytes } = this.#deps
-    if (limitBytes() === 0 || this.#isMeasuring || clock.monotonicMs() < this.#retryAtMs) return
+    if (limitBytes() === noSizeLimit || this.#isMeasuring || clock.monotonicMs() < this.#retryAtMs) return
 
     const blockKeysByCacheId = new Map(blocks.map((block) => [this.#cacheIdOf(block), block.key]))
     if (blockKeysByCacheId.keys().every((id) => this.#sizes.has(id))) return
@@ -61,16 +64,14 @@ export class MeasuredSizes {
     this.#isMeasuring = true
     try {
       const shards = membership.table.rows.length
-      const sizesByBlockKey = new Map(
-        await workers.request(foreignBlocksWorker, repairOperations.importSizes, {
-          shards,
-          directory: this.#directory,
-        }),
-      )
-      // Nothing is imported from a block that cannot be opened
-      this.#sizes = new Map(
-        Array.from(blockKeysByCacheId, ([id, key]) => [id, sizesByBlockKey.get(key) ?? { shards, bytes: [] }]),
-      )
+      const request = { shards, directory: this.#directory }
+      const sizesByBlockKey = new Map(await workers.request(foreignBlocksWorker, repairOperations.importSizes, request))
+
+      this.#sizes = new Map()
+      for (const [cacheId, key] of blockKeysByCacheId) {
+        // A block that cannot be opened has no sizes, and nothing is imported from it
+        this.#sizes.set(cacheId, sizesByBlockKey.get(key) ?? { shards, bytes: [] })
+      }
       this.diskWait = null
     } catch (thrown) {
       this.diskWait = lacksRoom(thrown) ? thrown.message : null

@@ -26,12 +26,13 @@ export class QueryLosses {
   /** Remembers the losses that a node's error names. Returns whether there are any. */
   note(node: NodeId, thrown: unknown): boolean {
     const losses = lossesOf(thrown)
-    this.#byNode.set(node, [...(this.#byNode.get(node) ?? []), ...losses])
+    const earlierLosses = this.#byNode.get(node) ?? []
+    this.#byNode.set(node, [...earlierLosses, ...losses])
     return losses.length > 0
   }
 
   has(shard: ShardId, node: NodeId): boolean {
-    return this.#of(shard, node).length > 0
+    return this.#lossesOfReplica(shard, node).length > 0
   }
 
   /**
@@ -40,7 +41,7 @@ export class QueryLosses {
    */
   accept(shard: ShardId, node: NodeId): readonly Loss[] | null {
     const gaps = this.#gaps
-    const losses = this.#of(shard, node)
+    const losses = this.#lossesOfReplica(shard, node)
     const damageAndImports = losses.filter((loss) => !isGap(loss))
     if (gaps === undefined) {
       refuseLosses(damageAndImports)
@@ -54,7 +55,7 @@ export class QueryLosses {
     return mustLeaveOut ? null : losses
   }
 
-  #of(shard: ShardId, node: NodeId): readonly Loss[] {
+  #lossesOfReplica(shard: ShardId, node: NodeId): readonly Loss[] {
     return this.#byNode.get(node)?.filter((loss) => loss.shard === shard) ?? []
   }
 }

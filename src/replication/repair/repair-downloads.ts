@@ -34,17 +34,18 @@ export class RepairDownloads {
     this.#deps = deps
   }
 
-  /** Has `node` write the samples for a loss as a block, and brings that block into `directory`. */
+  /** Has `node` write the samples for a loss as a block, and fetches that block into `directory`. */
   async download(lossId: string, node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
     const { membership, peers, fetcher, responder, disk, dataDirectory } = this.#deps
     if (node === membership.number) {
       const extract = await responder.extract(request)
-      // Moves the files. `copy` is the transfer's id
+      // The files are on this disk, so they are only moved. `copy` is the id under which they are offered
       responder.take(extract.copy, directory)
       return extract
     }
 
-    const refusedBytes = (this.#refusedBytes[request.shard] ??= new Map<string, number>())
+    this.#refusedBytes[request.shard] ??= new Map()
+    const refusedBytes = this.#refusedBytes[request.shard]!
     const expectedBytes = this.#downloadingBytes + (refusedBytes.get(lossId) ?? 0)
     // Throws unless the disk has this much room, besides its reserve for new samples
     checkRoom(disk, dataDirectory, { kind: 'addition', bytes: expectedBytes })
@@ -54,7 +55,7 @@ export class RepairDownloads {
     })
 
     const bytes = extract.files.reduce((sum, file) => sum + file.bytes, 0)
-    // The entry remains only if `checkRoom` throws
+    // Note the download as refused in advance. The note is deleted below, unless `checkRoom` throws
     refusedBytes.set(lossId, bytes)
     this.#downloadingBytes += bytes
     try {

@@ -24,20 +24,21 @@ export class RepeatedImports {
   #checks = new Map<string, Check>()
 
   /** To be called with each state of any node, and with this node's blocks before they are announced. */
-  check(ownBlocks: readonly ForeignBlock[], states: ReadonlyMap<NodeId, ImportState>): void {
+  check(localBlocks: readonly ForeignBlock[], states: ReadonlyMap<NodeId, ImportState>): void {
     const previous = this.#checks
     this.#checks = new Map()
-    for (const { ulid, key, arrivedMs, isNew = false } of ownBlocks) {
+    for (const { ulid, key, arrivedMs, isNew = false } of localBlocks) {
       // `isNew`: the copy has arrived since this node started
       if (!isNew) continue
-      const known = previous.get(ulid)
-      const isKnown = known !== undefined && known.arrivedMs === arrivedMs
-      const check: Check = isKnown ? known : { verdict: 'open', checkedNodes: new Set(), arrivedMs }
+      const previousCheck = previous.get(ulid)
+      const isSameCopy = previousCheck !== undefined && previousCheck.arrivedMs === arrivedMs
+      const check: Check = isSameCopy ? previousCheck : { verdict: 'open', checkedNodes: new Set(), arrivedMs }
       this.#checks.set(ulid, check)
 
       for (const [node, { imported }] of states) {
         if (check.verdict !== 'open' || check.checkedNodes.has(node)) continue
         check.checkedNodes.add(node)
+        // `imported` has a pair of shard and keys for each replica of the node
         if (imported.some(([, keys]) => keys.includes(key))) check.verdict = 'repeat'
       }
     }
@@ -54,7 +55,8 @@ export class RepeatedImports {
 
   /** The ULIDs of the repeats that have no new key yet. */
   get repeats(): string[] {
-    return [...this.#checks].filter(([, { verdict }]) => verdict === 'repeat').map(([ulid]) => ulid)
+    const repeats = [...this.#checks].filter(([, { verdict }]) => verdict === 'repeat')
+    return repeats.map(([ulid]) => ulid)
   }
 
   noteNewKey(ulid: string): void {

@@ -12,7 +12,7 @@ import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/
 import { nodeSupports } from '../../../protocols/bus/older-members.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { cutoffsKey, latestCutoffMs, type Cutoffs } from '../../core/model/retention/cutoffs.ts'
-import { operationRequest } from '../peers/operation-request.ts'
+import { operationRequest, readAtLogEnd } from '../peers/operation-request.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
@@ -27,12 +27,16 @@ import { repairOperations } from '../../storage/shards/shared/repair-operations.
 export type ReplicaComparisonDependencies = Readonly<{
   membership: Membership
   workers: StorageWorkers
+  /** Reads this node's replicas. */
   own: Pick<OwnReplicas, 'request'>
   peers: Pick<Peers, 'request'>
 }>
 
 /** `fingerprint` describes the blocks of both replicas in the range, and changes whenever a block does. */
 type Difference = TimeSpan & Readonly<{ fingerprint: string }>
+
+/** A range in which the local replica has fewer samples than the other one. */
+type Shortfall = Readonly<{ span: TimeSpan; localSamples: number; otherSamples: number }>
 
 export class ReplicaComparison {
   readonly #deps: ReplicaComparisonDependencies
@@ -52,47 +56,48 @@ export class ReplicaComparison {
 
   /**
    * The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion
-   * interferes. `own` and `other` are the two counts.
+   * interferes.
    */
-  async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
+  async *findShortfalls(shard: ShardId, node: NodeId): AsyncGenerator<Shortfall> {
     const { number } = this.#deps.membership
-    const before = await this.summary(shard, number)
-    const cutoffs = this.#cutoffsOf(before)
+    const initialSummary = await this.summary(shard, number)
+    const cutoffs = this.#cutoffsOf(initialSummary)
     // An older release ignores cutoffs and would count expired samples, so compare only later ranges with it
     const knowsRules = nodeSupports(this.#deps.membership.table, node, 'retentionRules')
-    const found = differences(before, await this.summary(shard, node), cutoffs).filter(
+    const otherSummary = await this.summary(shard, node)
+    const differences = findDifferences(initialSummary, otherSummary, cutoffs).filter(
       ({ startMs }) => knowsRules || startMs >= latestCutoffMs(cutoffs),
     )
 
     // Forget the differences that no longer exist
-    const known = this.#harmless.get(`${shard} ${node}`)
-    const harmless = new Set(found.map(({ fingerprint }) => fingerprint).filter((one) => known?.has(one)))
+    const harmlessBefore = this.#harmless.get(`${shard} ${node}`)
+    const fingerprints = differences.map(({ fingerprint }) => fingerprint)
+    const harmless = new Set(fingerprints.filter((fingerprint) => harmlessBefore?.has(fingerprint)))
     this.#harmless.set(`${shard} ${node}`, harmless)
 
-    for (const { fingerprint, ...span } of found.toReversed()) {
+    for (const { fingerprint, ...span } of differences.toReversed()) {
       if (harmless.has(fingerprint)) continue
       // Counts are comparable only while the whole range is in blocks and has no known loss. Counting takes long, so
       // this is checked again after each count
       const checkComparable = (summary: ReplicaSummary): boolean => {
         const { deletions, settled, losses } = summary
-        if (
-          deletions !== before.deletions ||
-          cutoffsKeyIn(span, this.#cutoffsOf(summary)) !== cutoffsKeyIn(span, cutoffs)
-        )
+        const hasNewDeletion = deletions !== initialSummary.deletions
+        const haveCutoffsMoved = cutoffsKeyIn(span, this.#cutoffsOf(summary)) !== cutoffsKeyIn(span, cutoffs)
+        if (hasNewDeletion || haveCutoffsMoved)
           throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
-        return (
-          settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
-        )
+
+        const isInBlocks = settled.startMs <= span.startMs && settled.endMs >= span.endMs
+        return isInBlocks && !losses.some((loss) => overlaps(loss, span))
       }
-      if (!checkComparable(before)) continue
+      if (!checkComparable(initialSummary)) continue
 
       // The other replica counts first. When the local replica counts, it then has all records that the other had, and
       // no deletion that the other lacked.
-      const other = await this.#request(node, repairOperations.countSamples, { shard, span, cutoffs })
+      const otherSamples = await this.#request(node, repairOperations.countSamples, { shard, span, cutoffs })
       if (!checkComparable(await this.summary(shard, number))) continue
-      const own = await this.#request(number, repairOperations.countSamples, { shard, span, cutoffs })
-      if (own >= other) harmless.add(fingerprint)
-      else if (checkComparable(await this.summary(shard, number))) yield { span, own, other }
+      const localSamples = await this.#request(number, repairOperations.countSamples, { shard, span, cutoffs })
+      if (localSamples >= otherSamples) harmless.add(fingerprint)
+      else if (checkComparable(await this.summary(shard, number))) yield { span, localSamples, otherSamples }
     }
   }
 
@@ -111,22 +116,16 @@ export class ReplicaComparison {
     operation: Operation<Q, A | null>,
     request: Q,
   ): Promise<A> {
-    const { membership, workers, own, peers } = this.#deps
+    const { membership, workers, own: replicaReader, peers } = this.#deps
     const { shard } = request
+    // The replica must also have applied all that the local one has
     const offsets = [workers.appliedTo(shard)]
-    // `isLookedUp`: the replica first fetches the end of its log from NATS. `total` is the number of shards.
-    const readOptions = {
-      shards: [shard],
-      total: totalOf(membership.table),
-      offsets,
-      isLookedUp: true,
-      isLastAttempt: false,
-    }
+    const readOptions = { ...readAtLogEnd([shard], totalOf(membership.table)), offsets }
     const responses = await (node === membership.number
-      ? own.request(operation, request, readOptions)
+      ? replicaReader.request(operation, request, readOptions)
       : peers.request(node, operationRequest(operation, request, readOptions), longDeadlineMs))
     // Each storage worker responds, with null unless it has the shard
-    const response = responses.find((one) => one !== null)
+    const response = responses.find((candidate) => candidate !== null)
     if (response === undefined) throw new PromhiveError('UNAVAILABLE', `node ${node} has no replica of shard ${shard}`)
     return response
   }
@@ -136,24 +135,28 @@ export class ReplicaComparison {
  * The ranges in which the other replica has a block that the local replica lacks, within the local replica's settled
  * times. Oldest first.
  */
-function differences(own: ReplicaSummary, other: ReplicaSummary, cutoffs: Cutoffs): Difference[] {
-  const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
-  const known = new Set(own.blocks.map(print))
-  return other.blocks
-    .filter((block) => !known.has(print(block)))
+function findDifferences(local: ReplicaSummary, other: ReplicaSummary, cutoffs: Cutoffs): Difference[] {
+  const blockIdOf = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
+  const localBlockIds = new Set(local.blocks.map(blockIdOf))
+  const missingBlocks = other.blocks.filter((block) => !localBlockIds.has(blockIdOf(block)))
+  const spans = missingBlocks
     .map(({ startMs, endMs }) => ({
-      startMs: Math.max(startMs, own.settled.startMs),
-      endMs: Math.min(endMs, own.settled.endMs),
+      startMs: Math.max(startMs, local.settled.startMs),
+      endMs: Math.min(endMs, local.settled.endMs),
     }))
     .filter(({ startMs, endMs }) => startMs <= endMs)
     .sort((a, b) => a.startMs - b.startMs)
-    .map((span) => {
-      const sides = [own, other].map(({ blocks }) => blocks.filter((block) => overlaps(block, span)).map(print))
-      return { ...span, fingerprint: JSON.stringify([span, sides, cutoffsKeyIn(span, cutoffs)]) }
-    })
+
+  return spans.map((span) => {
+    const idsInSpan = ({ blocks }: ReplicaSummary): string[] =>
+      blocks.filter((block) => overlaps(block, span)).map(blockIdOf)
+    const blockIds = [idsInSpan(local), idsInSpan(other)]
+    return { ...span, fingerprint: JSON.stringify([span, blockIds, cutoffsKeyIn(span, cutoffs)]) }
+  })
 }
 
 /** Describes the cutoffs that affect a time range, as a string that is easy to compare. */
 function cutoffsKeyIn({ startMs, endMs }: TimeSpan, cutoffs: Cutoffs): string {
+  // A span includes its end, but the range of `cutoffsKey` does not
   return cutoffsKey(cutoffs, startMs, endMs + 1)
 }

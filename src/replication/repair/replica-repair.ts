@@ -6,10 +6,10 @@
 //
 // A scrub checks all checksums. A loss is a time range in which a replica may lack samples: through damage, through
 // missed records (a gap), or because it has yet to import them from a foreign block, which has series of all shards.
-// `movesOf` counts how often a replica was replaced, so a change shows that earlier findings no longer apply.
+// `moveCount` counts how often a replica was replaced, so a change shows that earlier findings no longer apply.
 //
-// Before the planner removes a replica, it asks the others for a verification, by an empty list `verified` in the
-// shard's row. Each node adds itself to the list once its replica has passed these steps.
+// Before the planner (the node that assigns replicas) removes a replica, it asks the other replicas for a verification,
+// by an empty list `verified` in the shard's row. Each node adds itself once its replica has passed these steps.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../core/base/errors.ts'
@@ -35,30 +35,27 @@ export type ReplicaRepairDependencies = BlockImportsDependencies &
   RepairDownloadsDependencies &
   Readonly<{
     imports: BlockImports
-    replicas: Pick<ShardReplicas, 'matchesTable' | 'isMoving' | 'movesOf'>
+    replicas: Pick<ShardReplicas, 'matchesTable' | 'isMoving' | 'moveCount'>
   }>
 
 /** A node that may have the samples of a loss: in a foreign block, or else in its replica. */
 type Source = Readonly<{ node: NodeId; block: ForeignBlock | null }>
 
-/**
- * The state of verifying and repairing one replica. It `isBusy` while an attempt that `#poll` has started is running.
- */
+/** The state of verifying and repairing one replica. */
 class Progress {
   readonly serial = new Serial()
+  /** Whether an attempt that `#poll` has started is running. */
   isBusy = false
-  /** The replica's `movesOf` at its last scrub. A new replica may have copied damage from its source. */
+  /** The replica's `moveCount` at its last scrub. A new replica may have copied damage from its source. */
   movesAtLastScrub = 0
   /** Whether the replica was scrubbed since the planner requested a verification. */
   isScrubbedForPlanner = false
-  /**
-   * The number of attempts in a row that have failed or left losses, and the time of the next one on the monotonic
-   * clock.
-   */
+  /** The number of attempts in a row that have failed or left losses. */
   attempts = 0
+  /** The time of the next attempt on the monotonic clock. */
   dueMs = -Infinity
-  /** What the last attempt depended on. If the inputs change, the next attempt need not wait. */
-  inputs = ''
+  /** What the last attempt depended on; null before the first. If that changes, the next attempt need not wait. */
+  inputs: string | null = null
   /** By loss: the sources from which all available samples were fetched, each with its state at that time. */
   readonly triedSources = new Map<string, Set<string>>()
 }
@@ -67,7 +64,7 @@ class Progress {
 export const repairDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/incoming/repair`
 
 export const compareEveryMs = 5 * 60_000
-const retryMsMax = 30_000
+const retryBackOff = { firstMs: pollEveryMs / 4, maxMs: 30_000 }
 /** The first attempts often fail only because a replica is starting or moving. */
 const attemptsBeforeWarning = 4
 
@@ -96,7 +93,7 @@ export class ReplicaRepair {
   }
 
   /** Compares and repairs all replicas now. Throws if a live node does not respond. */
-  async now(): Promise<void> {
+  async runNow(): Promise<void> {
     for (const shard of this.#deps.membership.table.rows.keys())
       if (this.#isInSync(shard)) await this.#progressOf(shard).serial.run(() => this.#runSteps(shard))
   }
@@ -108,7 +105,8 @@ export class ReplicaRepair {
    */
   isTemporary(loss: Loss): boolean {
     if (isGap(loss)) return !this.#isInSync(loss.shard)
-    return this.imports.holders(loss.id)[0]?.block.isDamaged === false
+    const [bestHolder] = this.imports.holders(loss.id)
+    return bestHolder?.block.isDamaged === false
   }
 
   stop(): void {
@@ -121,7 +119,8 @@ export class ReplicaRepair {
   }
 
   #progressOf(shard: ShardId): Progress {
-    return (this.#progress[shard] ??= new Progress())
+    this.#progress[shard] ??= new Progress()
+    return this.#progress[shard]
   }
 
   /**
@@ -130,7 +129,7 @@ export class ReplicaRepair {
    */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter(
-      (loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true),
+      (loss) => loss.shard === shard && (this.imports.isEnabled || loss.isCovered !== true),
     )
   }
 
@@ -151,7 +150,7 @@ export class ReplicaRepair {
   /** Starts an attempt for each replica whose next one is due, or whose inputs have changed. */
   readonly #poll = (): void => {
     const { membership, clock } = this.#deps
-    // This process may no longer act as a member
+    // `fence` is set once this process may no longer act as a member
     if (membership.fence !== null) return
     void this.#pollImports()
     if (membership.isPartitioned) return
@@ -180,7 +179,7 @@ export class ReplicaRepair {
       awaitsThisNode,
       // Any change of the table may offer a new source for a loss
       losses.length > 0 && membership.table.revision,
-      replicas.movesOf(shard),
+      replicas.moveCount(shard),
       this.#otherReplicasOf(shard).sort((a, b) => a - b),
     ])
   }
@@ -203,14 +202,12 @@ export class ReplicaRepair {
       await progress.serial.run(() => this.#runSteps(shard))
       isDone = this.#lossesOf(shard).length === 0 && membership.table.rows[shard]!.verified === undefined
     } catch (thrown) {
-      logger[progress.attempts < attemptsBeforeWarning ? 'debug' : 'warn'](
-        { shard, err: messageOf(thrown) },
-        'Cannot verify or repair a replica now: retrying',
-      )
+      const level = progress.attempts < attemptsBeforeWarning ? 'debug' : 'warn'
+      logger[level]({ shard, err: messageOf(thrown) }, 'Cannot verify or repair a replica now: retrying')
     }
 
     progress.attempts = isDone ? 0 : progress.attempts + 1
-    const backOffMs = doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts)
+    const backOffMs = doubledWaitMs(retryBackOff, progress.attempts)
     progress.dueMs = clock.monotonicMs() + (isDone ? compareEveryMs : backOffMs)
     progress.isBusy = false
   }
@@ -219,13 +216,13 @@ export class ReplicaRepair {
   async #runSteps(shard: ShardId): Promise<void> {
     const { membership, workers, replicas } = this.#deps
     const progress = this.#progressOf(shard)
-    const moves = replicas.movesOf(shard)
+    const moveCountBefore = replicas.moveCount(shard)
     const isVerificationRequested = membership.table.rows[shard]!.verified !== undefined
-    const isNewReplica = progress.movesAtLastScrub !== moves
+    const isNewReplica = progress.movesAtLastScrub !== moveCountBefore
     if (isNewReplica || (isVerificationRequested && !progress.isScrubbedForPlanner)) {
       await workers.requestOwner(shard, repairOperations.scrub, { shard })
       if (isNewReplica) progress.triedSources.clear()
-      progress.movesAtLastScrub = moves
+      progress.movesAtLastScrub = moveCountBefore
       progress.isScrubbedForPlanner = isVerificationRequested
     }
 
@@ -234,8 +231,9 @@ export class ReplicaRepair {
     await this.#repairLosses(shard)
     for (const node of this.#otherReplicasOf(shard)) await this.#compareAndRepair(shard, node)
 
-    const isVerified =
-      (await this.#mayBeVerified(shard)) && progress.isScrubbedForPlanner && replicas.movesOf(shard) === moves
+    const mayBeVerified = await this.#mayBeVerified(shard)
+    const isSameReplica = replicas.moveCount(shard) === moveCountBefore
+    const isVerified = mayBeVerified && progress.isScrubbedForPlanner && isSameReplica
     await this.#markVerified(shard, { isVerified })
   }
 
@@ -252,11 +250,11 @@ export class ReplicaRepair {
   /** Repairs one range after the other, so that the disk holds the duplicate samples of only one range at a time. */
   async #compareAndRepair(shard: ShardId, node: NodeId): Promise<void> {
     const { membership, workers, replicas, logger } = this.#deps
-    const moves = replicas.movesOf(shard)
-    for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
-      if (replicas.movesOf(shard) !== moves) return
+    const moveCountBefore = replicas.moveCount(shard)
+    for await (const { span, localSamples, otherSamples } of this.#comparison.findShortfalls(shard, node)) {
+      if (replicas.moveCount(shard) !== moveCountBefore) return
 
-      const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
+      const cause = `it has ${localSamples} samples where ${nodeOf(membership.table, node)!.name} has ${otherSamples}`
       logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
       await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
       await this.#repairLosses(shard)
@@ -270,11 +268,13 @@ export class ReplicaRepair {
   async #markVerified(shard: ShardId, { isVerified }: Readonly<{ isVerified: boolean }>): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
-    const changed = ({ verified, ...row }: TableRow): TableRow | null => {
+    // Returns null if the row needs no change
+    const updateRow = ({ verified, ...row }: TableRow): TableRow | null => {
       if (verified === undefined || verified.includes(number) === isVerified) return null
       return { ...row, verified: isVerified ? [...verified, number] : verified.filter((node) => node !== number) }
     }
-    if (!this.#isStopped && changed(membership.table.rows[shard]!) !== null) await membership.changeRow(shard, changed)
+    if (!this.#isStopped && updateRow(membership.table.rows[shard]!) !== null)
+      await membership.changeRow(shard, updateRow)
   }
 
   /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */
@@ -294,7 +294,7 @@ export class ReplicaRepair {
         ? this.imports.holders(id)
         : this.#otherReplicasOf(shard).map((node) => ({ node, block: null }))
       for (const source of sources) {
-        const loss = this.#lossesOf(shard).find((one) => one.id === id)
+        const loss = this.#lossesOf(shard).find((candidate) => candidate.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break
         try {
           await this.#trySource(loss, source, tried)
@@ -330,7 +330,10 @@ export class ReplicaRepair {
 
   #noteDiskWait(shard: ShardId, why: string | null): void {
     const { diskWaits } = this.imports
-    if (why === null) return void diskWaits.delete(shard)
+    if (why === null) {
+      diskWaits.delete(shard)
+      return
+    }
     if (!diskWaits.has(shard)) this.#deps.logger.warn({ shard, why }, 'An import or a repair waits for disk space')
     diskWaits.set(shard, why)
   }
@@ -338,7 +341,7 @@ export class ReplicaRepair {
   /** Adds the samples that a node has for a loss, in its replica or in the foreign block with this key. */
   async #fillFrom({ shard, id, startMs, endMs }: Loss, node: NodeId, key: string | undefined): Promise<void> {
     const { membership, workers, replicas, disk, logger } = this.#deps
-    const moves = replicas.movesOf(shard)
+    const moveCountBefore = replicas.moveCount(shard)
     const span = { startMs, endMs }
     const directory = `${this.#root}/${shard}`
 
@@ -354,21 +357,21 @@ export class ReplicaRepair {
         { kind: 'extract', ...position, span, ...(key !== undefined && { key }) },
         directory,
       )
-      if (replicas.movesOf(shard) !== moves || !this.#isInSync(shard)) return
+      if (replicas.moveCount(shard) !== moveCountBefore || !this.#isInSync(shard)) return
 
       // The download is one block, or none if the source has no samples in the range
       const [name] = blockNames(disk, directory)
       // The part of the loss that remains, because the source lacks it too; null if the loss ends
-      const rest = commonPart(span, lacking)
+      const remainingSpan = commonPart(span, lacking)
       await workers.requestOwner(shard, repairOperations.install, {
         shard,
         id,
         path: name === undefined ? null : `${directory}/${name}`,
-        rest,
+        rest: remainingSpan,
       })
 
-      const fields = { shard, from: nodeOf(membership.table, node)!.name, range: printSpan(rest ?? span) }
-      if (rest !== null)
+      const fields = { shard, from: nodeOf(membership.table, node)!.name, range: printSpan(remainingSpan ?? span) }
+      if (remainingSpan !== null)
         logger.error(fields, 'A replica cannot be repaired completely, because the other copy is incomplete too')
       else if (key === undefined) logger.info(fields, 'A replica is repaired')
     } finally {

@@ -13,6 +13,9 @@ import { repairOperations } from '../../storage/shards/shared/repair-operations.
 import type { NodeVerification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 
+/** The `error` in the status of a verification that has not failed. */
+const noError = ''
+
 export class StorageVerification {
   readonly #workers: StorageWorkers
   readonly #repair: ReplicaRepair | null
@@ -42,18 +45,18 @@ export class StorageVerification {
   handle(action: VerificationAction): NodeVerification {
     if (action === 'acceptLosses' && this.#last.isRunning)
       throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
-    if (action !== 'status' && !this.#last.isRunning) void this.#run(action === 'acceptLosses')
+    if (action !== 'status' && !this.#last.isRunning) void this.#run({ acceptsLosses: action === 'acceptLosses' })
     return { ...this.#last, losses: [...this.#workers.losses.uncovered.map(printLoss), ...this.#bucketLosses] }
   }
 
-  async #run(acceptsLosses: boolean): Promise<void> {
+  async #run({ acceptsLosses }: Readonly<{ acceptsLosses: boolean }>): Promise<void> {
     const workers = this.#workers
     const { losses } = workers
     const accepted: string[] = []
     // `losses.found` counts since the node's start. This run reports its increase, plus the losses that exist already
     const foundBefore = losses.found
-    const existing = losses.all.filter(({ isImport }) => isImport !== true).length
-    let error = ''
+    const existingCount = losses.all.filter(({ isImport }) => isImport !== true).length
+    let error = noError
     this.#last = { isRunning: true, error, found: 0, accepted }
 
     try {
@@ -64,10 +67,11 @@ export class StorageVerification {
         const wereImportsWaiting = await this.#repair?.imports.stopWaiting()
         if (wereImportsWaiting) accepted.push('retention deletes the imported samples that do not fit')
       }
-      await this.#repair?.now()
+      await this.#repair?.runNow()
       this.#bucketLosses = await this.#repairFromBucket()
 
-      for (const loss of acceptsLosses ? losses.uncovered : []) {
+      const lossesToAccept = acceptsLosses ? losses.uncovered : []
+      for (const loss of lossesToAccept) {
         // The hive still has the samples of a temporary loss, so it is not accepted
         if (this.#repair?.isTemporary(loss) === true) continue
         await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
@@ -77,7 +81,7 @@ export class StorageVerification {
       error = messageOf(thrown)
     }
 
-    const found = existing + (losses.found - foundBefore) + this.#bucketLosses.length
+    const found = existingCount + (losses.found - foundBefore) + this.#bucketLosses.length
     this.#last = { isRunning: false, error, found, accepted }
   }
 }

@@ -23,6 +23,7 @@ const standbyChecks = 3
 /** Starts watching the table. Returns a function that stops watching. */
 export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
   const newestLossMs = (): number => totalLossOf(membership.table)?.toMs ?? 0
+  // The times of the newest loss that needs no logging any more, and of the newest one at the last check
   let loggedMs = newestLossMs()
   let seenMs = loggedMs
   // The number of checks in a row that have found no newer loss
@@ -57,7 +58,9 @@ export function goneStatus(table: ClusterTable): GoneStatus | null {
 }
 
 export function describeGone({ records, shards, from, until }: GoneStatus): string {
-  const many = records === 0 ? 'An unknown number of' : `At least ${records}`
+  const howMany = records === 0 ? 'An unknown number of' : `At least ${records}`
   const when = from === null ? `all until ${until}` : `from ${from} until ${until}`
-  return `${many} records of ${shards} ${shards === 1 ? 'shard' : 'shards'} are gone for good, ${when}: the NATS servers had lost them, and no node has them`
+  const shardsText = `${shards} ${shards === 1 ? 'shard' : 'shards'}`
+  const cause = 'the NATS servers had lost them, and no node has them'
+  return `${howMany} records of ${shardsText} are gone for good, ${when}: ${cause}`
 }

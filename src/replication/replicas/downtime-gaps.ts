@@ -38,6 +38,7 @@ export class DowntimeGaps {
   async record(shard: ShardId, workers: StorageWorkers): Promise<void> {
     const { membership, confirmed } = this.#deps
     const { table, number } = membership
+    // In the shard's row of the table, `ready` lists the nodes with in-sync replicas
     const row = this.#rowsAtStart[shard]
     const position = workers.positionOf(shard)
     const wasInSync = row !== undefined && row.ready.includes(number)
@@ -47,7 +48,8 @@ export class DowntimeGaps {
 
     // Whether the log still existed after this node's start. NATS reports a lost log as empty, so its end then lies
     // before `position.log`, the log's first offset
-    const hasSeenLog = (confirmed.firstEnd(shard) ?? 0) >= position.log
+    const firstReportedEnd = confirmed.firstEnd(shard) ?? 0
+    const hasSeenLog = firstReportedEnd >= position.log
     const others = row.ready.filter((node) => node !== number)
     const areGivenUp = others.length > 0 && others.every((node) => nodeOf(table, node)?.state !== 'member')
     if (hasSeenLog || !areGivenUp) return

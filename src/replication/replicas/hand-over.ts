@@ -39,7 +39,7 @@ export type HandOverDependencies = Readonly<{
  */
 const readRangeMs = 60_000
 const samplesPerBatch = 5_000
-const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
+const allSeries = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 /** The number of appended samples, and the time range that was read. */
 export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
@@ -59,16 +59,17 @@ export async function handOver(
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
 
   // A ledger lists the deletions that a replica has applied. An entry's `request` is the user's request behind it
-  const ownLedger = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(
-    ({ ledger = [] }) => ledger,
-  )
+  const statuses = await workers.requestAbout([shard], operations.status, { withLedger: true })
+  const localLedger = statuses.flatMap(({ ledger = [] }) => ledger)
   // Deletions go to this shard, and to the shards that have split from it since
   const isTargetShard = descendsFrom(shard, workers)
 
   // Repeat the deletions that the current log lacks, shortened so that they spare samples that were written later
-  for (const entry of ownLedger)
-    if (entry.offset > offset && entry.request !== undefined)
-      await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset }, deps), isTargetShard)
+  for (const entry of localLedger) {
+    if (entry.offset <= offset || entry.request === undefined) continue
+    const deletion = await sparingLaterSamples(entry, { shard, offset }, deps)
+    await appender.appendDeletion(deletion, isTargetShard)
+  }
 
   // The series that were opened in the appender, by the key of their labels
   const handles = new Map<string, SeriesHandle>()
@@ -76,11 +77,11 @@ export async function handOver(
   try {
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += readRangeMs) {
       const times = { startMs, endMs: startMs + readRangeMs - 1 }
-      const query = { matchers: everything, ...times, samplesMax: Infinity, isInternal: true }
+      const query = { matchers: allSeries, ...times, samplesMax: Infinity, isInternal: true }
       const series = (await workers.requestAbout([shard], operations.samples, query)).flat()
       if (series.length === 0) continue
 
-      const { missed, guard } = deletionsIn(times, ownLedger, await readLedgers(holders))
+      const { missed, guard } = deletionsIn(times, localLedger, await readLedgers(holders))
       for (const batch of batchesOf(series)) {
         await retryWhile(isWanted, clock, () => {
           // Allow samples as old as the oldest of this hand-over, with a margin
@@ -104,26 +105,27 @@ type Deletions = Readonly<{
   /** The times of a series that the hive has deleted, but this replica has not. Their samples are left out. */
   missed: DeletedTimes
   /**
-   * Is appended after the samples, and makes the shard repeat the deletions in their time range that were not known
-   * here. Otherwise the samples would survive a deletion that reaches the log just after the ledgers were read.
+   * A record that is appended after the samples. It makes the shard repeat those of its deletions in their time range
+   * that this node did not know. Otherwise the samples would survive a deletion that reaches the log just after the
+   * ledgers were read.
    */
   guard: BatchDeletion
 }>
 
 function deletionsIn(
   times: TimeSpan,
-  ownLedger: readonly LedgerEntry[],
+  localLedger: readonly LedgerEntry[],
   hiveLedger: readonly LedgerEntry[],
 ): Deletions {
   // The deletion requests that affect these times, whether this replica or the hive has applied them
-  const known = requestsOf([...ownLedger, ...hiveLedger].filter((entry) => overlaps(entry, times)))
+  const knownRequests = requestsOf([...localLedger, ...hiveLedger].filter((entry) => overlaps(entry, times)))
   // The offset Infinity marks an entry whose record was lost with a log. It does not count as applied
-  const appliedHere = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
-  const missed = known.filter((request) => !appliedHere.some((applied) => implies(applied, request)))
+  const appliedLocally = requestsOf(localLedger.filter((entry) => entry.offset < Infinity))
+  const missed = knownRequests.filter((request) => !appliedLocally.some((applied) => implies(applied, request)))
 
   return {
     missed: (labels) => missed.filter((request) => seriesTest(request)(labels)),
-    guard: reapplying({ ...times, known: known.map(({ id }) => id) }),
+    guard: reapplying({ ...times, known: knownRequests.map(({ id }) => id) }),
   }
 }
 
@@ -140,70 +142,77 @@ async function retryWhile(isWanted: () => boolean, clock: Clock, attempt: () => 
   }
 }
 
+type Batch = { series: SeriesColumns[]; samples: number }
+
 /** Divides series into batches of about `samplesPerBatch` samples. */
-function* batchesOf(all: readonly SeriesColumns[]): Generator<{ series: SeriesColumns[]; samples: number }> {
-  for (let from = 0; from < all.length;) {
-    let to = from
-    let samples = 0
-    while (to < all.length && samples < samplesPerBatch) samples += all[to++]!.times.length
-    yield { series: all.slice(from, to), samples }
-    from = to
+function* batchesOf(series: readonly SeriesColumns[]): Generator<Batch> {
+  let batch: Batch = { series: [], samples: 0 }
+  for (const columns of series) {
+    batch.series.push(columns)
+    batch.samples += columns.times.length
+    if (batch.samples < samplesPerBatch) continue
+    yield batch
+    batch = { series: [], samples: 0 }
   }
+  if (batch.series.length > 0) yield batch
 }
 
 /**
  * Appends the samples of these series as one batch.
- * @param opened the handles of the series opened so far, by their labels. New ones are added, and the caller releases
- * them.
+ * @param handlesByKey the handles of the series opened so far. New ones are added, and the caller releases them.
  * @param lateMs how late the samples may be without being rejected as too old.
  */
 async function append(
   appender: Appender,
-  opened: Map<string, SeriesHandle>,
+  handlesByKey: Map<string, SeriesHandle>,
   series: readonly SeriesColumns[],
   deleted: DeletedTimes,
   lateMs: number,
 ): Promise<void> {
-  const floatCountMax = series.reduce(
-    (sum, { times, histograms }) => sum + times.length - (histograms?.filter((one) => one !== null).length ?? 0),
-    0,
-  )
+  const floatCountMax = series.reduce((sum, columns) => sum + countFloats(columns), 0)
   const handles = new Uint32Array(floatCountMax)
   const values = new Float64Array(floatCountMax)
   const times = new Float64Array(floatCountMax)
-  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(floatCountMax) : null
+  const hasStartTimes = series.some((columns) => columns.startTimes !== undefined)
+  const startTimes = hasStartTimes ? new Float64Array(floatCountMax) : null
   const histograms: HistogramSample[] = []
 
-  let at = 0
-  for (const one of series) {
-    const key = labelsKey(one.labels)
-    let handle = opened.get(key)
+  let floatCount = 0
+  for (const columns of series) {
+    const key = labelsKey(columns.labels)
+    let handle = handlesByKey.get(key)
     if (handle === undefined) {
-      handle = appender.open(one.labels)
-      opened.set(key, handle)
+      handle = appender.open(columns.labels)
+      handlesByKey.set(key, handle)
     }
 
-    const deletedRanges = deleted(one.labels)
-    for (let i = 0; i < one.times.length; i++) {
-      const histogram = one.histograms?.[i] ?? null
-      const timeMs = one.times[i]!
-      if (includes(deletedRanges, timeMs)) continue
-      const startTimeMs = one.startTimes?.[i] ?? 0
+    const deletedRanges = deleted(columns.labels)
+    for (let i = 0; i < columns.times.length; i++) {
+      const histogram = columns.histograms?.[i] ?? null
+      const timeMs = columns.times[i]!
+      if (isInRanges(deletedRanges, timeMs)) continue
+      const startTimeMs = columns.startTimes?.[i] ?? 0
       if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
       else {
-        if (startTimes !== null) startTimes[at] = startTimeMs
-        handles[at] = handle
-        times[at] = timeMs
-        values[at++] = one.values[i]!
+        if (startTimes !== null) startTimes[floatCount] = startTimeMs
+        handles[floatCount] = handle
+        times[floatCount] = timeMs
+        values[floatCount] = columns.values[i]!
+        floatCount++
       }
     }
   }
 
   // `timeMs` is unused, because `times` has the time of each sample
-  await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
+  await appender.append({ length: floatCount, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
 }
 
-function includes(deletedRanges: ReturnType<DeletedTimes>, timeMs: number): boolean {
+function countFloats({ times, histograms }: SeriesColumns): number {
+  const histogramCount = histograms?.filter((histogram) => histogram !== null).length ?? 0
+  return times.length - histogramCount
+}
+
+function isInRanges(deletedRanges: ReturnType<DeletedTimes>, timeMs: number): boolean {
   for (const { startMs, endMs } of deletedRanges) if (startMs <= timeMs && timeMs <= endMs) return true
   return false
 }

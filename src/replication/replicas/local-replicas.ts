@@ -23,8 +23,8 @@ export type ShardReplicasDependencies = Readonly<{
   hiveLog: HiveLog
   log: SharedLog
   fetcher: ReplicaFetcher
-  /** Whether replicas fit on the disk: `admits` before a copy, and `keeps` after it. */
-  diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
+  /** Whether replicas fit on the disk: `admits` before a copy, and `fitsAfterCopy` after it. */
+  diskRoom: Pick<DiskRoom, 'admits' | 'fitsAfterCopy'>
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
   /**
@@ -52,13 +52,13 @@ export type Replica = {
   /** The samples that only this outdated replica had are in the current log. */
   isHandedOver: boolean
   /**
-   * This node has seen the planner, which assigns replicas, prepare the replica's removal, so it was not removed during
-   * an absence.
+   * This node has seen the planner, which assigns replicas, prepare the replica's removal. So the replica was not
+   * removed from the table while this node was down.
    */
   isRemovalPlanned: boolean
   /**
-   * This node is removing itself from the table's list of the nodes that owe samples of a lost log. These may have
-   * samples that the new log lacks.
+   * After a log is lost, the table lists the nodes that may have samples which the new log lacks: they owe these
+   * samples. True while this node is removing itself from that list.
    */
   isClearingOwed: boolean
 }
@@ -67,7 +67,7 @@ export type Work = Exclude<Replica['life']['state'], 'idle'>
 
 /** The state of the replicas, which work must check again after each wait. */
 export type LocalReplicas = Readonly<{
-  of: (shard: ShardId) => Replica
+  replicaOf: (shard: ShardId) => Replica
   /**
    * What this node holds of the shard: nothing, or a replica. A `current` one follows the shard's current log, and an
    * `outdated` one cannot. A `former` one follows a replaced log or is splitting, and will become one of the two.
@@ -83,6 +83,6 @@ export type LocalReplicas = Readonly<{
 }>
 
 /** The nodes from which a shard can be copied: the other live nodes that the table lists with an in-sync replica. */
-export function sourcesOf(membership: Membership, shard: ShardId): NodeId[] {
+export function copySourcesOf(membership: Membership, shard: ShardId): NodeId[] {
   return membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
 }

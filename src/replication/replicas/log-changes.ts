@@ -97,10 +97,16 @@ type Decision = ReplicaPosition | null | 'undecided'
 const pollsMin = 3
 /** The time between polls while the table has no row for the child of a split. */
 const unlistedPollMs = 50
+/** How long a replica that cannot be saved, as on a full disk, delays the start of a new log. */
+const saveWaitMsMax = 2 * takeOverMs
+/** The base of a log for which no replica has been chosen yet. No replica ends at this offset. */
+const noBase = 0
+/** A shard's original log, which its row does not list. */
+const originalLog = { first: 1, base: 0 }
 
 export class LogChanges {
   readonly #deps: LogChangesDependencies
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: LogChangesDependencies) {
     this.#deps = deps
@@ -121,7 +127,7 @@ export class LogChanges {
     const isListed = (): boolean => shard < membership.table.rows.length
 
     let sinceMs = clock.monotonicMs()
-    for (let polls = 1; !this.#stopped && !isDropped(); polls++) {
+    for (let polls = 1; !this.#isStopped && !isDropped(); polls++) {
       const canJudgeLog = !membership.isPartitioned && isListed()
       if (!canJudgeLog) {
         polls = 0
@@ -172,7 +178,8 @@ export class LogChanges {
 
     // Shards are added in the order of their numbers, so this child must wait for all earlier ones. If the table does
     // not even ask for this many shards, NATS must have lost that change. Request the split again.
-    const isRequested = child < (split?.to ?? 0)
+    const wantedShardCount = split?.to ?? 0
+    const isRequested = child < wantedShardCount
     if (child > rows.length && !isRequested) return withWantedShards(table, firstModulusOf(child))
     if (child !== rows.length) return null
 
@@ -182,9 +189,9 @@ export class LogChanges {
       first: this.#chooseLogStart(Math.max(replica.offset, logOf(parentRow))),
       splitMs: Math.max(0, Math.round(clock.nowMs())),
     }
-    // An outdated parent does not show at which offset the in-sync replicas have split. No replica ends at base 0, so
-    // none will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
-    if (parentState === 'outdated') return withChild(table, { ...childLog, base: 0 })
+    // An outdated parent does not show at which offset the in-sync replicas have split. Without a base, no replica
+    // will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
+    if (parentState === 'outdated') return withChild(table, { ...childLog, base: noBase })
     if (parentState === 'waiting' || !parentRow.ready.includes(membership.number)) return null
 
     // The child's log may continue from this replica only if the parent's current log agrees with all its records
@@ -222,7 +229,7 @@ export class LogChanges {
     if (isIntact && endsAtBase(row, replica)) return 'undecided'
 
     if (polls < pollsMin) return 'undecided'
-    if (isIntact && others.positions.some((one) => one.log === first)) {
+    if (isIntact && others.positions.some((position) => position.log === first)) {
       renew(shard)
       return null
     }
@@ -245,41 +252,43 @@ export class LogChanges {
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
 
-    // Save the replica first, because the new log will not contain its records. A full disk must not block forever.
+    // Save the replica first, because the new log will not contain its records
     const isSaved = await save(shard)
-    if (!isSaved && waitedMs < 2 * takeOverMs) return 'undecided'
+    if (!isSaved && waitedMs < saveWaitMsMax) return 'undecided'
 
     // An intact log only gets a new base, because the replica from which it continued is down.
     const isRebased = isIntact && base !== undefined
-    const gone = await this.#goneRecords(shard, row, replica.offset, others, isRebased ? base : 0)
+    const previousBase = isRebased ? base : noBase
+    const gone = await this.#goneRecords(shard, row, replica.offset, others, previousBase)
     // These nodes may have records after the base. They owe the new log their samples, and queries warn until then.
     const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
     // A retired log was not lost, but left behind by a planned move of NATS
     const isPlanned = first === membership.retiredLogs?.[shard] && !isRebased
-    const next = {
+    const logEntry = {
       first: isRebased ? first : this.#chooseLogStart(Math.max(replica.offset, first)),
       base: replica.offset,
       gone,
       owed,
       ...(isPlanned && { isPlanned }),
     }
-    await membership.changeRow(shard, (newest) => {
+    await membership.changeRow(shard, (newestRow) => {
       if (isDropped()) return null
       return isRebased
-        ? withRebasedLog(newest, membership.number, next)
-        : withNewLog(newest, membership.number, first, next)
+        ? withRebasedLog(newestRow, membership.number, logEntry)
+        : withNewLog(newestRow, membership.number, first, logEntry)
     })
+
     const fields = { shard, behind: replica.offset }
     if (isPlanned) logger.info(fields, 'The log of a shard continues on the new NATS servers')
     else logger.warn(fields, 'NATS has lost the log of a shard: a new log continues from the replica on this node')
 
     // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its
     // next poll.
-    const changed = membership.table.rows[shard]!
-    const mayFollow = !isDropped() && endsAtBase(changed, replica) && (await this.#mayFollow(shard, changed))
-    return mayFollow ? this.#switchTo(shard, logOf(changed), isDropped) : 'undecided'
+    const changedRow = membership.table.rows[shard]!
+    const mayFollow = !isDropped() && endsAtBase(changedRow, replica) && (await this.#mayFollow(shard, changedRow))
+    return mayFollow ? this.#switchTo(shard, logOf(changedRow), isDropped) : 'undecided'
   }
 
   /** Whether the shard should continue from this node's replica now, instead of waiting for a better one. */
@@ -296,15 +305,17 @@ export class LogChanges {
     if (isBehind && waitedMs < takeOverMs) return false
     if (row.ready.includes(number)) return true
 
-    // If no in-sync replica responds for `lostMs`, another one, such as a learner's, may start the log. But a partial
-    // replica must not: in-sync replicas that return later would be dropped, and the shard's history with them.
+    // If no in-sync replica responds for `lostMs`, another one may start the log, such as one that is still being
+    // built. But a partial replica, which was built from the log alone, must not: in-sync replicas that return later
+    // would be dropped, and the shard's history with them.
     const isPartial = row.partial?.includes(number) === true
     return !isPartial && others.positions.length === 0 && waitedMs > lostMs
   }
 
   /** Chooses the first offset of a new log: far above `offset`, and random, so that no two nodes choose the same. */
   #chooseLogStart(offset: Offset): Offset {
-    return (this.#deps.nextLog ?? nextLog)(offset, this.#deps.random.next())
+    const choose = this.#deps.nextLog ?? nextLog
+    return choose(offset, this.#deps.random.next())
   }
 
   /** Switches the replica to the new log that begins at `first`. */
@@ -322,7 +333,7 @@ export class LogChanges {
   /**
    * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later
    * records that were acked, but that their writers can no longer resend. Undefined if no loss is known.
-   * @param previousBase 0 for a new log. If an existing log gets a new base, the records from `offset` up to its
+   * @param previousBase `noBase` for a new log. If an existing log gets a new base, the records from `offset` up to its
    * previous base are lost.
    */
   async #goneRecords(
@@ -333,7 +344,7 @@ export class LogChanges {
     previousBase: Offset,
   ): Promise<GoneRecords | undefined> {
     const { clock, discardedTo, newestMs, isTorn } = this.#deps
-    const isNewLog = previousBase === 0
+    const isNewLog = previousBase === noBase
     // Offsets that some replica is known to have reached
     const applied = isNewLog ? [discardedTo(shard), ...others.discarded] : [previousBase]
     return lossAfter(row, {
@@ -355,7 +366,7 @@ export class LogChanges {
   async #mayFollow(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
     const first = logOf(row)
-    if (await this.#isIntact(shard, first, [])) return true
+    if (await this.#isIntact(shard, first)) return true
     if (!row.ready.includes(membership.number)) return false
 
     const startMs = clock.monotonicMs()
@@ -365,25 +376,25 @@ export class LogChanges {
 
     // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it
     // responded. And if this node is partitioned, the stream may exist on NATS servers other than its own.
-    return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
+    const areResponsesFresh = clock.monotonicMs() - startMs <= replyMs
+    return !isUnresponsive && areResponsesFresh && !membership.isPartitioned
   }
 
   /**
    * Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is
    * trimmed past it.
    */
-  async #isIntact(shard: ShardId, logStart: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
+  async #isIntact(shard: ShardId, logStart: Offset, positions: readonly ReplicaPosition[] = []): Promise<boolean> {
     const { first: oldestKept, end } = await this.#deps.log.refresh(shard)
-    const offsets = positions.flatMap((one) => (one.log === logStart ? [one.offset] : []))
-    return (
-      end >= Math.max(logStart - 1, largest(offsets)) &&
-      offsets.every((offset) => oldestKept <= offset + 1) &&
-      (await this.#deps.log.isThere(shard))
-    )
+    const offsets = positions.filter(({ log }) => log === logStart).map(({ offset }) => offset)
+    const endOfEmptyLog = logStart - 1
+    const isLongEnough = end >= Math.max(endOfEmptyLog, largest(offsets))
+    const hasNextRecords = offsets.every((offset) => oldestKept <= offset + 1)
+    return isLongEnough && hasNextRecords && (await this.#deps.log.isThere(shard))
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
   }
 }
 
@@ -397,9 +408,11 @@ export const endsAtBase = (row: TableRow, { log, offset }: ReplicaPosition): boo
 /** The last offset up to which a replica has the same records as the current log. */
 export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Offset {
   if (log === logOf(row)) return offset
-  // The row does not list the shard's original log, which begins at offset 1
-  const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
-  const at = logs.findIndex(({ first }) => first === log)
+
+  const logs = [originalLog, ...(row.logs ?? [])]
+  const index = logs.findIndex(({ first }) => first === log)
   // The table does not list this log, so the current log may lack all of the replica's records.
-  return at < 0 ? 0 : Math.min(offset, logs[at + 1]!.base)
+  if (index < 0) return 0
+  const successor = logs[index + 1]!
+  return Math.min(offset, successor.base)
 }

@@ -55,10 +55,8 @@ export async function repeatLostDeletions(
       for (const entry of await readLedgers(holders)) {
         const id = entry.request?.id
         if (id === undefined || repeated.has(id) || !mayBeLost(ulidTimeMs(id))) continue
-        await appender.appendDeletion(
-          await sparingLaterSamples(entry, { shard, offset: first - 1 }, deps),
-          isTargetShard,
-        )
+        const deletion = await sparingLaterSamples(entry, { shard, offset: first - 1 }, deps)
+        await appender.appendDeletion(deletion, isTargetShard)
         repeated.add(id)
       }
     } catch (thrown) {
@@ -88,11 +86,14 @@ export async function sparingLaterSamples(
   // Ask the shard for its ledger, and for the oldest timestamp among its later samples: Infinity if it reports none.
   // The request goes to all shards, and passing `Gaps` lets it succeed while others are unavailable
   const gaps = new Gaps({ startMs: -Infinity })
-  const statuses = await holders.requestAll(operations.status, { since }, undefined, gaps)
+  const noSignal = undefined
+  const statuses = await holders.requestAll(operations.status, { since }, noSignal, gaps)
   if (gaps.isUnread(since.shard))
     throw new PromhiveError('UNAVAILABLE', `cannot repeat a deletion: no replica of shard ${since.shard} responds`)
 
-  const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
+  // Only the response from that shard's replica has the field `since`
+  const shardStatus = statuses.find((status) => status.since !== undefined)?.since
+  const { oldestMs = Infinity, ledger = [] } = shardStatus ?? {}
   // The deletion's request, unless the shard's ledger has it
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
 
@@ -115,8 +116,8 @@ export async function sparingLaterSamples(
 }
 
 /**
- * Selects the shards that have the series of this node's replica, also after further splits. A shard has the series
- * whose hash modulo its modulus is its number, and a split doubles the modulus.
+ * Returns a test for the shards that have the series of this node's replica: the shard itself, and those that have
+ * split from it since. A series belongs to shard `hash % modulus`, and a split doubles the modulus.
  */
 export function descendsFrom(shard: ShardId, workers: Pick<StorageWorkers, 'modulusOf'>): (other: ShardId) => boolean {
   const modulus = workers.modulusOf(shard)

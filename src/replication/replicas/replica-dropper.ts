@@ -4,19 +4,19 @@
 // A gap is a time range of which a replica has missed the records. A replica that was built while this node was down
 // may have a gap whose samples are only here.
 //
-// A learner is a node that builds a replica. A read's `offsets` are those that the replicas must have applied before
-// they respond, and `total` is the number of shards.
+// A learner is a node that builds a replica.
 import { withLearner } from '../../../actors/membership/replica-changes.ts'
 import { requestDeadlineMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
+import type { ReadOptions } from '../../../protocols/bus/peer-message.ts'
 import { assert } from '../../core/base/assert.ts'
 import { PromhiveError } from '../../core/base/errors.ts'
-import type { NodeId, ShardId } from '../../core/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../core/model/ids.ts'
 import { beginsWithGap, gapsIn, isGap, lossesOf } from '../../storage/shards/shared/losses.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { testQuery } from '../maintenance/test-query.ts'
 import { operationRequest } from '../peers/operation-request.ts'
-import { sourcesOf, type LocalReplicas, type ShardReplicasDependencies } from './local-replicas.ts'
+import { copySourcesOf, type LocalReplicas, type ShardReplicasDependencies } from './local-replicas.ts'
 import { mayDelete, type Removal } from './replica-removal.ts'
 
 export class ReplicaDropper {
@@ -33,7 +33,7 @@ export class ReplicaDropper {
     const { membership, clock } = this.#deps
     const removal = { kind: 'surplus', inSync: await this.inSyncElsewhere(shard) } as const
     // After a hand-over (hand-over.ts), the samples that only this replica had are known to be in the current log
-    if (!this.#local.of(shard).isHandedOver) await this.checkLogHasRecords(shard)
+    if (!this.#local.replicaOf(shard).isHandedOver) await this.checkLogHasRecords(shard)
 
     if (await this.#mayFillGap(shard, removal.inSync)) {
       // Rejoin the shard as a learner, which keeps its samples. The others fetch them before a replica is removed.
@@ -47,16 +47,16 @@ export class ReplicaDropper {
 
   async drop(shard: ShardId, removal: Removal): Promise<void> {
     const { membership, workers, hiveLog, logger } = this.#deps
-    // Queries do not count on a replica whose state has the tag `moving`
     assert(mayDelete(membership, shard, removal), `a needed replica of shard ${shard} is deleted as ${removal.kind}`)
+    // Queries do not count on a replica whose state machine is in a state with the tag `moving`
     assert(
-      this.#local.of(shard).life.hasTag('moving'),
+      this.#local.replicaOf(shard).life.hasTag('moving'),
       `the replica of shard ${shard} is deleted while it serves queries`,
     )
 
     // In these cases a new replica follows, which reuses the blocks instead of downloading them
     const keepsBlocks = removal.kind === 'replaced' || removal.kind === 'incomplete'
-    this.#local.of(shard).drops++
+    this.#local.replicaOf(shard).drops++
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
     logger.info(
@@ -73,17 +73,10 @@ export class ReplicaDropper {
     const { end } = await hiveLog.status.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const readOptions = {
-      shards: [shard],
-      total: totalOf(membership.table),
-      offsets: [offset],
-      isLookedUp: false,
-      isLastAttempt: false,
-    }
     // The result is ignored: a replica responds to any read only when it has reached the offset.
-    const request = operationRequest(operations.lacking, null, readOptions)
+    const request = operationRequest(operations.lacking, null, this.#readOptions(shard, offset))
 
-    const nodes = sourcesOf(membership, shard)
+    const nodes = copySourcesOf(membership, shard)
     const outcomes = await Promise.allSettled(nodes.map((node) => peers.request(node, request, requestDeadlineMs)))
     return nodes.filter((_, i) => outcomes[i]!.status === 'fulfilled')
   }
@@ -105,19 +98,12 @@ export class ReplicaDropper {
     // A replica that began in the middle of the log has no older samples to offer
     if (beginsWithGap(gapsIn(workers.losses.all, shard))) return false
     // Before a planned removal, the other replicas have compared themselves with this one
-    if (this.#local.of(shard).isRemovalPlanned) return false
+    if (this.#local.replicaOf(shard).isRemovalPlanned) return false
     // A draining or drained node cannot become a learner
     if (nodeOf(table, number)?.state !== 'member') return false
 
     // A replica with a gap refuses the test query, and names the gap in its error.
-    const readOptions = {
-      shards: [shard],
-      total: totalOf(table),
-      offsets: [0],
-      isLookedUp: false,
-      isLastAttempt: false,
-    }
-    const request = operationRequest(operations.labelNames, testQuery, readOptions)
+    const request = operationRequest(operations.labelNames, testQuery, this.#readOptions(shard))
     for (const node of nodes) {
       try {
         await peers.request(node, request, requestDeadlineMs)
@@ -127,5 +113,11 @@ export class ReplicaDropper {
       }
     }
     return false
+  }
+
+  /** Options for a read that the replica serves once it has applied `offsetMin`, without asking NATS for its end. */
+  #readOptions(shard: ShardId, offsetMin: Offset = 0): ReadOptions {
+    const total = totalOf(this.#deps.membership.table)
+    return { shards: [shard], total, offsets: [offsetMin], isLookedUp: false, isLastAttempt: false }
   }
 }

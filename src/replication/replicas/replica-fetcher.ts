@@ -58,6 +58,8 @@ const headGroup = ''
 /** Files are fetched in requests of this size. */
 const partBytes = 4 << 20
 const deadlineMs = 30_000
+/** The rate limit pauses a download only once it is ahead by more than this. */
+const pauseMsMin = 10
 /** The size of a file `tombstones` with only its header and checksum. */
 const emptyTombstonesBytes = 9
 
@@ -66,8 +68,8 @@ export class ReplicaFetcher {
   readonly #installer: ReplicaInstaller
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #permittedAtMs = 0
-  /** By shard: the progress of the running download, in bytes. */
-  readonly progress = new Map<number, { fetched: number; all: number }>()
+  /** By shard: the progress of the running download. */
+  readonly progress = new Map<number, { fetchedBytes: number; totalBytes: number }>()
 
   constructor(deps: ReplicaFetcherDependencies) {
     this.#deps = deps
@@ -96,9 +98,10 @@ export class ReplicaFetcher {
     const download = { from, transferId, staging }
     const offered = this.#groupByBlock(shard, offeredFiles)
 
-    const release = async (): Promise<void> =>
-      void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
-    const progress = { fetched: 0, all: 0 }
+    const release = async (): Promise<void> => {
+      await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {})
+    }
+    const progress = { fetchedBytes: 0, totalBytes: 0 }
     this.progress.set(shard, progress)
     try {
       makeDurableDirectory(disk, `${staging}/shard/chunks`)
@@ -107,7 +110,7 @@ export class ReplicaFetcher {
 
       const needed = offered.filter((block) => this.#isNeeded(block, manifest))
       const files = filesOf(needed)
-      progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
+      progress.totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0)
 
       this.#removeUnwanted(staging, files)
       if (reusesBlocks) this.#reuseBlocks(shard, staging, needed)
@@ -127,9 +130,9 @@ export class ReplicaFetcher {
     }
   }
 
-  #groupByBlock(shard: ShardId, all: readonly CopiedFile[]): OfferedBlock[] {
+  #groupByBlock(shard: ShardId, offeredFiles: readonly CopiedFile[]): OfferedBlock[] {
     const { disk, dataDirectory } = this.#deps
-    const byBlock = Map.groupBy(all, ({ name }) => blockOf(name))
+    const byBlock = Map.groupBy(offeredFiles, ({ name }) => blockOf(name))
     return Array.from(byBlock, ([name, files]): OfferedBlock => {
       const path = `${dataDirectory}/${name}`
       if (name === headGroup || !disk.exists(path) || isDamaged(disk, path)) return { name, files, local: 'none' }
@@ -195,14 +198,14 @@ export class ReplicaFetcher {
    */
   #linkBlock(staging: string, files: readonly CopiedFile[]): void {
     const { disk, dataDirectory } = this.#deps
-    const pathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
+    const localPathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
     try {
       // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
-      if (!files.every(({ name, bytes }) => disk.stat(pathOf(name)).sizeBytes === bytes)) return
+      if (!files.every(({ name, bytes }) => disk.stat(localPathOf(name)).sizeBytes === bytes)) return
       for (const { name } of files) {
         const folder = `${staging}/${name.slice(0, name.lastIndexOf('/'))}`
         makeDurableDirectory(disk, folder)
-        if (!disk.exists(`${staging}/${name}`)) disk.link(pathOf(name), `${staging}/${name}`)
+        if (!disk.exists(`${staging}/${name}`)) disk.link(localPathOf(name), `${staging}/${name}`)
         disk.syncDirectory(folder)
       }
     } catch (thrown) {
@@ -222,18 +225,20 @@ export class ReplicaFetcher {
   async #fetchFile(
     { from, transferId, staging }: Download,
     { name, bytes }: CopiedFile,
-    progress = { fetched: 0 },
+    progress = { fetchedBytes: 0 },
   ): Promise<void> {
     const { peers, disk } = this.#deps
     const path = `${staging}/${name}`
-    if (disk.exists(path) && disk.stat(path).sizeBytes === bytes && isIdentifiedBySize({ name, bytes })) {
-      progress.fetched += bytes
+    const isStagedWithSameSize = disk.exists(path) && disk.stat(path).sizeBytes === bytes
+    if (isStagedWithSameSize && isIdentifiedBySize({ name, bytes })) {
+      progress.fetchedBytes += bytes
       return
     }
 
     const folder = path.slice(0, path.lastIndexOf('/'))
     makeDurableDirectory(disk, folder)
-    // New replicas and repairs have passed a stricter check, but a replica that catches up has not
+    // Throws if the disk is too full. New replicas and repairs have passed a stricter check before, but the download
+    // for a replica that catches up has not
     checkRoom(disk, folder, { kind: 'transfer', bytes })
     const file = disk.open(`${path}.part`, 'create')
     try {
@@ -247,7 +252,7 @@ export class ReplicaFetcher {
           throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
         file.write(part, position)
         position += part.length
-        progress.fetched += part.length
+        progress.fetchedBytes += part.length
         await this.#pace(part.length)
       }
       await file.sync()
@@ -262,14 +267,18 @@ export class ReplicaFetcher {
   /** Waits as long as it takes to stay within `bytesPerSecond`. */
   async #pace(bytes: number): Promise<void> {
     const { clock, bytesPerSecond } = this.#deps
-    const now = clock.monotonicMs()
-    this.#permittedAtMs = Math.max(now, this.#permittedAtMs) + (bytes / bytesPerSecond) * 1000
-    if (this.#permittedAtMs - now > 10) await clock.sleep(this.#permittedAtMs - now)
+    const nowMs = clock.monotonicMs()
+    const durationMs = (bytes / bytesPerSecond) * 1000
+    this.#permittedAtMs = Math.max(nowMs, this.#permittedAtMs) + durationMs
+    const aheadMs = this.#permittedAtMs - nowMs
+    if (aheadMs > pauseMsMin) await clock.sleep(aheadMs)
   }
 
   /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
   clear(shard: ShardId): void {
-    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, [])
+    const { disk, dataDirectory, hive } = this.#deps
+    const blocksToKeep: string[] = []
+    removeReplicaFiles(disk, dataDirectory, shard, hive, blocksToKeep)
   }
 
   /** Moves the blocks that `fetchTransfer` has downloaded into the data directory. */
@@ -284,7 +293,9 @@ function filesOf(blocks: readonly OfferedBlock[]): CopiedFile[] {
 
 /** The name of the block that a file belongs to. */
 function blockOf(name: string): string {
-  return name.startsWith('blocks/') ? name.split('/')[1]! : headGroup
+  if (!name.startsWith('blocks/')) return headGroup
+  const [, ulid] = name.split('/')
+  return ulid!
 }
 
 /**
@@ -292,7 +303,8 @@ function blockOf(name: string): string {
  * changing their size.
  */
 function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
-  return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !/\/(deletions|manifest)$/.test(name)
+  if (name.endsWith('/tombstones')) return bytes <= emptyTombstonesBytes
+  return !name.endsWith('/deletions') && !name.endsWith('/manifest')
 }
 
 /** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */

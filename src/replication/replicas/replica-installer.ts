@@ -36,13 +36,14 @@ export class ReplicaInstaller {
   ): Promise<void> {
     const { disk, dataDirectory } = this.#deps
     // Blocks of the old replica may join the new one only if they have missed no deletion. So both must have applied
-    // deletions up to the same offset. The source's is 0 if it knows of none, as after it has lost its history
+    // deletions up to the same offset. The offset of the source, the node that was copied, is 0 if it knows of no
+    // deletion, as after it has lost its history
     const deletedUntilIn = (path: string): Offset => loadManifest(disk, path).deletedUntil
     const sourceOffset = deletedUntilIn(`${staging}/shard`)
     const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
 
-    // A gap is a loss from missed records. The old head may have samples that the source, the node that was copied, has
-    // missed. Write it as blocks, because `#rescue` keeps only those
+    // A gap is a loss from missed records. The old head may have samples that the source has missed. Write the head
+    // as blocks, because `#rescue` keeps only blocks
     if (manifest?.losses.some(isGap) === true)
       await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
         shard,
@@ -50,31 +51,34 @@ export class ReplicaInstaller {
       })
 
     await dropOld()
-    const kept = manifest === null ? [] : this.#rescue(shard, staging, manifest, reusesBlocks && hasAllDeletions)
-    this.#place(shard, staging, kept)
+    const mayJoin = reusesBlocks && hasAllDeletions
+    const rescuedBlocks = manifest === null ? [] : this.#rescue(shard, staging, manifest, mayJoin)
+    this.#place(shard, staging, rescuedBlocks)
   }
 
   /**
    * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only
    * intact copy. The blocks join the new replica if `mayJoin`, and are otherwise set aside.
-   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from
-   * the staging one.
+   * @returns the names of the blocks that join. They stay in the data directory, because a later attempt would remove
+   * them from the staging directory.
    */
   #rescue(shard: ShardId, staging: string, { losses }: Manifest, mayJoin: boolean): string[] {
     const { disk, dataDirectory } = this.#deps
-    const kept: string[] = []
-    if (losses.length === 0) return kept
+    const rescuedBlocks: string[] = []
+    if (losses.length === 0) return rescuedBlocks
 
     for (const name of blockNames(disk, dataDirectory)) {
       const path = `${dataDirectory}/${name}`
       if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
       const span = spanOf(readMeta(disk, path))
-      if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
+      // The samples of a pending import are safe in the block that is being imported
+      const overlapsLoss = losses.some((loss) => loss.isImport !== true && overlaps(loss, span))
+      if (!overlapsLoss) continue
 
       if (!mayJoin) {
-        const aside = `${dataDirectory}/outdated-${name}`
-        disk.remove(aside)
-        disk.rename(path, aside)
+        const asidePath = `${dataDirectory}/outdated-${name}`
+        disk.remove(asidePath)
+        disk.rename(path, asidePath)
         continue
       }
 
@@ -82,20 +86,20 @@ export class ReplicaInstaller {
       const isIntactAtSource = disk.exists(staged) && !losses.some(({ block }) => block === name)
       if (isIntactAtSource) continue
       disk.remove(staged)
-      kept.push(name)
+      rescuedBlocks.push(name)
     }
-    return kept
+    return rescuedBlocks
   }
 
-  /** Moves the staged replica into place. The shard's directory comes last, because a start opens any that exists. */
-  #place(shard: ShardId, staging: string, kept: readonly string[]): void {
+  /** Moves the staged replica into place. The shard's directory comes last, because a restart opens any that exists. */
+  #place(shard: ShardId, staging: string, rescuedBlocks: readonly string[]): void {
     const { disk, dataDirectory, hive } = this.#deps
-    removeReplicaFiles(disk, dataDirectory, shard, hive, kept)
+    removeReplicaFiles(disk, dataDirectory, shard, hive, rescuedBlocks)
     this.placeBlocks(staging)
 
-    const own = shardDirectory(dataDirectory, shard)
+    const shardPath = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
-    disk.rename(`${staging}/shard`, own)
+    disk.rename(`${staging}/shard`, shardPath)
     disk.syncDirectory(`${dataDirectory}/promhive/shards`)
     disk.remove(staging)
   }

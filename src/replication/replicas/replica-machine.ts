@@ -33,25 +33,24 @@ type Reconcile = Readonly<{
   isLastResort: boolean
 }>
 
-const when = (guard: (event: Reconcile) => boolean) => ({
-  guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event),
+/** A transition to the state `target`, which is taken if the condition holds for the event. */
+const enter = <Target extends string>(target: Target, condition: (event: Reconcile) => boolean) => ({
+  guard: ({ event }: Readonly<{ event: Reconcile }>) => condition(event),
+  target,
 })
 
 /** The first transition whose guard holds is taken. The states are described below. */
 const reconcile = [
-  { ...when(({ held, isLastResort }) => held === 'outdated' && isLastResort), target: 'resuming' },
-  { ...when(({ role, held }) => role === 'ready' && (held === 'nothing' || held === 'outdated')), target: 'demoting' },
-  { ...when(({ held, mayCopy }) => held === 'outdated' && mayCopy), target: 'renewing' },
-  {
-    ...when(({ role, held, mayCopy }) => role === 'learning' && (held === 'nothing' || held === 'current') && mayCopy),
-    target: 'copying',
-  },
-  {
-    ...when(({ role, held }) => (role === 'partial' || role === 'spare') && held === 'nothing'),
-    target: 'startingPartial',
-  },
-  { ...when(({ role, held }) => role === 'spare' && held === 'current'), target: 'yielding' },
-  { ...when(({ role, held, mayDrop }) => role === 'none' && held === 'current' && mayDrop), target: 'dropping' },
+  enter('resuming', ({ held, isLastResort }) => held === 'outdated' && isLastResort),
+  enter('demoting', ({ role, held }) => role === 'ready' && (held === 'nothing' || held === 'outdated')),
+  enter('renewing', ({ held, mayCopy }) => held === 'outdated' && mayCopy),
+  enter(
+    'copying',
+    ({ role, held, mayCopy }) => role === 'learning' && (held === 'nothing' || held === 'current') && mayCopy,
+  ),
+  enter('startingPartial', ({ role, held }) => (role === 'partial' || role === 'spare') && held === 'nothing'),
+  enter('yielding', ({ role, held }) => role === 'spare' && held === 'current'),
+  enter('dropping', ({ role, held, mayDrop }) => role === 'none' && held === 'current' && mayDrop),
 ] as const
 
 /**

@@ -1,8 +1,8 @@
 // Tells the storage what to do when a replica cannot simply read on in its log, because the log was trimmed, lost or
 // replaced, or because the shard splits. `OtherReplicas` says when the storage calls each method.
 //
-// The storage already calls them while it opens its replicas, when most parts of replication do not exist yet. A log is
-// identified by its first offset.
+// The storage already calls the methods while it opens its replicas, when most parts of replication do not exist yet.
+// A log is identified by its first offset.
 //
 // The child of a split is the new shard that takes half of the series.
 import { busyPollMs } from '../../../actors/membership/timers.ts'
@@ -61,9 +61,11 @@ export class ReplicaRecovery implements OtherReplicas {
   readonly #snapshotOffsets: ReadonlyMap<number, number>
 
   constructor(deps: ReplicaRecoveryDependencies) {
-    const { held, disk, dataDirectory } = deps
+    const { held: heldShards, disk, dataDirectory } = deps
     this.#deps = deps
-    this.#snapshotOffsets = new Map(held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
+    this.#snapshotOffsets = new Map(
+      heldShards.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]),
+    )
     this.#downtimeGaps = new DowntimeGaps({ ...deps, confirmed: deps.logStatus.confirmed })
     this.#logChanges = new LogChanges({
       ...deps,
@@ -74,9 +76,7 @@ export class ReplicaRecovery implements OtherReplicas {
       afterSwitch: () => deps.parts()?.replicas.resumeWork(),
       discardedTo: (shard) => deps.records()?.log.writer(shard).discardedTo ?? 0,
       ackedTo: (shard) => deps.records()?.log.writer(shard).ackedTo ?? 0,
-      // `since` gives the time range of the samples after an offset, so 0 covers all of them
-      newestMs: async (shard) =>
-        (await deps.workers()?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
+      newestMs: (shard) => this.#newestSampleMs(shard),
       isTorn: (shard, offset) => this.isTorn(shard, offset),
     })
   }
@@ -171,6 +171,7 @@ export class ReplicaRecovery implements OtherReplicas {
    * beyond its snapshot, and the disk has no received records to replay.
    */
   isTorn(shard: ShardId, offset: Offset): boolean {
+    // The store of received records `isNew` if the last run has left none on the disk
     const hasReceivedRecords = this.#deps.records()?.received.isNew === false
     const snapshotOffset = this.#snapshotOffsets.get(shard)
     const isAtSnapshot = snapshotOffset !== undefined && offset <= snapshotOffset
@@ -179,6 +180,13 @@ export class ReplicaRecovery implements OtherReplicas {
 
   stop(): void {
     this.#logChanges.stop()
+  }
+
+  /** The time of the replica's newest sample; -Infinity if it has none, or the storage is not open yet. */
+  async #newestSampleMs(shard: ShardId): Promise<number> {
+    // `since` gives the time range of the samples after an offset, so 0 covers all of them
+    const span = await this.#deps.workers()?.requestOwner(shard, operations.since, { shard, offset: 0 })
+    return span?.toMs ?? -Infinity
   }
 
   /** Has an outdated replica rebuilt, now or once the storage is open. */

@@ -29,9 +29,10 @@ export function mayDelete(
     case 'surplus': {
       if ([...ready, ...learning, ...partial].includes(number)) return false
       const isDrained = nodeOf(table, number)?.state !== 'member'
-      const elsewhere = removal.inSync.filter((node) => ready.includes(node)).length
+      const inSyncCount = removal.inSync.filter((node) => ready.includes(node)).length
       // `copies` is the configured number of replicas. A node that leaves the hive needs only one successor.
-      return elsewhere >= (isDrained ? 1 : table.copies)
+      const inSyncMin = isDrained ? 1 : table.copies
+      return inSyncCount >= inSyncMin
     }
   }
 }
@@ -42,8 +43,9 @@ export function mayDelete(
  */
 export function mayBeHandedBack(membership: Membership): boolean {
   const { table, number } = membership
-  const replicasOf = (node: NodeId): number => table.rows.filter(({ ready }) => ready.includes(node)).length
-  const hasTooFew = table.nodes.some((node) => replicasOf(node.number) - replicasOf(number) >= 2)
+  const replicaCountOf = (node: NodeId): number => table.rows.filter(({ ready }) => ready.includes(node)).length
+  // A difference of one replica cannot be evened out
+  const hasTooFew = table.nodes.some((node) => replicaCountOf(node.number) - replicaCountOf(number) >= 2)
   if (nodeOf(table, number)?.state !== 'member' || !hasTooFew) return false
 
   // `verified` is set while the planner waits to remove a replica

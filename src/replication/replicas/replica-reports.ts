@@ -34,41 +34,44 @@ export type ReplicaReports = {
   isUnresponsive: boolean
 }
 
-/** @param only the nodes to ask; by default, all that are alive or have an in-sync or partial replica. */
+/** @param onlyNodes the nodes to ask; by default, all that are alive or have an in-sync or partial replica. */
 export async function requestReports(
   { membership, request, ackedTo }: Dependencies,
   shard: ShardId,
   { ready, partial = [] }: TableRow,
-  only?: readonly NodeId[],
+  onlyNodes?: readonly NodeId[],
 ): Promise<ReplicaReports> {
-  const { number: own, table } = membership
+  const { number: localNode, table } = membership
   const reports: ReplicaReports = {
     positions: [],
     offsets: new Map(),
     discarded: [],
-    acked: new Map([[own, ackedTo(shard)]]),
+    acked: new Map([[localNode, ackedTo(shard)]]),
     isUnresponsive: false,
   }
 
-  const ask = async (node: NodeId): Promise<void> => {
+  const collectReport = async (node: NodeId): Promise<void> => {
     const view = await request(node, viewRequest([shard], table.revision), viewDeadlineMs)
-    // A view's fields have an element for each requested shard. `applied` is the wire's name for `discarded`
-    reports.discarded.push(view.applied[0]!)
-    reports.acked.set(node, view.acked[0]!)
+    // The lists in the node's response have an element for each requested shard
+    const [discardedOffset] = view.applied
+    const [ackedOffset] = view.acked
+    reports.discarded.push(discardedOffset!)
+    reports.acked.set(node, ackedOffset!)
 
     // The position is null if the node has no open replica, and undefined if it reports no positions.
-    const position = view.places[0]
+    const [position] = view.places
     if (position === null && ready.includes(node)) reports.isUnresponsive = true
     if (position === null || position === undefined) return
 
     reports.offsets.set(node, position.offset)
     if (ready.includes(node))
-      reports.positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(own) })
+      reports.positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(localNode) })
   }
 
   const live = table.nodes.map(({ number }) => number).filter((node) => membership.isAlive(node))
-  const nodes = [...new Set(only ?? [...ready, ...partial, ...live])].filter((node) => node !== own)
-  const outcomes = await Promise.allSettled(nodes.map(ask))
+  const candidates = new Set(onlyNodes ?? [...ready, ...partial, ...live])
+  const nodes = [...candidates].filter((node) => node !== localNode)
+  const outcomes = await Promise.allSettled(nodes.map(collectReport))
 
   const failed = nodes.filter((_, i) => outcomes[i]!.status === 'rejected')
   if (failed.some((node) => ready.includes(node))) reports.isUnresponsive = true
@@ -79,16 +82,24 @@ export async function requestReports(
  * The nodes that may have records after `base`, the end of this node's replica. If a new log continues from there, they
  * owe it their samples, and queries report a gap until they have appended them.
  */
-export function owingNodes(row: TableRow, own: NodeId, base: Offset, { offsets, acked }: ReplicaReports): NodeId[] {
+export function owingNodes(
+  row: TableRow,
+  localNode: NodeId,
+  base: Offset,
+  { offsets, acked }: ReplicaReports,
+): NodeId[] {
   // The table marks a node as lost when the shard has continued without it. Such a node is behind this one, unless this
   // one is marked too.
-  const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, own))
+  const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, localNode))
   // Partial replicas kept going while all in-sync ones were down. `offsets` adds every replica that has reported, even
   // if it is marked as lost or no longer listed.
   const replicas = [...inSync, ...(row.partial ?? []), ...offsets.keys()]
-  const mayBeAhead = replicas.filter((node) => node !== own && (!offsets.has(node) || offsets.get(node)! > base))
+  const mayBeAhead = replicas.filter((node) => {
+    const offset = offsets.get(node)
+    return node !== localNode && (offset === undefined || offset > base)
+  })
 
   // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
-  const writers = [...acked].flatMap(([node, offset]) => (offset > base ? [node] : []))
+  const writers = [...acked.keys()].filter((node) => acked.get(node)! > base)
   return [...new Set([...mayBeAhead, ...writers])]
 }

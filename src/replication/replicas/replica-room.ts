@@ -57,13 +57,13 @@ export class ReplicaRoom {
     const hasMemory = this.#hasMemoryFor(moving.length + 1)
     if (hasMemory && diskRoom.admits([shard, ...moving])) return true
 
-    const lacking = hasMemory ? 'disk' : 'memory'
-    this.#warn(shard, lacking)
+    const lackingResource = hasMemory ? 'disk' : 'memory'
+    this.#warn(shard, lackingResource)
 
     // Without disk space, this node withdraws at once: the planner knows the disk space, and picks another node.
     // The planner does not know the free memory, and could pick this node again. So without memory, this node withdraws
     // only from a shard that has all its replicas.
-    const inSyncMin = lacking === 'disk' ? 0 : membership.table.copies
+    const inSyncMin = lackingResource === 'disk' ? 0 : membership.table.copies
     void this.#withdrawAndWait(shard, inSyncMin)
     return false
   }
@@ -73,18 +73,20 @@ export class ReplicaRoom {
     const { table, number } = membership
     // In the table, `headBytes` is the node's budget, and 0 means no limit. The workers report the bytes in use.
     const bytesMax = nodeOf(table, number)?.headBytes || Infinity
-    const held = table.rows.filter((_, shard) => workers.holds(shard)).length
+    const replicaCount = table.rows.filter((_, shard) => workers.holds(shard)).length
     // All shards are about equally large, so each new replica is estimated at the average size of this node's replicas.
-    const addedBytes = (workers.headBytes / Math.max(1, held)) * newReplicas
-    return workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
+    const bytesPerReplica = workers.headBytes / Math.max(1, replicaCount)
+    const addedBytes = bytesPerReplica * newReplicas
+    const fitsBudget = workers.headBytes + addedBytes <= bytesMax
+    return fitsBudget || addedBytes <= workers.freeBytes() * freeShare
   }
 
-  #warn(shard: ShardId, lacking: 'disk' | 'memory'): void {
+  #warn(shard: ShardId, lackingResource: 'disk' | 'memory'): void {
     const { workers, clock, logger } = this.#deps
     if (this.hasRefusedRecently) return
 
     this.#warnedMs = clock.monotonicMs()
-    if (lacking === 'disk')
+    if (lackingResource === 'disk')
       logger.warn({ shard }, 'The disk or the retention size leaves no room for another replica: add a node, or space')
     else
       logger.warn(
@@ -101,8 +103,9 @@ export class ReplicaRoom {
     // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the
     // planner from balancing replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory
     // among all replicas that it has or learns. If the table cannot be changed now, the next refusal tries again.
-    if (this.#withoutThisLearner(membership.table.rows[shard]!, inSyncMin) !== null)
-      await membership.changeRow(shard, (row) => this.#withoutThisLearner(row, inSyncMin)).catch(() => {})
+    const withdraw = (row: TableRow): TableRow | null => this.#withoutThisLearner(row, inSyncMin)
+    const mayWithdraw = withdraw(membership.table.rows[shard]!) !== null
+    if (mayWithdraw) await membership.changeRow(shard, withdraw).catch(() => {})
 
     await clock.sleep(slowRetryMs)
     this.#refused.delete(shard)

@@ -19,12 +19,14 @@ import type { Offset, ShardId } from '../../core/model/ids.ts'
 import { beginsWithGap, gapId, gapsIn } from '../../storage/shards/shared/losses.ts'
 import { operations } from '../../storage/shards/shared/operations.ts'
 import { repairOperations } from '../../storage/shards/shared/repair-operations.ts'
-import { sourcesOf, type LocalReplicas, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
+import { copySourcesOf, type LocalReplicas, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
 import { sharedUntil } from './log-changes.ts'
 import { ReplicaDropper } from './replica-dropper.ts'
 
 /** The latest time that a `Date` can hold. */
 const dateMsMax = 8.64e15
+/** A gap's id has the offset after which records are missing. This gap lacks all from the beginning. */
+const wholeHistoryGapId = gapId(0)
 
 /** The state of the local replica when a copy begins. */
 type BeforeCopy = Readonly<{
@@ -70,7 +72,7 @@ export class ReplicaWork {
   /** Makes this node a learner, because its in-sync replica is missing or outdated. */
   async #demote(shard: ShardId): Promise<void> {
     const { membership, workers } = this.#deps
-    if (membership.isPartitioned) await this.#untilConnected()
+    if (membership.isPartitioned) await this.#waitUntilConnected()
     const mustContinue = workers.holds(shard) && this.#local.isLastResort(shard)
     if (!this.#local.isStopped() && !mustContinue) await membership.demote(shard)
   }
@@ -78,7 +80,7 @@ export class ReplicaWork {
   /** Lets an outdated replica skip the records that it has missed, because the shard has no better one. */
   async #resume(shard: ShardId): Promise<void> {
     const { workers, logger } = this.#deps
-    this.#local.of(shard).isOutdated = false
+    this.#local.replicaOf(shard).isOutdated = false
     await workers.followAgain(shard)
     logger.warn(
       { shard },
@@ -93,7 +95,7 @@ export class ReplicaWork {
   async #startPartial(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, hiveLog, log, clock, logger } = this.#deps
     const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.isThere(shard)])
-    if (this.#local.isStopped() || this.#row(shard).partial?.includes(membership.number) !== true) return
+    if (this.#local.isStopped() || !this.#isListedAsPartial(shard)) return
 
     fetcher.clear(shard)
     const { rows } = membership.table
@@ -105,7 +107,7 @@ export class ReplicaWork {
     if (!hasLog)
       await workers.requestOwner(shard, repairOperations.addLoss, {
         shard,
-        id: gapId(0),
+        id: wholeHistoryGapId,
         span: { startMs: -Infinity, endMs: Math.ceil(clock.nowMs()) },
         cause: 'the replica was created after NATS had lost the log',
       })
@@ -121,7 +123,8 @@ export class ReplicaWork {
    */
   async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
-    if ((await this.#dropper.inSyncElsewhere(shard)).length === 0) return clock.sleep(slowRetryMs)
+    const inSyncNodes = await this.#dropper.inSyncElsewhere(shard)
+    if (inSyncNodes.length === 0) return clock.sleep(slowRetryMs)
     logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
     await membership.dropPartial(shard)
   }
@@ -129,11 +132,11 @@ export class ReplicaWork {
   /** Makes this learner's replica an in-sync one. */
   async #copy(shard: ShardId): Promise<void> {
     const { membership, workers, diskRoom, clock, logger } = this.#deps
-    if (membership.isPartitioned) await this.#untilConnected()
+    if (membership.isPartitioned) await this.#waitUntilConnected()
     if (this.#local.isStopped() || !this.#row(shard).learning.includes(membership.number)) return
 
     const startMs = clock.monotonicMs()
-    const replica = this.#local.of(shard)
+    const replica = this.#local.replicaOf(shard)
     const { isOutdated } = replica
     const hasSkipped = await this.#hasSkippedRecords(shard)
     const gaps = gapsIn(workers.losses.all, shard)
@@ -149,8 +152,7 @@ export class ReplicaWork {
     if (!this.#local.matchesTable(shard) || replica.isOutdated) return
 
     // The sources may have failed meanwhile, and a partial replica reaches the end of the log by skipping records.
-    const isListedAsPartial = this.#row(shard).partial?.includes(membership.number) === true
-    if (isListedAsPartial && (await this.#hasSkippedRecords(shard))) return
+    if (this.#isListedAsPartial(shard) && (await this.#hasSkippedRecords(shard))) return
 
     // The source's files may end before the last record that it has received, and NATS may have lost the records
     // in between. A replica without these records must not become in-sync, because the source could then drop the only
@@ -161,7 +163,7 @@ export class ReplicaWork {
     }
 
     // A new replica that exceeds the retention size is given up, but only while another node has the shard
-    const isOversized = isNew && !(await diskRoom.keeps(shard))
+    const isOversized = isNew && !(await diskRoom.fitsAfterCopy(shard))
     if (isOversized && (await this.#dropper.inSyncElsewhere(shard)).length > 0) {
       await this.#dropper.checkLogHasRecords(shard)
       await this.#dropper.drop(shard, { kind: 'oversized' })
@@ -180,15 +182,15 @@ export class ReplicaWork {
    */
   async #download(shard: ShardId, { isNew, hasSkipped, isOutdated, hasGaps }: BeforeCopy): Promise<Offset> {
     const { membership, workers, fetcher, peers, log } = this.#deps
-    const replica = this.#local.of(shard)
+    const replica = this.#local.replicaOf(shard)
 
-    // A source needs some disk space to prepare the transfer.
-    const sources = sourcesOf(membership, shard)
+    // The source is the node to copy from. It needs some disk space to prepare the transfer.
+    const sources = copySourcesOf(membership, shard)
     const source = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
     if (source === undefined)
       throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
 
-    // The source must know of its damage before its files replace local files that may be intact.
+    // The source must check its checksums (scrub) before its files replace local files that may be intact.
     if (isOutdated || !isNew) await peers.request(source, { kind: 'scrub', shard }, transferDeadlineMs)
 
     const dropOldReplica = async (): Promise<void> => {
@@ -239,16 +241,12 @@ export class ReplicaWork {
   /** Saves the samples that only an outdated replica has, and then replaces or drops that replica. */
   async #renew(shard: ShardId): Promise<void> {
     const { membership, workers, handOver, isTorn, logger } = this.#deps
-    if (membership.isPartitioned) await this.#untilConnected()
+    if (membership.isPartitioned) await this.#waitUntilConnected()
     // The table may have changed meanwhile, and call for other work.
-    if (
-      this.#local.isStopped() ||
-      this.#local.isLastResort(shard) ||
-      this.#row(shard).ready.includes(membership.number)
-    )
-      return
+    if (this.#local.isStopped() || this.#local.isLastResort(shard)) return
+    if (this.#row(shard).ready.includes(membership.number)) return
 
-    const replica = this.#local.of(shard)
+    const replica = this.#local.replicaOf(shard)
     const position = workers.positionOf(shard)
     if (position === null)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
@@ -258,7 +256,8 @@ export class ReplicaWork {
     const diverged = divergenceOf(this.#row(shard), membership.number)
     const lastShared = Math.min(sharedUntil(this.#row(shard), position), diverged?.from ?? Infinity)
     const hasOwnRecords = lastShared < position.offset
-    // An earlier attempt may have handed them over. That is not enough while the table says that this node owes samples
+    // An earlier attempt may have handed these records over. They are sent again while the table says that this node
+    // `owes` samples: that it may have some which the current log lacks
     const isHandOverDue = !replica.isHandedOver || owes(this.#row(shard), membership.number)
     if (hasOwnRecords && isHandOverDue) {
       const isWanted = (): boolean => !this.#local.isStopped() && workers.holds(shard)
@@ -266,14 +265,15 @@ export class ReplicaWork {
       if (this.#local.isStopped()) return
 
       // For each lost log, the table counts the records that no replica was known to have. Subtract those just sent.
-      const returned = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
-      await membership.changeRow(shard, (row) => withReducedLoss(row, position.log, returned))
+      const recovered = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
+      await membership.changeRow(shard, (row) => withReducedLoss(row, position.log, recovered))
       if (diverged !== null)
         await membership.changeRow(shard, (row) =>
-          withReducedLoss(row, diverged.log, { ...returned, offset: diverged.to }),
+          withReducedLoss(row, diverged.log, { ...recovered, offset: diverged.to }),
         )
 
-      const from = new Date(Math.max(0, Math.min(fromMs, dateMsMax))).toISOString()
+      const printableFromMs = Math.max(0, Math.min(fromMs, dateMsMax))
+      const from = new Date(printableFromMs).toISOString()
       logger.info({ shard, samples, from }, 'Samples that only this node had were sent to the other replicas')
     }
 
@@ -293,9 +293,13 @@ export class ReplicaWork {
   }
 
   /** Waits out a partition, during which the table cannot change, and no replica can catch up with its log. */
-  async #untilConnected(): Promise<void> {
+  async #waitUntilConnected(): Promise<void> {
     const { membership, clock } = this.#deps
     while (membership.isPartitioned && !this.#local.isStopped()) await clock.sleep(slowRetryMs)
+  }
+
+  #isListedAsPartial(shard: ShardId): boolean {
+    return this.#row(shard).partial?.includes(this.#deps.membership.number) === true
   }
 
   #row(shard: ShardId): TableRow {

@@ -29,7 +29,7 @@ import { housekeepingEveryMs, retryMs, slowRetryMs } from '../../../actors/membe
 import type { NodeId, ShardId } from '../../core/model/ids.ts'
 import { isGap } from '../../storage/shards/shared/losses.ts'
 import { mayBeHandedBack, mayDelete } from './replica-removal.ts'
-import { sourcesOf, type Replica, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
+import { copySourcesOf, type Replica, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
 import { ReplicaWork } from './replica-work.ts'
 import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 
@@ -42,17 +42,17 @@ export class ShardReplicas {
   readonly #stops: readonly (() => void)[]
   readonly #room: ReplicaRoom
   readonly #work: ReplicaWork
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
     this.#work = new ReplicaWork(deps, {
-      of: (shard) => this.#replicaOf(shard),
+      replicaOf: (shard) => this.#replicaOf(shard),
       held: (shard) => this.#held(shard),
       matchesTable: (shard) => this.matchesTable(shard),
       isLastResort: (shard) => this.#isLastResort(shard),
       mayDrop: (shard) => this.#mayDrop(shard),
-      isStopped: () => this.#stopped,
+      isStopped: () => this.#isStopped,
     })
     this.#stops = [
       deps.membership.onChange(this.#reconcileAll),
@@ -83,9 +83,12 @@ export class ShardReplicas {
     const { membership, workers, log, fetcher } = this.#deps
     return membership.table.rows.flatMap(({ ready, learning, partial = [] }, shard) => {
       if (![...ready, ...learning, ...partial].includes(membership.number)) return []
-      const { fetched: bytesFetched, all: bytesAll } = fetcher.progress.get(shard) ?? { fetched: 0, all: 0 }
+      const download = fetcher.progress.get(shard)
+      const bytesFetched = download?.fetchedBytes ?? 0
+      const bytesAll = download?.totalBytes ?? 0
       // The number of records that the replica has yet to receive
       const behind = workers.holds(shard) ? Math.max(0, log.end(shard) - workers.receivedTo(shard)) : 0
+      // A loss is a time range in which a replica may lack samples: through an import, a gap in the log, or damage
       const isDamaged = workers.losses.uncovered.some(
         (loss) => loss.shard === shard && loss.isImport !== true && !isGap(loss),
       )
@@ -122,7 +125,8 @@ export class ShardReplicas {
 
     // A child waits for its row or its first log. A parent follows its log, and only its modulus differs from the
     // table's
-    const isChild = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+    const row = rows[shard]
+    const isChild = row === undefined || row.logs?.at(-1)?.splitMs !== undefined
     return isChild || this.followsLog(shard)
   }
 
@@ -134,7 +138,8 @@ export class ShardReplicas {
     const { membership, workers } = this.#deps
     const row = membership.table.rows[shard]
     const position = workers.holds(shard) ? workers.positionOf(shard) : null
-    return row !== undefined && position !== null && !this.#replicaOf(shard).isOutdated && endsAtBase(row, position)
+    if (row === undefined || position === null) return false
+    return !this.#replicaOf(shard).isOutdated && endsAtBase(row, position)
   }
 
   /** The state of this node's replica of the shard from which `child` splits off. */
@@ -142,7 +147,10 @@ export class ShardReplicas {
     const { workers } = this.#deps
     const parent = parentOf(child)
     if (!workers.holds(parent)) return 'outdated'
-    const hasSplit = (workers.modulusOf(parent) ?? 0) >= firstModulusOf(child)
+
+    // The modulus is null during a split
+    const modulus = workers.modulusOf(parent)
+    const hasSplit = modulus !== null && modulus >= firstModulusOf(child)
     if (!hasSplit) return 'waiting'
     if (this.#replicaOf(parent).isOutdated) return 'outdated'
     return this.followsLog(parent) ? 'split' : 'waiting'
@@ -157,12 +165,12 @@ export class ShardReplicas {
    * How often this node has started to create, replace or drop its replica of a shard. A query compares it before and
    * after reading.
    */
-  movesOf(shard: ShardId): number {
+  moveCount(shard: ShardId): number {
     return this.#replicaOf(shard).moves
   }
 
-  /** Like `movesOf`, for a query that also reads replicas while they are being replaced. */
-  dropsOf(shard: ShardId): number {
+  /** Like `moveCount`, for a query that also reads replicas while they are being replaced. */
+  dropCount(shard: ShardId): number {
     return this.#replicaOf(shard).drops
   }
 
@@ -190,7 +198,7 @@ export class ShardReplicas {
 
   /** Starts the work that the table requires. */
   readonly #reconcileAll = (): void => {
-    if (this.#stopped) return
+    if (this.#isStopped) return
     for (const [shard, row] of this.#deps.membership.table.rows.entries()) {
       if (this.#waitsForSplit(shard)) continue
       this.#checkLostLogs(shard, row)
@@ -223,8 +231,8 @@ export class ShardReplicas {
     const replica = this.#replicaOf(shard)
     const held = this.#held(shard)
     const role = this.#roleIn(row, held)
-    // `verified` is set while the planner waits to remove one of the shard's replicas. Remember that for `#mayDrop`,
-    // which decides after the table has stopped listing this node
+    // `verified` is set while the planner (the node that assigns replicas) waits to remove one of the shard's
+    // replicas. Remember that for `#mayDrop`, which decides after the table has stopped listing this node
     if (role === 'ready') replica.isRemovalPlanned = row.verified !== undefined
     // In a large hive, a node has nothing to do with most shards.
     if (role === 'none' && held === 'nothing') return
@@ -235,13 +243,15 @@ export class ShardReplicas {
     // After its hand-over, an outdated replica has nothing to do until it can be replaced or dropped.
     const isHandedOver = held === 'outdated' && replica.isHandedOver && !owes(row, membership.number)
     if (isHandedOver && !isLastResort && role !== 'ready') {
-      const canProceed = role === 'none' ? mayDrop : sourcesOf(membership, shard).length > 0
+      const canProceed = role === 'none' ? mayDrop : copySourcesOf(membership, shard).length > 0
       if (!canProceed) return
     }
 
-    const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
+    const movingShards = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
     const needsRoom = role === 'learning' && held === 'nothing'
-    const mayCopy = moving.length < movingReplicasMax && (!needsRoom || this.#room.admits(shard, moving))
+    let mayCopy = movingShards.length < movingReplicasMax
+    // Ask for room last, because a refusal is logged and may change the table
+    if (mayCopy && needsRoom) mayCopy = this.#room.admits(shard, movingShards)
 
     const hasNewWork = replica.life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort })
     if (hasNewWork) this.#startWork(shard, replica.life.state as Work)
@@ -253,9 +263,10 @@ export class ShardReplicas {
     if (membership.isPartitioned) return
     void this.#removeLostMarks()
     // A replica learns from its next record that its log was replaced. In an idle shard, none may come
-    for (const shard of membership.table.rows.keys())
-      if (this.#held(shard) === 'former' && !this.followsLog(shard) && !this.isMoving(shard))
-        void workers.followAgain(shard)
+    for (const shard of membership.table.rows.keys()) {
+      const followsReplacedLog = this.#held(shard) === 'former' && !this.followsLog(shard)
+      if (followsReplacedLog && !this.isMoving(shard)) void workers.followAgain(shard)
+    }
     this.#reconcileAll()
   }
 
@@ -267,14 +278,14 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { table, number } = membership
     for (const [shard, row] of table.rows.entries())
-      if (isMarkedLost(row, number) && !this.#stopped)
-        await membership.changeRow(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
+      if (isMarkedLost(row, number) && !this.#isStopped)
+        await membership.changeRow(shard, (newestRow) => withoutLostMark(newestRow, number)).catch(() => {})
   }
 
   /** Whether to delete a replica that the table does not list. */
   #mayDrop(shard: ShardId): boolean {
     const { membership } = this.#deps
-    if (!mayDelete(membership, shard, { kind: 'surplus', inSync: sourcesOf(membership, shard) })) return false
+    if (!mayDelete(membership, shard, { kind: 'surplus', inSync: copySourcesOf(membership, shard) })) return false
     // After an absence, the planner may give the shard back. Keeping the replica then saves a download, if there is
     // room
     return this.#replicaOf(shard).isRemovalPlanned || this.#room.hasRefusedRecently || !mayBeHandedBack(membership)
@@ -287,9 +298,10 @@ export class ShardReplicas {
     const row = table.rows[shard]!
     if (row.ready.includes(number)) return row.ready.length === 1
 
-    // A replica of a lost log is only read as a stale replica, because it may have samples to hand over
+    // A replica of a lost log must not continue, because it may have samples to hand over. Queries read it as it is
     const isOnlyBehind = this.followsLog(shard) && divergenceOf(row, number) === null
-    return isOnlyBehind && row.partial?.includes(number) === true && sourcesOf(membership, shard).length === 0
+    const isListedAsPartial = row.partial?.includes(number) === true
+    return isOnlyBehind && isListedAsPartial && copySourcesOf(membership, shard).length === 0
   }
 
   /**
@@ -318,7 +330,7 @@ export class ShardReplicas {
     this.#work
       .run(shard, state)
       .catch(async (thrown: unknown) => {
-        if (this.#stopped) return
+        if (this.#isStopped) return
         if (isFailedAssertion(thrown)) membership.invariants.report(thrown)
         else if (state !== 'yielding')
           logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
@@ -351,9 +363,12 @@ export class ShardReplicas {
     replica.isClearingOwed = true
     const { membership, hiveLog, clock } = this.#deps
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
+    const removeThisNode = (row: TableRow): TableRow | null =>
+      hasResent(row) ? withNothingOwedBy(row, membership.number) : null
+
     // If the records are still on their way, only wait: `#reconcileAll` then calls this method again
     const attempt = hasResent(membership.table.rows[shard]!)
-      ? membership.changeRow(shard, (row) => (hasResent(row) ? withNothingOwedBy(row, membership.number) : null))
+      ? membership.changeRow(shard, removeThisNode)
       : clock.sleep(retryMs)
     attempt
       .catch(() => clock.sleep(slowRetryMs))
@@ -386,7 +401,7 @@ export class ShardReplicas {
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#isStopped = true
     for (const stop of this.#stops) stop()
   }
 }

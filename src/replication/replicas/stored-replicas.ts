@@ -17,8 +17,8 @@ export function shardsToOpen({ membership, disk, dataDirectory }: Dependencies):
   const { table, number } = membership
   // `firstShardsOf` is the number of shards before any split
   const isFoundedHere = (shard: ShardId): boolean => shard < firstShardsOf(table) && isAlone(table.rows[shard]!, number)
-  const possible = Array.from({ length: Math.max(table.rows.length, hiveShardsMax) }, (_, shard) => shard)
-  return possible.filter((shard) => isFoundedHere(shard) || disk.exists(shardDirectory(dataDirectory, shard)))
+  const possibleShards = Array.from({ length: Math.max(table.rows.length, hiveShardsMax) }, (_, shard) => shard)
+  return possibleShards.filter((shard) => isFoundedHere(shard) || disk.exists(shardDirectory(dataDirectory, shard)))
 }
 
 /** Whether a node has the only in-sync replica of a shard, as the founder of a hive has at first. */

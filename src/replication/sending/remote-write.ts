@@ -90,7 +90,7 @@ export class HiveRemoteWrite {
     // has changed.
     await this.#metadataSender.apply(options, externalLabels)
 
-    const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
+    const config = { options: options.map((endpoint) => shareOfOneShard(endpoint, table.rows.length)), externalLabels }
     // A poll during the wait below may add a sender, which must get the new configuration too
     if (this.#config !== null) this.#config = config
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
@@ -153,7 +153,7 @@ export class HiveRemoteWrite {
     const { membership, sent, remoteWrite } = this.#deps
     const shards = membership.table.rows.length
     for (let shard = this.#senders.length; shard < shards && this.#config !== null; shard++) {
-      const common = { ...remoteWrite, metrics: this.#metrics, metadata: this.#allMetadata }
+      const sharedDeps = { ...remoteWrite, metrics: this.#metrics, metadata: this.#allMetadata }
       const deps = {
         ...this.#deps,
         shard,
@@ -161,7 +161,7 @@ export class HiveRemoteWrite {
         value: sent(shard),
         marks: this.#marks,
         file: this.#basesFile,
-        remoteWrite: common,
+        remoteWrite: sharedDeps,
       }
       this.#senders.push(new ShardSender(deps, this.#config))
     }
@@ -172,7 +172,7 @@ export class HiveRemoteWrite {
    * Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none.
    */
   baseOf(shard: ShardId, before: Offset): Base | null {
-    const offset = this.#basesFile.bases(shard).findLast((one) => one < before)
+    const offset = this.#basesFile.bases(shard).findLast((baseOffset) => baseOffset < before)
     return offset === undefined ? null : this.#basesFile.readBase(shard, offset)
   }
 
@@ -181,8 +181,8 @@ export class HiveRemoteWrite {
    * is unknown here.
    */
   sentOf(shard: ShardId): Uint8Array | null {
-    const known = this.#senders[shard]?.known ?? null
-    return known === null ? null : encodeSent(known)
+    const progress = this.#senders[shard]?.latestProgress ?? null
+    return progress === null ? null : encodeSent(progress)
   }
 
   /**
@@ -191,6 +191,7 @@ export class HiveRemoteWrite {
    */
   async onNewLog(shard: ShardId, first: Offset): Promise<void> {
     if (this.#hasNoEndpoints) return
+    // `announced` returns the labels of all series refs that the replica knows
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
     await this.#basesFile.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
@@ -212,24 +213,25 @@ export class HiveRemoteWrite {
  * Divides an endpoint's concurrency among the shards, so that the hive makes about as many parallel requests as a
  * single node would. Shards send metadata only in remote write 2.0, where it accompanies the samples.
  */
-function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOptions {
+function shareOfOneShard(options: RemoteWriteOptions, shards: number): RemoteWriteOptions {
   const { queue, metadata, protobufMessage } = options
-  const isMetadataInline = protobufMessage !== 'prometheus.WriteRequest'
+  const isVersion2 = protobufMessage !== 'prometheus.WriteRequest'
   return {
     ...options,
+    // In `queue`, a shard is one of an endpoint's parallel senders, as in Prometheus
     queue: { ...queue, minShards: Math.ceil(queue.minShards / shards), maxShards: Math.ceil(queue.maxShards / shards) },
-    metadata: { ...metadata, send: metadata.send && isMetadataInline },
+    metadata: { ...metadata, send: metadata.send && isVersion2 },
   }
 }
 
 // The metadata sender reads no log, and stores no positions
-const nothing = async function* (): AsyncGenerator<never> {}
+const noRecords = async function* (): AsyncGenerator<never> {}
 const noLog: RetainedLog = {
   endsAtOpen: [],
   bytes: 0,
   segment: 0,
   pollMs: Infinity,
-  read: nothing,
+  read: noRecords,
   end: () => 0,
   first: () => 1,
   keepFrom: () => Promise.resolve(),

@@ -5,6 +5,8 @@
 // the cache if it has them all, and are otherwise rebuilt from the samples that the replica has stored
 // (stored-records.ts). The new log may continue from another node's replica, which has more records than the local
 // replica. Reading then pauses until the local replica is replaced.
+//
+// A record names its series by numbers (refs), whose labels earlier records have announced.
 import type { LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
@@ -26,6 +28,8 @@ const recordBytesMin = 1 << 10
  * `repeatedUntil`).
  */
 const repeatedRecords = 200
+/** The first offset of a shard's original log. */
+const originalLogStart = 1
 
 export type SentLogDependencies = Readonly<{
   shard: ShardId
@@ -43,10 +47,11 @@ export type SentLogDependencies = Readonly<{
   isChild?: boolean
 }>
 
-/** Whether a read at offset `next` has failed because NATS has lost records, or a new log has replaced that one. */
-function isLogLost(thrown: unknown, next: Offset): boolean {
+/** Whether a read at `nextOffset` has failed because NATS has lost records, or a new log has replaced that one. */
+function isLogLost(thrown: unknown, nextOffset: Offset): boolean {
   const failure = readFailureOf(thrown)
-  return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
+  if (failure?.kind === 'truncated') return isLaterLog(failure.first, nextOffset)
+  return failure?.kind === 'regressed'
 }
 
 /** Presents one shard to remote write as a single-shard log. Its methods therefore ignore the argument `_shard`. */
@@ -78,9 +83,9 @@ export class SentLog implements RetainedLog {
   #cachedOfLostLog: readonly LogRecord[] = []
   #recentBytes = 0
   /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
-  #rebuilds = 0
+  #rebuildCount = 0
   /** The end of the log when records were last rebuilt. */
-  #rebuiltAt = 0
+  #endAtLastRebuild = 0
   /** Count and size of all records received here. */
   #received = { records: 0, bytes: 0 }
   /** Stops caching the records that the replica receives. */
@@ -95,34 +100,36 @@ export class SentLog implements RetainedLog {
   }
 
   #cache(record: LogRecord): void {
-    const recent = this.#recent
-    const { length } = record.bytes
-    const last = recent.at(-1)?.offset
-    if (last !== undefined && record.offset !== last + 1) {
+    const recordBytes = record.bytes.length
+    const lastOffset = this.#recent.at(-1)?.offset
+    if (lastOffset !== undefined && record.offset !== lastOffset + 1) {
       // A restarted storage worker reads some records again. They have been received before, so they are ignored.
-      if (record.offset <= last) return
-      if (isLaterLog(record.offset, last)) this.#cachedOfLostLog = this.#recent
+      if (record.offset <= lastOffset) return
+      if (isLaterLog(record.offset, lastOffset)) this.#cachedOfLostLog = this.#recent
       this.#recent = []
       this.#recentBytes = 0
     }
 
     this.#received.records++
-    this.#received.bytes += Math.max(length, recordBytesMin)
+    this.#received.bytes += Math.max(recordBytes, recordBytesMin)
 
     // Copy the bytes, because the originals go to the storage worker.
     this.#recent.push({ ...record, bytes: record.bytes.slice() })
-    this.#recentBytes += length
-    while (this.#recentBytes > recentBytesMax) this.#recentBytes -= this.#recent.shift()!.bytes.length
+    this.#recentBytes += recordBytes
+    while (this.#recentBytes > recentBytesMax) {
+      const evicted = this.#recent.shift()!
+      this.#recentBytes -= evicted.bytes.length
+    }
   }
 
   /**
-   * Up to this offset, a receiver may get samples twice; 0 if the shard still has the log that began at offset 1.
+   * Up to this offset, a receiver may get samples twice; 0 if the shard still has its original log.
    * Rebuilt records hold all stored samples of their time range, including those already sent from the lost log, and
    * those that the first records of the new log will repeat.
    */
   get repeatedUntil(): number {
-    const begin = this.#logStart
-    return begin === 1 ? 0 : Math.max(begin + repeatedRecords, this.#rebuiltAt)
+    const logStart = this.#logStart
+    return logStart === originalLogStart ? 0 : Math.max(logStart + repeatedRecords, this.#endAtLastRebuild)
   }
 
   /** Whether an offset lies before the current log, so that its record is of a lost log. */
@@ -130,13 +137,13 @@ export class SentLog implements RetainedLog {
     return offset < this.#logStart
   }
 
-  get #firstCached(): Offset {
+  get #firstCachedOffset(): Offset {
     return this.#recent[0]?.offset ?? Infinity
   }
 
   /** The first offset of the current log. */
   get #logStart(): Offset {
-    return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? 1
+    return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? originalLogStart
   }
 
   /** Whether NATS has recently rejected records because a log, of any shard, was full. */
@@ -150,7 +157,9 @@ export class SentLog implements RetainedLog {
     // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between
     // are not records.
     const first = Math.max(this.first(), this.#logStart)
-    return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
+    const recordCount = Math.max(0, this.end() + 1 - first)
+    const bytesPerRecord = records === 0 ? recordBytesMin : bytes / records
+    return recordCount * bytesPerRecord
   }
 
   /**
@@ -158,55 +167,56 @@ export class SentLog implements RetainedLog {
    * @param lacksRefs the reader may not know the refs of the lost log, so even its cached records must be rebuilt.
    */
   async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
-    let next = from
+    let nextOffset = from
 
     // 1. A lost log, as far as it is cached
     const cached = lacksRefs ? [] : this.#cachedOfLostLog
     for (const record of cached) {
-      if (record.offset !== next) continue
+      if (record.offset !== nextOffset) continue
       yield record
-      next++
+      nextOffset++
     }
 
     // 2. The rest of the lost log, rebuilt from the replica's samples
-    const begin = this.#logStart
-    if (next < begin) {
+    const logStart = this.#logStart
+    if (nextOffset < logStart) {
       const lostEnd = this.#deps.lostEnd()
-      const lastRead = next - 1
-      const hasReadCache = lastRead === cached.at(-1)?.offset
-      const mustRebuild = !hasReadCache || lastRead < lostEnd
+      const lastReadOffset = nextOffset - 1
+      const hasReadCache = lastReadOffset === cached.at(-1)?.offset
+      const mustRebuild = !hasReadCache || lastReadOffset < lostEnd
       if (mustRebuild) {
         // The local replica lacks records of the lost log. A later `read` continues once the replica is replaced.
         if (this.#deps.replicaEnd() < lostEnd) return
-        yield* storedRecords(this.#deps.stored, next, begin, ++this.#rebuilds)
-        this.#rebuiltAt = this.end()
+        this.#rebuildCount++
+        yield* storedRecords(this.#deps.stored, nextOffset, logStart, this.#rebuildCount)
+        this.#endAtLastRebuild = this.end()
       }
-      next = begin
+      nextOffset = logStart
     }
-    if (next > this.end()) return
+    if (nextOffset > this.end()) return
 
     // 3. The current log from NATS, until the cache begins
-    if (next < this.#firstCached) {
+    if (nextOffset < this.#firstCachedOffset) {
       try {
-        for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
+        for await (const record of this.#deps.log.read(this.#deps.shard, nextOffset)) {
           yield record
-          next = record.offset + 1
-          if (next >= this.#firstCached) break
+          nextOffset = record.offset + 1
+          if (nextOffset >= this.#firstCachedOffset) break
         }
       } catch (thrown) {
         // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the
         // replacement log.
-        if (isLogLost(thrown, next)) return
+        if (isLogLost(thrown, nextOffset)) return
         throw thrown
       }
     }
 
     // 4. The current log from the cache
     for (;;) {
-      const record = this.#recent[next - this.#firstCached]
+      const record = this.#recent[nextOffset - this.#firstCachedOffset]
       if (record === undefined) return
       yield record
-      next++
+      nextOffset++
     }
   }
 

@@ -38,6 +38,8 @@ type Endpoints = ReadonlyMap<string, Progress>
 
 /** The owner after a clean handover, with no request in flight. No node of a hive has this number. */
 export const noOwner = 0
+/** A compare-and-set that names this version succeeds only while NATS has no value. */
+export const absentVersion = 0
 
 /** A shard's progress. `epoch` is that of the owner's incarnation; release 0.1 does not write it. */
 export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
@@ -46,7 +48,7 @@ export type VersionedSent = Sent & Readonly<{ version: number }>
 
 const positionsShape = list(list(integer))
 const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writtenMs: integer }), undefined)
-const shape = object({
+const sentShape = object({
   owner: count,
   epoch: withDefault<number | undefined>(count, undefined),
   endpoints: list(
@@ -62,7 +64,7 @@ const shape = object({
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({
+  const entries = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({
     key,
     done: done.map((position) => [...position]),
     sending: sending.map((position) => [...position]),
@@ -70,22 +72,24 @@ export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
     unsent,
     sentMs,
   }))
-  return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
+  return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: entries }))
 }
 
 /** Null if NATS has no progress for the shard. */
 export async function readSent(value: VersionedValue): Promise<VersionedSent | null> {
-  const found = await value.read()
-  return found === null ? null : { ...decodeSent(found.value), version: found.version }
+  const stored = await value.read()
+  return stored === null ? null : { ...decodeSent(stored.value), version: stored.version }
 }
 
 export function decodeSent(bytes: Uint8Array): Sent {
-  const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
-  const toPositions = (all: readonly (readonly number[])[]): Float64Array[] =>
-    all.map((position) => Float64Array.from(position))
+  // The shape validates the value, and names this path in its errors
+  const rootPath = ''
+  const { owner, epoch, endpoints } = sentShape(JSON.parse(utf8Text(bytes)), rootPath)
+  const toPositions = (positions: readonly (readonly number[])[]): Float64Array[] =>
+    positions.map((position) => Float64Array.from(position))
   const byKey = endpoints.map(
-    ({ key, done, sending, ...rest }) =>
-      [key, { ...rest, done: toPositions(done), sending: toPositions(sending) }] as const,
+    ({ key, done, sending, ...otherFields }) =>
+      [key, { ...otherFields, done: toPositions(done), sending: toPositions(sending) }] as const,
   )
   return { owner, epoch, endpoints: new Map(byKey) }
 }
@@ -122,11 +126,11 @@ function hasRequestInFlight({ done, sending }: EndpointPositions): boolean {
  * @param logStart the first offset of the log that replaced it.
  */
 export function withoutLostRequests(sent: VersionedSent, logStart: Offset): VersionedSent {
-  const all = Array.from(sent.endpoints, ([key, progress]) => {
+  const entries = Array.from(sent.endpoints, ([key, progress]) => {
     const isLost = progress.done.some((position) => offsetOf(position) < logStart)
     return [key, isLost ? { ...progress, sending: progress.done } : progress] as const
   })
-  return { ...sent, endpoints: new Map(all) }
+  return { ...sent, endpoints: new Map(entries) }
 }
 
 export type SentPositionsDependencies = Readonly<{
@@ -153,7 +157,7 @@ export class SentPositions implements PositionStore {
   #endpoints: Map<string, Progress>
   #owner: NodeId
   #version: number
-  /** Checksum of the stored value, to skip a write that would change nothing. */
+  /** Checksum of the stored value, to skip a write that would change nothing; 0 before the first write. */
   #storedChecksum = 0
   /** The progress that NATS has confirmed, and the monotonic time of that write. */
   #stored: Endpoints
@@ -173,15 +177,12 @@ export class SentPositions implements PositionStore {
     this.#version = version
   }
 
-  /**
-   * Makes this node the sender. Returns null if another node won the race. `before` is null if no progress is known.
-   * The write then names the version 0, and succeeds only while NATS has no value.
-   */
-  static async take(deps: SentPositionsDependencies, before: VersionedSent | null): Promise<SentPositions | null> {
-    const endpoints = before?.endpoints ?? new Map<string, Progress>()
+  /** Makes this node the sender. Returns null if another node won the race. `previous` is null without any progress. */
+  static async take(deps: SentPositionsDependencies, previous: VersionedSent | null): Promise<SentPositions | null> {
+    const endpoints = previous?.endpoints ?? new Map<string, Progress>()
     const version = await deps.value.write(
       encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }),
-      before?.version ?? 0,
+      previous?.version ?? absentVersion,
     )
     return version === null ? null : new SentPositions(deps, endpoints, version)
   }
@@ -241,7 +242,7 @@ export class SentPositions implements PositionStore {
 
   clear(): void {
     this.#endpoints.clear()
-    for (const offset of this.bases()) this.removeBase(0, offset)
+    for (const offset of this.bases()) this.removeBase(this.#deps.shard, offset)
   }
 
   close(): void {}
@@ -249,13 +250,13 @@ export class SentPositions implements PositionStore {
   /** Stores the positions. Changes made during a write are batched into the next one. */
   #queueWrite(): Promise<boolean> {
     if (this.#queuedWrite !== null) return this.#queuedWrite
-    const next = this.#lastWrite.then(() => {
+    const write = this.#lastWrite.then(() => {
       this.#queuedWrite = null
       return this.#writeToNats()
     })
-    this.#queuedWrite = next
-    this.#lastWrite = next
-    return next
+    this.#queuedWrite = write
+    this.#lastWrite = write
+    return write
   }
 
   /** Resolves with false if the write is not confirmed. Never rejects. */
@@ -267,7 +268,8 @@ export class SentPositions implements PositionStore {
 
     for (let tries = 0; tries < triesMax && !this.isTakenOver; tries++) {
       try {
-        const version = checksum === this.#storedChecksum ? this.#version : await value.write(bytes, this.#version)
+        const isAlreadyStored = checksum === this.#storedChecksum
+        const version = isAlreadyStored ? this.#version : await value.write(bytes, this.#version)
         if (version !== null) {
           this.#version = version
           this.#storedChecksum = checksum
@@ -278,12 +280,13 @@ export class SentPositions implements PositionStore {
 
         // A version conflict is a takeover if the value names another node or a newer incarnation of this one.
         // Otherwise the response to an earlier write was lost, or NATS has lost the value, and the write is repeated.
-        const found = await readSent(value)
-        const isTakenOver = found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)
-        if (isTakenOver) {
+        const stored = await readSent(value)
+        const namesOtherNode = stored !== null && stored.owner !== node
+        const namesNewerIncarnation = stored?.epoch !== undefined && stored.epoch > epoch
+        if (namesOtherNode || namesNewerIncarnation) {
           this.isTakenOver = true
           onTakenOver()
-        } else this.#version = found?.version ?? 0
+        } else this.#version = stored?.version ?? absentVersion
       } catch {
         await clock.sleep(retryMs)
       }

@@ -37,6 +37,8 @@ export type ShardBasesDependencies = Readonly<{
 export const newBaseAgeMs = 600_000
 /** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
 const basesMax = 12
+/** As a needed offset: no record is needed, so any base will do. */
+const noRecordNeeded = Infinity
 
 export class ShardBases {
   readonly #deps: ShardBasesDependencies
@@ -50,41 +52,48 @@ export class ShardBases {
     const { shard, membership, file, hiveLog, workers, remoteWrite } = this.#deps
     const logStart = logOf(membership.table.rows[shard]!)
     // In a log that has replaced a lost one, the sender may not have stored its progress yet, and may need all records.
-    const mayNeedWholeLog = progress === null && logStart > 1
-    await this.ensureBefore(mayNeedWholeLog ? logStart : firstNeededInLog(progress, logStart), progress?.owner)
+    const isLaterLog = logStart > 1
+    const mayNeedWholeLog = progress === null && isLaterLog
+    const neededOffset = mayNeedWholeLog ? logStart : firstNeededInLog(progress, logStart)
+    await this.ensureBefore(neededOffset, progress?.owner)
 
-    const bases = file.bases(shard)
-    const newest = bases.at(-1)
-    if (newest === undefined) return
-    const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
-    if (isOld && workers.appliedTo(shard) > newest) await this.#storeCurrent()
+    const baseOffsets = file.bases(shard)
+    const newestOffset = baseOffsets.at(-1)
+    if (newestOffset === undefined) return
+    const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newestOffset) > newBaseAgeMs
+    if (isOld && workers.appliedTo(shard) > newestOffset) await this.#storeCurrent()
 
-    // Of the bases that the sender has passed, only the newest is of use.
-    // Without progress, 0 keeps them all.
-    const needed = progress === null ? 0 : firstNeededInLog(progress, logStart)
-    while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
+    // Of the bases that the sender has passed, only the newest is of use. So the oldest can go while the second oldest
+    // is passed too. Without progress, all are kept.
+    if (progress !== null) {
+      const firstNeeded = firstNeededInLog(progress, logStart)
+      while (baseOffsets.length > 1 && baseOffsets[1]! < firstNeeded) {
+        const oldestOffset = baseOffsets.shift()!
+        file.removeBase(shard, oldestOffset)
+      }
+    }
 
     // Thin out the rest, but keep the oldest and the newest.
-    if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
+    if (baseOffsets.length > basesMax)
+      for (let i = 1; i < baseOffsets.length - 1; i += 2) file.removeBase(shard, baseOffsets[i]!)
     // Keeps NATS from trimming the records after the oldest base
-    hiveLog.keepFrom(shard, bases[0]! + 1)
+    hiveLog.keepFrom(shard, baseOffsets[0]! + 1)
   }
 
   /**
-   * Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from
-   * another node.
-   * @param needed Infinity if any base will do.
+   * Ensures that this node has a base from before the record at `neededOffset`. If all its own bases are newer,
+   * fetches one from another node.
    * @param owner the node that sends or last sent the shard, which is asked first.
    */
-  async ensureBefore(needed: Offset, owner = noOwner): Promise<void> {
+  async ensureBefore(neededOffset: Offset, owner = noOwner): Promise<void> {
     const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
     // A base is useless once the log lacks the records that follow it.
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
     if (file.bases(shard).length === 0) await this.#storeCurrent()
 
-    const oldest = file.bases(shard)[0]
-    const hasEarlierBase = oldest !== undefined && oldest < needed
-    if (needed === Infinity || hasEarlierBase) return
+    const [oldestOffset] = file.bases(shard)
+    const hasEarlierBase = oldestOffset !== undefined && oldestOffset < neededOffset
+    if (neededOffset === noRecordNeeded || hasEarlierBase) return
 
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
@@ -97,7 +106,7 @@ export class ShardBases {
       if (!mayRespond) continue
 
       try {
-        const base = await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)
+        const base = await request(node, { kind: 'base', shard, before: neededOffset }, requestDeadlineMs)
         if (base === null) continue
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)
@@ -131,9 +140,9 @@ export class ShardBases {
 }
 
 /**
- * The first offset that remote write needs of the current log, which starts at `logStart`; Infinity if there is no
+ * The first offset that remote write needs of the current log, which starts at `logStart`; `noRecordNeeded` without
  * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
  */
 export function firstNeededInLog(sent: Sent | null, logStart: Offset): number {
-  return sent === null ? Infinity : Math.max(logStart, firstNeededOffset(sent))
+  return sent === null ? noRecordNeeded : Math.max(logStart, firstNeededOffset(sent))
 }

@@ -29,6 +29,7 @@ import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
 import type { UnsentMarks } from './unsent-marks.ts'
 import {
+  absentVersion,
   decodeSent,
   encodeSent,
   firstNeededOffset,
@@ -169,8 +170,9 @@ export class ShardSender {
   }
 
   /** The latest progress that this node knows of. */
-  get known(): Sent | null {
-    return this.#state.kind === 'sending' ? this.#state.positions.current : (this.#unsaved ?? this.#lastKnown)
+  get latestProgress(): Sent | null {
+    if (this.#state.kind === 'sending') return this.#state.positions.current
+    return this.#unsaved ?? this.#lastKnown
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
@@ -203,20 +205,18 @@ export class ShardSender {
       await this.#handOver()
       // Save the progress locally too, in case NATS has lost it by the next start.
       const { shard, file, remoteWrite } = this.#deps
-      if (this.known === null) return
-      await file.writeSent(shard, encodeSent(this.known)).catch((thrown: unknown) => {
+      if (this.latestProgress === null) return
+      await file.writeSent(shard, encodeSent(this.latestProgress)).catch((thrown: unknown) => {
         remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot store the progress of remote write')
       })
     })
   }
 
   async #poll(): Promise<void> {
-    const { shard, membership, workers, log, remoteWrite } = this.#deps
+    const { shard, membership, workers, remoteWrite } = this.#deps
     if (this.#isStopped) return
 
-    // A replica that is still opening has applied nothing yet, and does not count.
-    const isHeld =
-      workers.holds(shard) && !this.#followsParentLog() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
+    const isHeld = this.#hasOpenReplica()
     const state = this.#state
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
@@ -240,13 +240,20 @@ export class ShardSender {
       case 'standBy': {
         // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail
         // at any moment.
-        const followed = workers.positionOf(shard)?.log
-        if (state.kind === 'standingBy' && state.logStart === followed && nowMs - state.updatedMs < housekeepingEveryMs)
-          return
-        this.#state = { kind: 'standingBy', updatedMs: nowMs, logStart: followed }
+        const followedLog = workers.positionOf(shard)?.log
+        const standsByInSameLog = state.kind === 'standingBy' && state.logStart === followedLog
+        if (standsByInSameLog && nowMs - state.updatedMs < housekeepingEveryMs) return
+        this.#state = { kind: 'standingBy', updatedMs: nowMs, logStart: followedLog }
         return this.#standBy()
       }
     }
+  }
+
+  #hasOpenReplica(): boolean {
+    const { shard, workers, log } = this.#deps
+    if (!workers.holds(shard) || this.#followsParentLog()) return false
+    // A replica that is still opening has applied nothing yet. But with an empty log, there is nothing to apply.
+    return workers.appliedTo(shard) > 0 || log.end(shard) === 0
   }
 
   /**
@@ -255,9 +262,9 @@ export class ShardSender {
    */
   #followsParentLog(): boolean {
     const { shard, membership, workers } = this.#deps
-    const split = membership.table.rows[shard]!.logs?.at(-1)
+    const currentLog = membership.table.rows[shard]!.logs?.at(-1)
     // `splitMs` marks a log that a split has begun, and `first` is its first offset
-    return split?.splitMs !== undefined && workers.appliedTo(shard) < split.first - 1
+    return currentLog?.splitMs !== undefined && workers.appliedTo(shard) < currentLog.first - 1
   }
 
   /**
@@ -287,7 +294,8 @@ export class ShardSender {
     if (isSentByOther || mayBeOutdated) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
-      if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
+      const waitMs = isSentByOther ? takeOverMs : absentPeerMs
+      if (clock.monotonicMs() - sinceMs < waitMs) return
     }
 
     // 2. Decide where endpoints without a position start: in a lost log if all progress was lost with it, or else with
@@ -336,7 +344,8 @@ export class ShardSender {
     }
 
     // NATS can have lost the progress only together with a log.
-    const fromNodes = logStart > 1 ? await this.#collectProgress() : null
+    const isLaterLog = logStart > 1
+    const fromNodes = isLaterLog ? await this.#collectProgress() : null
     const latest = fromNodes?.sent ?? (await this.#initialProgress())
     const progress = latest === null ? null : withoutLostRequests(latest, logStart)
     return { logStart, progress, owner: noOwner, mayBeOutdated: fromNodes?.haveAllResponded === false }
@@ -349,7 +358,7 @@ export class ShardSender {
       since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
       samples: (startMs, endMs) => this.#storedSamples(startMs, endMs),
       base: (first) => {
-        const offset = file.bases(shard).findLast((one) => one < first)
+        const offset = file.bases(shard).findLast((baseOffset) => baseOffset < first)
         return offset === undefined ? null : file.readBase(shard, offset)
       },
       ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
@@ -393,12 +402,16 @@ export class ShardSender {
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
     const { shard, membership, workers } = this.#deps
     const range = { matchers: allSeries, startMs, endMs, samplesMax: Infinity, isInternal: true }
-    const own = await workers.requestAbout([shard], operations.samples, range)
+    const localSamples = await workers.requestAbout([shard], operations.samples, range)
     // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's
     // read would return those series.
-    if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
-      throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
-    return [...own.flat(), ...(await this.#splits.movedSamples(range))]
+    // A split doubles the replica's modulus, which is null meanwhile.
+    const modulus = workers.modulusOf(shard)
+    const isSplitting = modulus === null || modulus > modulusOf(shard, membership.table.rows.length)
+    if (isSplitting) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
+
+    const movedSamples = await this.#splits.movedSamples(range)
+    return [...localSamples.flat(), ...movedSamples]
   }
 
   /**
@@ -441,13 +454,12 @@ export class ShardSender {
     const first = splitLogOf(row)?.first
     if (first !== logOf(row)) return null
 
-    const isTrimmed = (await log.refresh(shard)).first > first
+    const { first: oldestKept } = await log.refresh(shard)
+    const isTrimmed = oldestKept > first
     return isTrimmed ? null : this.#splits.initial(first)
   }
 
-  /**
-   * Collects the progress that this node and all other live nodes remember, and returns the most advanced.
-   */
+  /** Collects the progress that this node and all other live nodes remember, and returns the most advanced. */
   async #collectProgress(): Promise<Readonly<{ sent: VersionedSent | null; haveAllResponded: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(
@@ -457,14 +469,14 @@ export class ShardSender {
       others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)),
     )
 
-    const known = responses.flatMap((response) =>
+    const remembered = responses.flatMap((response) =>
       response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
-    if (this.known !== null) known.push(this.known)
-    const farthest = known.sort((a, b) => firstNeededOffset(b) - firstNeededOffset(a))[0]
+    if (this.latestProgress !== null) remembered.push(this.latestProgress)
+    const [farthest] = remembered.sort((a, b) => firstNeededOffset(b) - firstNeededOffset(a))
     return {
-      // Version 0 lets the compare-and-set succeed only while NATS still has no progress
-      sent: farthest === undefined ? null : { ...farthest, version: 0 },
+      // The compare-and-set must succeed only while NATS still has no progress
+      sent: farthest === undefined ? null : { ...farthest, version: absentVersion },
       haveAllResponded: responses.every(({ status }) => status === 'fulfilled'),
     }
   }
@@ -478,7 +490,8 @@ export class ShardSender {
     const { positions, sender, sentLog } = this.#state
     const { membership, remoteWrite } = this.#deps
     const mustStopNow = positions.isTakenOver || membership.isPartitioned
-    await sender.stop(mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
+    const flushMs = mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs)
+    await sender.stop(flushMs)
     // Remove the sender's metrics, because another node reports them from now on.
     sender.leave()
     sentLog.close()

@@ -13,11 +13,18 @@ import type { ShardId } from '../../core/model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
-import type { Section } from '../../storage/remote-write/sections.ts'
+import type { Progress, Section } from '../../storage/remote-write/sections.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations, type SamplesRequest, type SeriesColumns } from '../../storage/shards/shared/operations.ts'
 import type { Peers } from '../peers/peers.ts'
-import { firstUnsentOffset, noOwner, progressTo, readSent, type VersionedSent } from './sent-positions.ts'
+import {
+  absentVersion,
+  firstUnsentOffset,
+  noOwner,
+  progressTo,
+  readSent,
+  type VersionedSent,
+} from './sent-positions.ts'
 
 export type SplitSendingDependencies = Readonly<{
   shard: ShardId
@@ -56,7 +63,7 @@ export class SplitSending {
 
   /**
    * The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no
-   * stored progress. No node is its owner yet, and the version 0 means that NATS has no value for it.
+   * stored progress. No node sends the shard yet, and NATS has no value for it.
    */
   async initial(first: number): Promise<VersionedSent | null> {
     const { shard, sent } = this.#deps
@@ -64,14 +71,11 @@ export class SplitSending {
     if (parent === null) return null
 
     // A position is an offset and an entry within that record. With `sending` equal to `done`, no request is in flight.
-    const start = [Float64Array.of(first, 0)]
-    return {
-      owner: noOwner,
-      version: 0,
-      endpoints: new Map(
-        Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }]),
-      ),
-    }
+    const firstEntry = 0
+    const start = [Float64Array.of(first, firstEntry)]
+    const endpoints = new Map<string, Progress>()
+    for (const [key, { section }] of parent.endpoints) endpoints.set(key, { done: start, sending: start, section })
+    return { owner: noOwner, version: absentVersion, endpoints }
   }
 
   /** Whether the shard may send to the endpoint with this key yet. Throws UNAVAILABLE if NATS does not respond. */
@@ -84,15 +88,15 @@ export class SplitSending {
       if (split === undefined) break
 
       const parent = await readSent(sent(parentOf(shard)))
+      if (parent === null) return false
+
       // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was
       // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
       // parent must also have reached its current log.
-      const mustReach = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (
-        parent === null ||
-        progressTo(parent, key, section).some((positions) => firstUnsentOffset(positions) < mustReach)
-      )
-        return false
+      const parentLogStart = logOf(membership.table.rows[parentOf(shard)]!)
+      const offsetToReach = Math.max(split.base + 1, parentLogStart)
+      const parentPositions = progressTo(parent, key, section)
+      if (parentPositions.some((positions) => firstUnsentOffset(positions) < offsetToReach)) return false
     }
 
     this.#allowedKeys.add(key)
@@ -112,11 +116,15 @@ export class SplitSending {
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
 
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
-      // The replica has had these samples since the split, so it need not catch up, and may respond without NATS.
+      // The replica has had these samples since the split. So it need not reach any offset or look up the end of its
+      // log, and may respond without NATS, as in a query's last attempt.
       const options = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
       const message = operationRequest(operations.samples, question, options)
-      return (await request(leaderOf(membership, other), message, longDeadlineMs)).flat()
+      const responses = await request(leaderOf(membership, other), message, longDeadlineMs)
+      return responses.flat()
     }
-    return (await Promise.all(Array.from(rows.keys(), read))).flat()
+
+    const seriesByShard = await Promise.all(Array.from(rows.keys(), read))
+    return seriesByShard.flat()
   }
 }

@@ -29,8 +29,10 @@ const reservedOffsets = 2 ** 30
 const firstSecond = 1_577_836_800
 /** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
-/** The publisher id of rebuilt records, before an epoch is added. It has a node number that no real node has. */
-const rebuildingPublisher = 2 ** 20 * publisherEpochs
+/** No real node has this number. */
+const rebuildingNode = 2 ** 20
+/** The publisher id of rebuilt records, before an epoch is added. */
+const rebuildingPublisher = rebuildingNode * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples that the replica received after the record at this offset. */
@@ -51,14 +53,18 @@ export type StoredRecordsDependencies = Readonly<{
 /** The first of the reserved offsets just below the range of the log that starts at `logStart`. */
 const firstReservedOffset = (logStart: Offset): number =>
   Math.floor(logStart / offsetsPerLog) * offsetsPerLog - reservedOffsets
-const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
+
+/** The number of seconds since `firstSecond`. */
+const encodedSecond = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
 /**
  * The time that an offset encodes, or Infinity. In a very long log, a real record's offset may be mistaken for a time.
  * More samples are then sent, and none are lost.
  */
-function timeOf(offset: Offset): number {
-  const second = (offset % offsetsPerLog) - (offsetsPerLog - reservedOffsets)
+function encodedTimeMs(offset: Offset): number {
+  const offsetInRange = offset % offsetsPerLog
+  const firstReservedInRange = offsetsPerLog - reservedOffsets
+  const second = offsetInRange - firstReservedInRange
   return second < 0 ? Infinity : (second + firstSecond) * 1000
 }
 
@@ -84,21 +90,20 @@ export async function* storedRecords(
   const refs = new Map<string, number>()
   const builder = new WriteBatchBuilder()
   let sequence = 0
-  const finishRecord = (timeMs: number, offset = firstOffset + secondOf(timeMs)): SendableRecord => ({
-    offset,
-    publisher,
-    sequence: ++sequence,
-    bytes: builder.encode(timeMs),
-    isRebuilt: true,
-  })
+  const finishRecord = (timeMs: number, offset = firstOffset + encodedSecond(timeMs)): SendableRecord => {
+    sequence++
+    return { offset, publisher, sequence, bytes: builder.encode(timeMs), isRebuilt: true }
+  }
 
   for (let startMs = firstMs; startMs <= toMs; startMs += spanMs) {
-    const found = await samples(startMs, Math.min(toMs, startMs + spanMs - 1))
+    const series = await samples(startMs, Math.min(toMs, startMs + spanMs - 1))
     // For each series, the index of its next sample
-    const next = new Uint32Array(found.length)
-    for (let atMs = startMs; atMs < startMs + spanMs; atMs += 1000) {
-      for (let i = 0; i < found.length; i++) next[i] = addSamples(builder, refs, found[i]!, next[i]!, atMs + 1000)
-      if (!builder.empty) yield finishRecord(atMs)
+    const nextIndexes = new Uint32Array(series.length)
+    for (let secondStartMs = startMs; secondStartMs < startMs + spanMs; secondStartMs += 1000) {
+      const secondEndMs = secondStartMs + 1000
+      for (let i = 0; i < series.length; i++)
+        nextIndexes[i] = addSamples(builder, refs, series[i]!, nextIndexes[i]!, secondEndMs)
+      if (!builder.empty) yield finishRecord(secondStartMs)
     }
   }
 
@@ -115,11 +120,11 @@ export async function* storedRecords(
  */
 function oldestUnsentMs(from: Offset, logStart: Offset, oldestReceivedMs: number): number {
   const isWithinThisRebuild = from > firstReservedOffset(logStart)
-  if (isWithinThisRebuild) return timeOf(from)
+  if (isWithinThisRebuild) return encodedTimeMs(from)
 
   // Usually `from` is the offset of a real record, and encodes no time. If it is from an earlier rebuild, the log that
   // followed is lost too, and may have had samples from before the encoded second.
-  return Math.min(timeOf(from), oldestReceivedMs)
+  return Math.min(encodedTimeMs(from), oldestReceivedMs)
 }
 
 /**
@@ -147,24 +152,25 @@ function addSamples(
   from: number,
   endMs: number,
 ): number {
-  let at = from
-  if (at >= times.length || times[at]! >= endMs) return at
+  let index = from
+  if (index >= times.length || times[index]! >= endMs) return index
 
   const key = labelsKey(labels)
   let ref = refs.get(key)
   if (ref === undefined) {
-    refs.set(key, (ref = refs.size))
+    ref = refs.size
+    refs.set(key, ref)
     builder.announce(ref, labelBytes(labels))
   }
 
-  for (; at < times.length && times[at]! < endMs; at++) {
-    const histogram = histograms?.[at] ?? null
-    const startTimeMs = startTimes?.[at] ?? 0
-    if (histogram !== null) builder.addHistogram({ ref, timeMs: times[at]!, startTimeMs, histogram })
+  for (; index < times.length && times[index]! < endMs; index++) {
+    const histogram = histograms?.[index] ?? null
+    const startTimeMs = startTimes?.[index] ?? 0
+    if (histogram !== null) builder.addHistogram({ ref, timeMs: times[index]!, startTimeMs, histogram })
     else {
-      builder.add(ref, times[at]!, values[at]!)
+      builder.add(ref, times[index]!, values[index]!)
       builder.startedAt(startTimeMs)
     }
   }
-  return at
+  return index
 }

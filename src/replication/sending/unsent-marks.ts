@@ -20,35 +20,39 @@ const readIntervalPerShardMs = 5
 export class UnsentMarks {
   readonly #readAll: () => Promise<unknown>
   /** The progress that was read last. It stays in use while a shard's value cannot be read. */
-  readonly #known = new Map<ShardId, Sent | null>()
+  readonly #progressByShard = new Map<ShardId, Sent | null>()
 
   /** @param sent the value in NATS that has a shard's progress. */
   constructor(clock: Clock, membership: Pick<Membership, 'table'>, sent: (shard: ShardId) => VersionedValue) {
-    const read = async (shard: ShardId): Promise<void> => void this.#known.set(shard, await readSent(sent(shard)))
-    this.#readAll = sharedRequest(clock, readIntervalMs + readIntervalPerShardMs * membership.table.rows.length, () =>
+    const read = async (shard: ShardId): Promise<void> => {
+      this.#progressByShard.set(shard, await readSent(sent(shard)))
+    }
+    const intervalMs = readIntervalMs + readIntervalPerShardMs * membership.table.rows.length
+    this.#readAll = sharedRequest(clock, intervalMs, () =>
       Promise.allSettled(Array.from(membership.table.rows.keys(), read)),
     )
   }
 
   /**
-   * For the endpoint that `key` and `section` identify: the marks of all shards besides `own`, and in `sentMs` the time
-   * of the newest samples that any shard has sent. Never rejects.
+   * For the endpoint that `key` and `section` identify: the marks of all shards besides `excludedShard`, and in
+   * `sentMs` the time of the newest samples that any shard has sent. Never rejects.
    */
-  async besides(own: ShardId, key: string, section: Section): Promise<HiveProgress> {
+  async besides(excludedShard: ShardId, key: string, section: Section): Promise<HiveProgress> {
     await this.#readAll()
     const marks = new Map<ShardId, Mark>()
     let sentMs = 0
 
-    for (const [shard, sent] of this.#known) {
+    for (const [shard, sent] of this.#progressByShard) {
       if (sent === null) continue
       // Usually one endpoint matches. While an endpoint is being renamed, all with its URL do.
       for (const progress of progressTo(sent, key, section)) {
         sentMs = Math.max(sentMs, progress.sentMs ?? 0)
         const { unsent } = progress
-        if (shard === own || unsent === undefined) continue
+        if (shard === excludedShard || unsent === undefined) continue
 
         // If several endpoints of a shard match, the slowest counts.
-        if (unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
+        const slowestMs = marks.get(shard)?.sampleMs ?? Infinity
+        if (unsent.sampleMs < slowestMs) marks.set(shard, unsent)
       }
     }
     return { marks, sentMs }

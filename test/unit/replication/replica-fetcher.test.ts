@@ -93,7 +93,11 @@ it('has the whole replica and nothing of the old one after a power cut, with dow
   expect(contentOf(durable, replica)).toEqual(contentOf(disk, '/source/shard'))
   for (const ulid of [a, b]) expect(contentOf(durable, `/data/${ulid}`)).toEqual(contentOf(disk, `${source}/${ulid}`))
   const all = transferredFiles(disk, '/source').reduce((sum, { bytes }) => sum + bytes, 0)
-  expect([world.progress, fetcher.progress.size, disk.exists(staged)]).toEqual([{ fetched: all, all }, 0, false])
+  expect([world.progress, fetcher.progress.size, disk.exists(staged)]).toEqual([
+    { fetchedBytes: all, totalBytes: all },
+    0,
+    false,
+  ])
 })
 
 it('keeps the old replica and releases the transfer if a download fails, and then fetches only what is missing or changed', async () => {

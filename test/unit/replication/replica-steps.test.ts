@@ -100,7 +100,7 @@ function node(row, replica?, given = {}) {
       () => ((world.wasWanted = isWanted()), { samples: 1, fromMs: 1_000, toMs: 2_000 }),
     )
   const log = { end: () => world.end, refresh: () => step('refresh'), isThere: async () => true }
-  const diskRoom = { admits: () => world.admits, keeps: async () => world.fits }
+  const diskRoom = { admits: () => world.admits, fitsAfterCopy: async () => world.fits }
   const parts = { membership, workers, fetcher, hiveLog, log, handOver, diskRoom, clock, logger }
   const replicas = new ShardReplicas({ ...parts, peers: { request }, isTorn: () => false })
   if (given.isOutdated) replicas.renew(0)
@@ -195,7 +195,7 @@ it.each([
   await after()
   expect(logger.lines[0]).toMatchObject({ samples: 1, from: '1970-01-01T00:00:01.000Z' })
   expect(row.logs).toEqual([{ first: second, base: 40, gone: { records, fromMs: 2_000, toMs: 5_000 } }])
-  expect([world.wasWanted, world.isForgotten, replicas.outdated, replicas.movesOf(0)]).toEqual([true, true, 0, moves])
+  expect([world.wasWanted, world.isForgotten, replicas.outdated, replicas.moveCount(0)]).toEqual([true, true, 0, moves])
 })
 
 it.each([
@@ -295,10 +295,10 @@ it('pauses before it copies again a replica that cannot follow the log', async (
 it('checks every two seconds whether it can yield, serves queries meanwhile, and lets other work interrupt that', async () => {
   const { after, world, replicas, clock } = node({ ready: [1], partial: [2] }, current, { responsive: [] })
   await after(1_995)
-  expect([replicas.isMoving(0), replicas.movesOf(0), clock.pending]).toEqual([false, 0, 2])
+  expect([replicas.isMoving(0), replicas.moveCount(0), clock.pending]).toEqual([false, 0, 2])
   world.responsive = [1]
   replicas.renew(0)
-  expect([await after(), replicas.movesOf(0)]).toEqual([['table', 'yield', 'table', 'drop all'], 2])
+  expect([await after(), replicas.moveCount(0)]).toEqual([['table', 'yield', 'table', 'drop all'], 2])
 })
 
 const splitting = { table: { split: { from: 1, to: 2 } } }
@@ -352,7 +352,7 @@ it.each([
 ])('its status shows $name', ({ row, replica, losses, expected }) => {
   const { replicas, workers, fetcher } = node(row, replica)
   workers.losses.all = losses
-  fetcher.progress.set(0, { fetched: 3, all: 4 })
+  fetcher.progress.set(0, { fetchedBytes: 3, totalBytes: 4 })
   expect(replicas.status()).toMatchObject(expected)
 })
 

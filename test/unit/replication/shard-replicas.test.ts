@@ -76,7 +76,7 @@ function node(rows, held, changes = {}) {
     isTorn: () => false,
     ...changes,
   }
-  parts.diskRoom = { admits: () => true, keeps: async () => true }
+  parts.diskRoom = { admits: () => true, fitsAfterCopy: async () => true }
   return { ...parts, replicas: new ShardReplicas(parts), done }
 }
 
