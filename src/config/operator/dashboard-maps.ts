@@ -19,8 +19,7 @@ export type DashboardMapOptions = Readonly<{
   kubeconfigFile: string
 }>
 /**
- * One ConfigMap. If all ConfigMaps together would be too large, the texts in `files` are empty and `bytes` is 0.
- * `version` is a counter of this process, and changes whenever the ConfigMap is read anew.
+ * One ConfigMap. `version` is a counter of this process, and changes whenever the ConfigMap is read anew.
  */
 type DashboardMap = Readonly<{
   folder: string
@@ -28,6 +27,8 @@ type DashboardMap = Readonly<{
   version: number
   files: Readonly<Record<string, string>>
   bytes: number
+  /** False if all ConfigMaps together would be too large. The texts in `files` are then dropped, and count no bytes. */
+  fitsLimit: boolean
 }>
 type ListedFile = Readonly<{
   path: string
@@ -105,15 +106,14 @@ export class DashboardMaps {
 
     // Oldest first: if several dashboards have the same uid, the oldest keeps it, on all nodes and after a restart
     maps.sort(([keyA, a], [keyB, b]) => compareText(a.createdAt, b.createdAt) || compareText(keyA, keyB))
-    return maps.flatMap(([key, { folder, version, files, bytes }]) =>
+    return maps.flatMap(([key, { folder, version, files, fitsLimit }]) =>
       Object.entries(files).map(([name, text]) => ({
         path: `${pathPrefix}${key}/${name}`,
         namespace: key.slice(0, key.indexOf('/')),
         folder,
         sizeBytes: text.length,
         version: String(version),
-        // A ConfigMap that exceeded the limit has 0 bytes
-        ...(bytes === 0 && { problem: `ConfigMaps with dashboards have more than ${this.#bytesMax} bytes together` }),
+        ...(!fitsLimit && { problem: `ConfigMaps with dashboards have more than ${this.#bytesMax} bytes together` }),
       })),
     )
   }
@@ -142,6 +142,7 @@ export class DashboardMaps {
       version: this.#lastVersion,
       files: fitsLimit ? files : Object.fromEntries(Object.keys(files).map((name) => [name, ''])),
       bytes: fitsLimit ? bytes : 0,
+      fitsLimit,
     }
   }
 }

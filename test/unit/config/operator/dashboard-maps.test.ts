@@ -76,6 +76,15 @@ it('keeps no more than fits', async () => {
   maps.stop()
 })
 
+it('does not blame the limit for an empty file', async () => {
+  const api = new KubernetesApi()
+  api.put('configmaps', { ...configMap('a', 'A'), data: { 'one.json': '' } })
+  const { maps, list } = start(api)
+  const { problems } = await list()
+  expect(problems).toEqual([{ file: 'ConfigMap shop/a/one.json', problem: expect.stringContaining('JSON') }])
+  maps.stop()
+})
+
 it('says why there are none', async () => {
   const api = new KubernetesApi()
   api.refusals.set('configmaps', status(403, 'Forbidden'))
