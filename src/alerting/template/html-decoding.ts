@@ -67,7 +67,7 @@ const entity = /&(?:#(\d+);?|#[xX]([0-9a-fA-F]+);?|([a-zA-Z]+);?)/g
 export function decodeEntities(text: string): string {
   if (!text.includes('&')) return text
   return text.replace(entity, (whole, decimal?: string, hex?: string, name?: string) => {
-    if (name !== undefined) return entities[name] ?? whole
+    if (name !== undefined) return Object.hasOwn(entities, name) ? entities[name]! : whole
     const code = decimal === undefined ? parseInt(hex!, 16) : parseInt(decimal, 10)
     return code !== 0 && isUnicodeScalar(code) ? String.fromCodePoint(code) : replacementCharacter
   })

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { alertTemplateData, labelsMap } from '../../../../src/alerting/template/alert-template.ts'
 import { consoleData, parseConsole, parseHtml } from '../../../../src/alerting/template/console-template.ts'
 import { expand } from '../../../../src/alerting/template/expand.ts'
+import { decodeEntities } from '../../../../src/alerting/template/html-decoding.ts'
 import { queryResult } from '../../../../src/alerting/template/functions.ts'
 import type { Expansion } from '../../../../src/alerting/template/expand.ts'
 
@@ -119,6 +120,12 @@ it('never throws, and values never open a tag', async () => {
     { numRuns: 3000 },
   )
   expect(pages).toBeGreaterThan(100)
+})
+
+it('an unknown entity is text, even if objects have a property of its name', async () => {
+  const page = await run(parseHtml('page', `<a onclick="'&valueOf;{{ 1 }}'">`, []))
+  expect(page).toEqual({ kind: 'ok', text: `<a onclick="'&valueOf;1'">` })
+  expect(decodeEntities('&valueOf; &amp;')).toBe('&valueOf; &')
 })
 
 it('URL parameters can be encoded again', async () => {
