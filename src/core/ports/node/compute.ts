@@ -77,15 +77,7 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   let lastThreadNumber = 0
   /** Threads that `prepare` has started, and that no worker uses yet. */
   const prepared = new Set<Thread>()
-  /** The modification time that each worker module had when it was first used. */
-  const modifiedMsByModule = new Map<string, number>()
-  /** After an upgrade without a restart, a new worker would run another version than this thread. */
-  const throwIfModuleChanged = (module: URL): void => {
-    const { mtimeMs } = statSync(module)
-    if (!modifiedMsByModule.has(module.href)) modifiedMsByModule.set(module.href, mtimeMs)
-    if (modifiedMsByModule.get(module.href) !== mtimeMs)
-      throw new Error('the files of the program have changed since its start: restart it')
-  }
+  const throwIfModuleChanged = moduleChangeCheck()
 
   // Threads need the cache directory as it was configured. Node reports a subdirectory for its version and flags
   const versionedCodeCache = module.getCompileCacheDir()
@@ -259,5 +251,19 @@ export function portOf(port: MessagePort): WorkerPort {
     send: (message, transfer) => port.postMessage(message, transfer as Transferable[] | undefined),
     onMessage: (handler) => void port.on('message', handler),
     take: () => (receiveMessageOnPort(port) as { message: unknown } | undefined)?.message,
+  }
+}
+
+/**
+ * Returns a function that throws if a worker's module has changed since its first call for that module. After an
+ * upgrade without a restart, a new worker would run another version than this thread.
+ */
+function moduleChangeCheck(): (module: URL) => void {
+  const modifiedMsByModule = new Map<string, number>()
+  return (module) => {
+    const { mtimeMs } = statSync(module)
+    if (!modifiedMsByModule.has(module.href)) modifiedMsByModule.set(module.href, mtimeMs)
+    if (modifiedMsByModule.get(module.href) !== mtimeMs)
+      throw new Error('the files of the program have changed since its start: restart it')
   }
 }
