@@ -1,15 +1,14 @@
 // The last phase of sum, avg, count and similar aggregations: converts the accumulated state of each group and step (a
 // `PartialAggregate`, see aggregation.ts) to a vector.
-// A cell is one group at one step, and its `state` is 0 if it is empty. `nextRow` returns the index of a new row's
-// first cell, and `pushRow` then adds the row. `budget.tick` counts work, so that the query can be cancelled or time
-// out.
+// A cell is one group at one step. `budget.tick` counts work, so that the query can be cancelled or time out.
 import type { Histogram } from '../core/model/histogram.ts'
-import { compact, divide } from '../core/model/histogram-arithmetic.ts'
+import { compact } from '../core/model/histogram-arithmetic.ts'
 import { finishSum } from '../core/model/histogram-sum.ts'
+import type { Labels } from '../core/model/labels.ts'
 import {
   Accumulator,
-  Grouping,
-  groupsByMetadata,
+  divideSum,
+  emptyCell,
   hasFloat,
   hasHistogram,
   incompatible,
@@ -20,16 +19,18 @@ import {
 import type { Annotations } from './annotations.ts'
 import type { AggregateOp, Span } from './ast.ts'
 import type { Budget } from './budget.ts'
+import { Grouping, groupsByMetadata } from './series-groups.ts'
 import {
+  absent,
   createdAt,
   dropsName,
   emptyVector,
   floatSample,
   histogramSample,
   isMetadataLabel,
-  nextRow,
+  reserveRow,
   pushRow,
-  settleNames,
+  removePendingNames,
   startVector,
   type HistogramRow,
   type Vector,
@@ -50,37 +51,43 @@ export function finishPart(
 ): Vector {
   const { steps, labels } = part
   if (labels.length === 0) return emptyVector(steps)
+
   const out = startVector(steps, labels.length, budget)
   for (let i = 0; i < labels.length; i++) {
     const group = order === null ? i : order[i]!
     budget.tick(steps)
-    const base = nextRow(out, budget)
-    let any = false
-    let row: HistogramRow | null = null
+    const base = reserveRow(out, budget)
+    let hasSamples = false
+    let histograms: HistogramRow | null = null
     for (let k = 0; k < steps; k++) {
       const cell = group * steps + k
       const state = part.state[cell]!
-      if (state === 0) continue
+      if (state === emptyCell) continue
       if ((state & hasHistogram) !== 0) {
         const histogram = finishHistogram(part, op, cell, span, annotations)
         if (histogram === null) continue
-        row ??= []
-        row[k] = histogram
+        histograms ??= []
+        histograms[k] = histogram
         out.presence[base + k] = histogramSample
       } else {
         out.values[base + k] = finishFloat(part, op, cell)
         out.presence[base + k] = floatSample
       }
-      any = true
+      hasSamples = true
     }
     // A group without results is not added, and its cells are cleared for the next group.
-    if (any) pushRow(out, labels[group]!, row, part.dropNames[group] === 1)
-    else out.presence.fill(0, base, base + steps)
+    if (hasSamples) pushRow(out, labels[group]!, histograms, part.dropNames[group] === 1)
+    else out.presence.fill(absent, base, base + steps)
   }
+
   // Groups without `__name__`, `__type__` and `__unit__` stay distinct if a later operation removes these labels.
-  out.distinctWithoutNames =
-    out.labels.length === 0 || !out.labels.some((own) => own.some((name, i) => i % 2 === 0 && isMetadataLabel(name)))
+  out.distinctWithoutNames = !out.labels.some(hasMetadataLabel)
   return out
+}
+
+/** A label set alternates between names and values. */
+function hasMetadataLabel(labels: Labels): boolean {
+  return labels.some((text, i) => i % 2 === 0 && isMetadataLabel(text))
 }
 
 /**
@@ -113,17 +120,15 @@ function finishHistogram(
     return null
   }
   if ((state & incompatible) !== 0) return null
-  const known = part.histograms![cell]!
-  if (known.resetSeen && known.notResetSeen) annotations.resetCollision('aggregation', span)
-  if (op === 'sum') return compact(finishSum(known.sum))
-  if (known.mean !== null) return compact(finishSum(known.mean))
-  const count = part.count[cell]!
-  return compact(
-    finishSum({ value: divide(known.sum.value, count), compensation: divide(known.sum.compensation, count) }),
-  )
+
+  const accumulated = part.histograms![cell]!
+  if (accumulated.resetSeen && accumulated.notResetSeen) annotations.resetCollision('aggregation', span)
+  if (op === 'sum') return compact(finishSum(accumulated.sum))
+  if (accumulated.mean !== null) return compact(finishSum(accumulated.mean))
+  return compact(finishSum(divideSum(accumulated.sum, part.count[cell]!)))
 }
 
-/** Aggregates a whole vector. */
+/** Aggregates a whole vector. `names` are the labels in the `by` or `without` clause. */
 export function aggregateVector(
   op: AccumulatedOp,
   input: Vector,
@@ -133,18 +138,13 @@ export function aggregateVector(
   annotations: Annotations,
   budget: Budget,
 ): Vector {
-  return finishPart(
-    accumulated(op, input, names, without, span, annotations, budget),
-    op,
-    null,
-    span,
-    annotations,
-    budget,
-  )
+  const part = accumulateVector(op, input, names, without, span, annotations, budget)
+  const groupOrder = null
+  return finishPart(part, op, groupOrder, span, annotations, budget)
 }
 
 /** The partial result of an aggregation of these series. */
-export function accumulated(
+export function accumulateVector(
   op: AccumulatedOp,
   input: Vector,
   names: readonly string[],
@@ -153,8 +153,8 @@ export function accumulated(
   annotations: Annotations,
   budget: Budget,
 ): PartialAggregate {
-  // Functions remove metric names lazily. `settleNames` completes that, so that no removed name forms a group.
-  if (groupsByMetadata(names, without)) settleNames(input)
+  // Functions remove metric names lazily. Complete that first, so that no removed name forms a group.
+  if (groupsByMetadata(names, without)) removePendingNames(input)
   const accumulator = new Accumulator(op, input.steps, new Grouping(names, without, budget), span, annotations, budget)
   for (let i = 0; i < input.length; i++) {
     budget.tick(input.steps)
@@ -171,6 +171,7 @@ export function accumulated(
   return accumulator.part()
 }
 
+/** Whether an `Accumulator` can compute the aggregation. The others are in ranking.ts. */
 export function isAccumulated(op: AggregateOp): op is AccumulatedOp {
   return (
     op === 'sum' ||

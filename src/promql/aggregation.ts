@@ -2,113 +2,26 @@
 // stdvar can be divided: each shard aggregates its own series, and the partial results are merged. Source of the
 // arithmetic: prometheus promql/engine.go.
 //
-// A cell is one group at one step, and K is the number of steps. A series comes as a row of K values from the index
-// `from`, with a `presence` of 0 at steps without a sample; `base` is the first cell of its group. `rest` is the
-// compensation of a Kahan–Neumaier sum: the rounding error so far. `x !== x` tests for NaN.
-// `budget.tick` counts work, so that the query can be cancelled or time out.
+// A cell is one group at one step. A series comes as a row: it has an entry for each step in `values` and `presence`,
+// beginning at `rowStart`. Sums are compensated (Kahan–Neumaier): `rest` is the rounding error that a sum has lost so
+// far. `x !== x` tests for NaN. `budget.tick` counts work, so that the query can be cancelled or time out.
 import { addInPlace } from './functions/histogram-kernels.ts'
-import { labelSetBytes } from '../core/base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../core/model/histogram.ts'
 import { divide, multiply, overflows } from '../core/model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../core/model/histogram-sum.ts'
-import { LabelSetNumbers } from '../core/model/label-sets.ts'
-import { metricName, onlyLabels, trimmed, type Labels } from '../core/model/labels.ts'
+import { metricName, type Labels } from '../core/model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'
 import type { Rows } from './leaf/sparsity.ts'
-import { floatSample, histogramSample, isMetadataLabel, type HistogramRow } from './vector.ts'
+import type { Grouping } from './series-groups.ts'
+import { absent, floatSample, histogramSample, type HistogramRow } from './vector.ts'
 
 export type AccumulatedOp = 'sum' | 'avg' | 'count' | 'group' | 'min' | 'max' | 'stddev' | 'stdvar'
 
-/**
- * Limits `#groupsByObject`. With more distinct objects, few series share their labels, and the cache would only keep a
- * label set of each series alive.
- */
-const cachedLabelSetsMax = 4_096
-
-/** Finds the group of a series. Groups are numbered in the order in which they appear. */
-export class Grouping {
-  readonly labels: Labels[] = []
-  readonly #names: readonly string[]
-  readonly #nameSet: ReadonlySet<string>
-  readonly #without: boolean
-  readonly #budget: Budget
-  readonly #groups: LabelSetNumbers
-  /** A cache by object identity, which saves the lookup in `#groups`; null unless series share label objects. */
-  readonly #groupsByObject: Map<Labels, number> | null
-
-  /** @param isShared whether many series refer to the same labels object. */
-  constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
-    this.#budget = budget
-    this.#groups = new LabelSetNumbers((bytes) => budget.reserve(bytes))
-    this.#groupsByObject = isShared && names.length > 0 ? new Map() : null
-    this.#names = names
-    this.#nameSet = new Set(names)
-    this.#without = without
-  }
-
-  /**
-   * Labels that describe the metric itself (`__name__`, `__type__`, `__unit__`) belong to a group only if the query
-   * names them.
-   */
-  groupOf(labels: Labels): number {
-    if (this.#groupsByObject === null) return this.#find(labels)
-    let group = this.#groupsByObject.get(labels)
-    if (group !== undefined) return group
-    group = this.#find(labels)
-    if (this.#groupsByObject.size < cachedLabelSetsMax) this.#groupsByObject.set(labels, group)
-    return group
-  }
-
-  /**
-   * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`,
-   * because they number groups differently.
-   */
-  groupWith(labels: Labels): number {
-    const group = this.#groups.of(labels)
-    if (group === this.labels.length) this.#add(labels)
-    return group
-  }
-
-  #find(labels: Labels): number {
-    if (this.#without) return this.groupWith(this.#keptLabels(labels))
-    const names = this.#names
-    if (names.length === 0) {
-      if (this.labels.length === 0) this.labels.push([])
-      return 0
-    }
-    const group = this.#groups.ofValues(labels, names)
-    if (group === this.labels.length) this.#add(onlyLabels(labels, this.#nameSet))
-    return group
-  }
-
-  #keptLabels(labels: Labels): Labels {
-    const out: string[] = []
-    for (let i = 0; i < labels.length; i += 2) {
-      const name = labels[i]!
-      if (isMetadataLabel(name) || this.#nameSet.has(name)) continue
-      out.push(name, labels[i + 1]!)
-    }
-    return trimmed(out)
-  }
-
-  #add(labels: Labels): void {
-    this.#budget.reserve(labelSetBytes(labels))
-    this.labels.push(labels)
-  }
-}
-
-/**
- * Whether `by` names a metadata label such as `__name__`. Functions like `rate` remove these labels lazily, so the
- * caller must then complete that removal before grouping.
- */
-export function groupsByMetadata(names: readonly string[], without: boolean): boolean {
-  return !without && names.some(isMetadataLabel)
-}
-
-/** The bit flags of a cell's state, which is 0 while the cell is empty. */
-const seen = 1
+/** The state of a cell without samples. Any other state is a combination of the bit flags below. */
+export const emptyCell = 0
+const hasSample = 1
 export const hasFloat = 2
 export const hasHistogram = 4
 /** The cell's histograms cannot be added, because they mix exponential and custom buckets. */
@@ -119,8 +32,12 @@ export const incremental = 16
 /** If values are scaled by this factor, a sum of up to 2³² finite values cannot overflow. */
 const sumScale = 2 ** -32
 
-/** Memory of a HistogramCell without its buckets. */
+/** Memory of a HistogramCell without its buckets, and of one bucket: its count and its compensation. */
 const histogramCellBytes = 1_400
+const bytesPerBucket = 16
+/** The work of adding a histogram, besides that for its buckets. */
+const workPerHistogram = 16
+const groupCapacityMin = 4
 
 /** Histograms of one group at one step. */
 type HistogramCell = {
@@ -134,16 +51,18 @@ type HistogramCell = {
   name: string
 }
 
-/** The partial result of an aggregation, as plain data. The cell of a group and step is at group · K + step. */
+/** The partial result of an aggregation, as plain data. The index of a cell is group · steps + step. */
 export type PartialAggregate = {
   steps: number
   labels: Labels[]
   state: Uint8Array
+  /** The sum for sum and avg, the value for min, max and group, and the squared deviations for stddev and stdvar. */
   sum: Float64Array
+  /** The rounding error of `sum`, or of `mean` in an `incremental` cell. */
   rest: Float64Array
   count: Float64Array
   mean: Float64Array
-  /** By cell. Not a Map, which would reach another node as an object. */
+  /** By the index of the cell. Not a Map, which would reach another node as an object. */
   histograms: Readonly<Record<number, HistogramCell>> | null
   /** 1 for each group whose metric name is removed at the end of the query. */
   dropNames: Uint8Array
@@ -162,8 +81,9 @@ export class Accumulator {
   readonly #span: Span
   readonly #annotations: Annotations
   readonly #budget: Budget
+  // The columns, which `PartialAggregate` describes
   #state = new Uint8Array(0)
-  #sum = new Float64Array(0) // also the value of min, max and group, and the squares of stddev
+  #sum = new Float64Array(0)
   #rest = new Float64Array(0)
   #count = new Float64Array(0)
   #mean = new Float64Array(0)
@@ -196,68 +116,72 @@ export class Accumulator {
   }
 
   /** Grows the columns that the operation uses, so that they hold this many groups. */
-  #reserve(groups: number): void {
+  #growColumns(groups: number): void {
     if (groups <= this.#capacity) return
-    const capacity = Math.max(groups, this.#capacity * 2, 4)
+    const capacity = Math.max(groups, this.#capacity * 2, groupCapacityMin)
     const cells = capacity * this.#steps
 
-    const avg = this.#op === 'avg'
-    const spread = this.#op === 'stddev' || this.#op === 'stdvar'
-    const sums = this.#op === 'sum'
-    // One byte of state, and eight for each column of numbers that the operation needs
-    const bytesPerCell = 1 + 8 * (avg ? 4 : spread ? 3 : sums ? 2 : 1)
-    this.#budget.cells(cells, bytesPerCell)
+    const op = this.#op
+    const usesSum = op !== 'count'
+    const usesRest = op === 'sum' || op === 'avg'
+    const usesMean = op === 'avg' || op === 'stddev' || op === 'stdvar'
+    const usesCount = usesMean || op === 'count'
+    const numberColumns = [usesSum, usesRest, usesMean, usesCount].filter(Boolean).length
+    const bytesPerCell = Uint8Array.BYTES_PER_ELEMENT + numberColumns * Float64Array.BYTES_PER_ELEMENT
+    this.#budget.reserveCells(cells, bytesPerCell)
 
     this.#state = grow(this.#state, cells)
-    this.#sum = growNumbers(this.#sum, this.#op === 'count' ? 0 : cells)
-    this.#rest = growNumbers(this.#rest, avg || sums ? cells : 0)
-    this.#count = growNumbers(this.#count, avg || spread || this.#op === 'count' ? cells : 0)
-    this.#mean = growNumbers(this.#mean, avg || spread ? cells : 0)
+    this.#sum = growNumbers(this.#sum, usesSum ? cells : 0)
+    this.#rest = growNumbers(this.#rest, usesRest ? cells : 0)
+    this.#count = growNumbers(this.#count, usesCount ? cells : 0)
+    this.#mean = growNumbers(this.#mean, usesMean ? cells : 0)
     this.#dropNames = grow(this.#dropNames, capacity)
     this.#budget.release(this.#capacity * this.#steps * bytesPerCell)
     this.#capacity = capacity
   }
 
-  /** Adds the values of a series, which are at values[from, from + K). */
+  /** Adds a series to its group. */
   add(
     labels: Labels,
     dropName: boolean,
     values: Float64Array,
     presence: Uint8Array,
-    from: number,
+    rowStart: number,
     histograms: HistogramRow | null,
     createdUs: number | null = null,
   ): void {
     const group = this.#grouping.groupOf(labels)
     if (createdUs !== null) {
-      const oldest = (this.#createdUs ??= [])
-      // Negated, so that it is also true for a group without a time yet
-      if (!(oldest[group]! <= createdUs)) oldest[group] = createdUs
+      this.#createdUs ??= []
+      const oldestUs = this.#createdUs[group]
+      if (oldestUs === undefined || createdUs < oldestUs) this.#createdUs[group] = createdUs
     }
-    this.#reserve(group + 1)
+
+    this.#growColumns(group + 1)
     if (dropName) this.#dropNames[group] = 1
-    const base = group * this.#steps
-    if (histograms !== null) this.#addMixed(base, labels, values, presence, from, histograms)
-    else if (this.#op === 'sum') this.#addSums(base, values, presence, from)
-    else if (this.#op === 'avg') this.#addMeans(base, values, presence, from, 0, this.#steps)
-    else if (this.#op === 'count') this.#addCounts(base, presence, from)
-    else if (this.#op === 'group') this.#addGroup(base, presence, from)
-    else if (this.#op === 'min') this.#addMinima(base, values, presence, from)
-    else if (this.#op === 'max') this.#addMaxima(base, values, presence, from)
-    else this.#addVariances(base, values, presence, from, 0, this.#steps)
+
+    const groupStart = group * this.#steps
+    if (histograms !== null) this.#addMixed(groupStart, labels, values, presence, rowStart, histograms)
+    else if (this.#op === 'sum') this.#addSums(groupStart, values, presence, rowStart)
+    else if (this.#op === 'avg') this.#addMeans(groupStart, values, presence, rowStart)
+    else if (this.#op === 'count') this.#addCounts(groupStart, presence, rowStart)
+    else if (this.#op === 'group') this.#addGroup(groupStart, presence, rowStart)
+    else if (this.#op === 'min') this.#addMinima(groupStart, values, presence, rowStart)
+    else if (this.#op === 'max') this.#addMaxima(groupStart, values, presence, rowStart)
+    else this.#addVariances(groupStart, values, presence, rowStart)
   }
 
-  #addSums(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
+  #addSums(groupStart: number, values: Float64Array, presence: Uint8Array, rowStart: number): void {
     const state = this.#state
     const sums = this.#sum
     const rests = this.#rest
     const steps = this.#steps
     for (let k = 0; k < steps; k++) {
-      if (presence[from + k] === 0) continue
-      const cell = base + k
-      const value = values[from + k]!
-      if (state[cell]! === 0) {
-        state[cell] = seen | hasFloat
+      if (presence[rowStart + k] === absent) continue
+      const cell = groupStart + k
+      const value = values[rowStart + k]!
+      if (state[cell]! === emptyCell) {
+        state[cell] = hasSample | hasFloat
         sums[cell] = value
         rests[cell] = 0
         continue
@@ -272,19 +196,20 @@ export class Accumulator {
     }
   }
 
-  /** For avg, at the steps [first, end). Keeps a sum and a count, unless the sum overflows. */
-  #addMeans(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
+  /** For avg. Keeps a sum and a count, unless the sum overflows. */
+  #addMeans(groupStart: number, values: Float64Array, presence: Uint8Array, rowStart: number): void {
     const state = this.#state
     const sums = this.#sum
     const rests = this.#rest
     const counts = this.#count
     const means = this.#mean
-    for (let k = first; k < end; k++) {
-      if (presence[from + k] === 0) continue
-      const cell = base + k
-      const value = values[from + k]!
-      if (state[cell]! === 0) {
-        state[cell] = seen | hasFloat
+    const steps = this.#steps
+    for (let k = 0; k < steps; k++) {
+      if (presence[rowStart + k] === absent) continue
+      const cell = groupStart + k
+      const value = values[rowStart + k]!
+      if (state[cell]! === emptyCell) {
+        state[cell] = hasSample | hasFloat
         sums[cell] = value
         rests[cell] = 0
         counts[cell] = 1
@@ -305,74 +230,69 @@ export class Accumulator {
         means[cell] = sum / (count - 1)
         rests[cell]! /= count - 1
       }
-      const share = (count - 1) / count
-      const part = value / count
-      const mean = share * means[cell]!
-      let rest = share * rests[cell]!
-      const next = mean + part
+
+      const earlierShare = (count - 1) / count
+      const addend = value / count
+      const mean = earlierShare * means[cell]!
+      let rest = earlierShare * rests[cell]!
+      const next = mean + addend
       if (next === Infinity || next === -Infinity) rest = 0
-      else if (Math.abs(mean) >= Math.abs(part)) rest += mean - next + part
-      else rest += part - next + mean
+      else if (Math.abs(mean) >= Math.abs(addend)) rest += mean - next + addend
+      else rest += addend - next + mean
       means[cell] = next
       rests[cell] = rest
     }
   }
 
-  #addCounts(base: number, presence: Uint8Array, from: number): void {
+  #addCounts(groupStart: number, presence: Uint8Array, rowStart: number): void {
     for (let k = 0; k < this.#steps; k++) {
-      if (presence[from + k] === 0) continue
-      this.#state[base + k] = seen
-      this.#count[base + k]!++
+      if (presence[rowStart + k] === absent) continue
+      this.#state[groupStart + k] = hasSample
+      this.#count[groupStart + k]!++
     }
   }
 
-  #addGroup(base: number, presence: Uint8Array, from: number): void {
+  #addGroup(groupStart: number, presence: Uint8Array, rowStart: number): void {
     for (let k = 0; k < this.#steps; k++) {
-      if (presence[from + k] === 0) continue
-      this.#state[base + k] = seen
-      this.#sum[base + k] = 1
+      if (presence[rowStart + k] === absent) continue
+      this.#state[groupStart + k] = hasSample
+      this.#sum[groupStart + k] = 1
     }
   }
 
-  #addMinima(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
+  #addMinima(groupStart: number, values: Float64Array, presence: Uint8Array, rowStart: number): void {
     const state = this.#state
     const minima = this.#sum
     for (let k = 0; k < this.#steps; k++) {
-      if (presence[from + k] === 0) continue
-      const value = values[from + k]!
-      const least = minima[base + k]!
-      if (state[base + k] === 0 || least > value || least !== least) minima[base + k] = value
-      state[base + k] = seen
+      if (presence[rowStart + k] === absent) continue
+      const value = values[rowStart + k]!
+      const minimum = minima[groupStart + k]!
+      if (state[groupStart + k] === emptyCell || minimum > value || minimum !== minimum) minima[groupStart + k] = value
+      state[groupStart + k] = hasSample
     }
   }
 
-  #addMaxima(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
+  #addMaxima(groupStart: number, values: Float64Array, presence: Uint8Array, rowStart: number): void {
     const state = this.#state
     const maxima = this.#sum
     for (let k = 0; k < this.#steps; k++) {
-      if (presence[from + k] === 0) continue
-      const value = values[from + k]!
-      const most = maxima[base + k]!
-      if (state[base + k] === 0 || most < value || most !== most) maxima[base + k] = value
-      state[base + k] = seen
+      if (presence[rowStart + k] === absent) continue
+      const value = values[rowStart + k]!
+      const maximum = maxima[groupStart + k]!
+      if (state[groupStart + k] === emptyCell || maximum < value || maximum !== maximum) maxima[groupStart + k] = value
+      state[groupStart + k] = hasSample
     }
   }
 
   /** For stddev and stdvar, by Welford's algorithm. */
-  #addVariances(
-    base: number,
-    values: Float64Array,
-    presence: Uint8Array,
-    from: number,
-    first: number,
-    end: number,
-  ): void {
-    for (let k = first; k < end; k++) {
-      if (presence[from + k] === 0) continue
-      const cell = base + k
-      const value = values[from + k]!
-      if (this.#state[cell] === 0) {
-        this.#state[cell] = seen
+  #addVariances(groupStart: number, values: Float64Array, presence: Uint8Array, rowStart: number): void {
+    const steps = this.#steps
+    for (let k = 0; k < steps; k++) {
+      if (presence[rowStart + k] === absent) continue
+      const cell = groupStart + k
+      const value = values[rowStart + k]!
+      if (this.#state[cell] === emptyCell) {
+        this.#state[cell] = hasSample
         this.#sum[cell] = Number.isFinite(value) ? 0 : NaN
         this.#mean[cell] = value
         this.#count[cell] = 1
@@ -387,49 +307,53 @@ export class Accumulator {
 
   /** Adds a row that has histograms, step by step. */
   #addMixed(
-    base: number,
+    groupStart: number,
     labels: Labels,
     values: Float64Array,
     presence: Uint8Array,
-    from: number,
+    rowStart: number,
     histograms: HistogramRow,
   ): void {
     const op = this.#op
-    if (op === 'count') return this.#addCounts(base, presence, from)
-    if (op === 'group') return this.#addGroup(base, presence, from)
+    if (op === 'count') return this.#addCounts(groupStart, presence, rowStart)
+    if (op === 'group') return this.#addGroup(groupStart, presence, rowStart)
+
     const floatPresence = new Uint8Array(this.#steps)
     for (let k = 0; k < this.#steps; k++) {
-      const kind = presence[from + k]!
+      const kind = presence[rowStart + k]!
       if (kind === histogramSample) {
-        if (op === 'sum' || op === 'avg') this.#addHistogram(base + k, labels, histograms[k]!)
+        if (op === 'sum' || op === 'avg') this.#addHistogram(groupStart + k, labels, histograms[k]!)
         else this.#annotations.ignoredInAggregation(op, this.#span)
-      } else if (kind === floatSample && (this.#state[base + k]! & incompatible) === 0) floatPresence[k] = floatSample
+      } else if (kind === floatSample && (this.#state[groupStart + k]! & incompatible) === 0)
+        floatPresence[k] = floatSample
     }
+
     // The floats of the row, shifted so that they have the same indexes as `floatPresence`
-    const row = values.subarray(from, from + this.#steps)
-    if (op === 'sum') this.#addSums(base, row, floatPresence, 0)
-    else if (op === 'avg') this.#addMeans(base, row, floatPresence, 0, 0, this.#steps)
-    else if (op === 'min') this.#addMinima(base, row, floatPresence, 0)
-    else if (op === 'max') this.#addMaxima(base, row, floatPresence, 0)
-    else this.#addVariances(base, row, floatPresence, 0, 0, this.#steps)
+    const floats = values.subarray(rowStart, rowStart + this.#steps)
+    const floatsStart = 0
+    if (op === 'sum') this.#addSums(groupStart, floats, floatPresence, floatsStart)
+    else if (op === 'avg') this.#addMeans(groupStart, floats, floatPresence, floatsStart)
+    else if (op === 'min') this.#addMinima(groupStart, floats, floatPresence, floatsStart)
+    else if (op === 'max') this.#addMaxima(groupStart, floats, floatPresence, floatsStart)
+    else this.#addVariances(groupStart, floats, floatPresence, floatsStart)
   }
 
   #addHistogram(cell: number, labels: Labels, histogram: Histogram): void {
-    this.#budget.tick(histogram.positiveBuckets.length + 16)
+    this.#budget.tick(histogram.positiveBuckets.length + workPerHistogram)
     const state = this.#state
     if ((state[cell]! & incompatible) !== 0) return
     this.#histograms ??= new Map()
-    const known = this.#histograms.get(cell)
-    if (state[cell] === 0) {
-      state[cell] = seen | hasHistogram
+    const ours = this.#histograms.get(cell)
+    if (state[cell] === emptyCell) {
+      state[cell] = hasSample | hasHistogram
       if (this.#op === 'avg') this.#count[cell] = 1
-      this.#budget.reserve(
-        histogramCellBytes + 16 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length),
-      )
+      const bucketCount = histogram.positiveBuckets.length + histogram.negativeBuckets.length
+      this.#budget.reserve(histogramCellBytes + bytesPerBucket * bucketCount)
       this.#histograms.set(cell, {
         sum: startSum(histogram),
         mean: null,
-        ...resetsOf(histogram),
+        resetSeen: histogram.counterReset === counterReset.reset,
+        notResetSeen: histogram.counterReset === counterReset.notReset,
         name: metricName(labels),
       })
       return
@@ -437,38 +361,38 @@ export class Accumulator {
 
     state[cell]! |= hasHistogram
     if (this.#op === 'avg') this.#count[cell]!++
-    if (known === undefined) return // the group already has floats at this step, so it has no result there
-    if (histogram.counterReset === counterReset.reset) known.resetSeen = true
-    if (histogram.counterReset === counterReset.notReset) known.notResetSeen = true
+    if (ours === undefined) return // the group already has floats at this step, so it has no result there
+    if (histogram.counterReset === counterReset.reset) ours.resetSeen = true
+    if (histogram.counterReset === counterReset.notReset) ours.notResetSeen = true
 
     // Fast path without a new histogram. If it does not apply, `addToSum` aligns the buckets.
-    if (this.#op === 'sum' && addInPlace(known.sum, histogram)) return
-    this.#noteLayouts(known.sum.value, histogram)
-    if (known.mean === null) {
-      const added = addToSum(known.sum, histogram)
+    if (this.#op === 'sum' && addInPlace(ours.sum, histogram)) return
+    this.#noteOrderDependence(ours.sum.value, histogram)
+    if (ours.mean === null) {
+      const added = addToSum(ours.sum, histogram)
       if (added === null) return this.#markIncompatible(cell, metricName(labels))
       if (added.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
       if (this.#op === 'sum' || !overflows(added.result.value)) {
-        known.sum = added.result
+        ours.sum = added.result
         return
       }
-      known.mean = scaled(known.sum, 1 / (this.#count[cell]! - 1), this.#count[cell]! - 1)
+      ours.mean = divideSum(ours.sum, this.#count[cell]! - 1)
     }
 
     // The sum has overflowed, so the running mean is updated instead
     const count = this.#count[cell]!
-    const share = (count - 1) / count
-    const next = addToSum(
-      { value: multiply(known.mean.value, share), compensation: multiply(known.mean.compensation, share) },
-      divide(histogram, count),
-    )
+    const earlierShare = (count - 1) / count
+    const next = addToSum(multiplySum(ours.mean, earlierShare), divide(histogram, count))
     if (next === null) return this.#markIncompatible(cell, metricName(labels))
     if (next.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
-    known.mean = next.result
+    ours.mean = next.result
   }
 
-  /** Notes that the result depends on the order of the histograms, if adding these two has to widen buckets. */
-  #noteLayouts(a: Histogram, b: Histogram): void {
+  /**
+   * If adding these histograms has to widen buckets, the sum depends on the order of the series, which differs with the
+   * query's range. This notes that dependence, so that the result is not reused for another range.
+   */
+  #noteOrderDependence(a: Histogram, b: Histogram): void {
     if (a.schema !== b.schema || a.zeroThreshold !== b.zeroThreshold) this.#annotations.dependsOnRange(this.#span)
   }
 
@@ -484,19 +408,19 @@ export class Accumulator {
   part(): PartialAggregate {
     const groups = this.#grouping.labels.length
     const cells = groups * this.#steps
-    const fit = (from: Float64Array<ArrayBuffer>): Float64Array<ArrayBuffer> => {
-      if (from.length <= cells) return from
-      this.#budget.reserve(cells * 8)
-      return from.slice(0, cells)
+    const trim = (column: Float64Array<ArrayBuffer>): Float64Array<ArrayBuffer> => {
+      if (column.length <= cells) return column
+      this.#budget.reserve(cells * Float64Array.BYTES_PER_ELEMENT)
+      return column.slice(0, cells)
     }
     return {
       steps: this.#steps,
       labels: this.#grouping.labels,
       state: this.#state.length > cells ? this.#state.slice(0, cells) : this.#state,
-      sum: fit(this.#sum),
-      rest: fit(this.#rest),
-      count: fit(this.#count),
-      mean: fit(this.#mean),
+      sum: trim(this.#sum),
+      rest: trim(this.#rest),
+      count: trim(this.#count),
+      mean: trim(this.#mean),
       histograms: this.#histograms === null ? null : Object.fromEntries(this.#histograms),
       dropNames: this.#dropNames.slice(0, groups),
       createdUs: this.#createdUs,
@@ -509,62 +433,66 @@ export class Accumulator {
    */
   merge(part: PartialAggregate, groups: Int32Array): void {
     const steps = this.#steps
-    this.#reserve(this.#grouping.labels.length)
-    for (let g = 0; g < part.labels.length; g++) {
-      const group = groups[g]!
-      if (part.dropNames[g] === 1) this.#dropNames[group] = 1
+    this.#growColumns(this.#grouping.labels.length)
+    for (let partGroup = 0; partGroup < part.labels.length; partGroup++) {
+      const group = groups[partGroup]!
+      if (part.dropNames[partGroup] === 1) this.#dropNames[group] = 1
       this.#budget.tick(steps)
       for (let k = 0; k < steps; k++) {
-        const from = g * steps + k
-        if (part.state[from] !== 0) this.#mergeCell(group * steps + k, part, from)
+        const partCell = partGroup * steps + k
+        if (part.state[partCell] !== emptyCell) this.#mergeCell(group * steps + k, part, partCell)
       }
     }
   }
 
-  #mergeCell(cell: number, part: PartialAggregate, from: number): void {
+  /** Merges the cell `partCell` of `part` into `cell` of this accumulator. */
+  #mergeCell(cell: number, part: PartialAggregate, partCell: number): void {
     const state = this.#state
     const op = this.#op
-    const wasEmpty = state[cell] === 0
-    if (op === 'count') this.#count[cell]! += part.count[from]!
+    const wasEmpty = state[cell] === emptyCell
+    if (op === 'count') this.#count[cell]! += part.count[partCell]!
     else if (op === 'group') this.#sum[cell] = 1
     else if (op === 'min') {
-      const least = this.#sum[cell]!
-      if (wasEmpty || least > part.sum[from]! || least !== least) this.#sum[cell] = part.sum[from]!
+      const minimum = this.#sum[cell]!
+      if (wasEmpty || minimum > part.sum[partCell]! || minimum !== minimum) this.#sum[cell] = part.sum[partCell]!
     } else if (op === 'max') {
-      const most = this.#sum[cell]!
-      if (wasEmpty || most < part.sum[from]! || most !== most) this.#sum[cell] = part.sum[from]!
+      const maximum = this.#sum[cell]!
+      if (wasEmpty || maximum < part.sum[partCell]! || maximum !== maximum) this.#sum[cell] = part.sum[partCell]!
     } else if (wasEmpty) {
-      this.#sum[cell] = part.sum[from]!
-      this.#rest[cell] = part.rest[from]!
+      this.#sum[cell] = part.sum[partCell]!
+      this.#rest[cell] = part.rest[partCell]!
       if (op === 'avg') {
-        this.#count[cell] = part.count[from]!
-        this.#mean[cell] = part.mean[from]!
+        this.#count[cell] = part.count[partCell]!
+        this.#mean[cell] = part.mean[partCell]!
       }
-    } else this.#mergeSums(cell, part, from)
+    } else this.#mergeSums(cell, part, partCell)
 
-    const theirs = part.histograms?.[from]
-    if (theirs !== undefined) this.#mergeHistograms(cell, theirs, wasEmpty, op === 'avg' ? part.count[from]! : 0)
-    state[cell]! |= part.state[from]!
+    const theirs = part.histograms?.[partCell]
+    if (theirs !== undefined) this.#mergeHistograms(cell, theirs, wasEmpty, op === 'avg' ? part.count[partCell]! : 0)
+    state[cell]! |= part.state[partCell]!
   }
 
-  /** Merges the floats of two non-empty cells of a sum or avg. For avg, `own` and `other` are their counts. */
-  #mergeSums(cell: number, part: PartialAggregate, from: number): void {
-    const avg = this.#op === 'avg'
-    const own = avg ? this.#count[cell]! : 0
-    const other = avg ? part.count[from]! : 0
-    if (avg) this.#count[cell] = own + other
-    const wasIncremental = ((this.#state[cell]! | part.state[from]!) & incremental) !== 0
+  /** Merges the floats of two non-empty cells of a sum or avg. */
+  #mergeSums(cell: number, part: PartialAggregate, partCell: number): void {
+    const isAvg = this.#op === 'avg'
+    const ourCount = isAvg ? this.#count[cell]! : 0
+    const theirCount = isAvg ? part.count[partCell]! : 0
+    const count = ourCount + theirCount
+    if (isAvg) this.#count[cell] = count
+
+    const weHaveMean = (this.#state[cell]! & incremental) !== 0
+    const theyHaveMean = (part.state[partCell]! & incremental) !== 0
     let sum = this.#sum[cell]!
     let rest = this.#rest[cell]!
-    if (!wasIncremental) {
-      for (const value of [part.sum[from]!, part.rest[from]!]) {
+    if (!weHaveMean && !theyHaveMean) {
+      for (const value of [part.sum[partCell]!, part.rest[partCell]!]) {
         const next = sum + value
         if (next === Infinity || next === -Infinity) rest = 0
         else if (Math.abs(sum) >= Math.abs(value)) rest += sum - next + value
         else rest += value - next + sum
         sum = next
       }
-      if (!avg || (sum !== Infinity && sum !== -Infinity)) {
+      if (!isAvg || (sum !== Infinity && sum !== -Infinity)) {
         this.#sum[cell] = sum
         this.#rest[cell] = rest
         return
@@ -573,70 +501,67 @@ export class Accumulator {
 
     // The sum of an avg overflows. Turn both sides into sums (a mean times its count) that are scaled down by a power
     // of two, which adds no rounding error, and keep their mean.
-    const ownScale = this.#state[cell]! & incremental ? own * sumScale : sumScale
-    const otherScale = part.state[from]! & incremental ? other * sumScale : sumScale
-    const ownValue = this.#state[cell]! & incremental ? this.#mean[cell]! : this.#sum[cell]!
-    const otherValue = part.state[from]! & incremental ? part.mean[from]! : part.sum[from]!
-    this.#mean[cell] = (ownValue * ownScale + otherValue * otherScale) / (own + other) / sumScale
-    this.#rest[cell] = (this.#rest[cell]! * ownScale + part.rest[from]! * otherScale) / (own + other) / sumScale
+    const ourScale = weHaveMean ? ourCount * sumScale : sumScale
+    const theirScale = theyHaveMean ? theirCount * sumScale : sumScale
+    const ourValue = weHaveMean ? this.#mean[cell]! : this.#sum[cell]!
+    const theirValue = theyHaveMean ? part.mean[partCell]! : part.sum[partCell]!
+    this.#mean[cell] = (ourValue * ourScale + theirValue * theirScale) / count / sumScale
+    this.#rest[cell] = (this.#rest[cell]! * ourScale + part.rest[partCell]! * theirScale) / count / sumScale
     this.#state[cell]! |= incremental
   }
 
-  /** `otherCount` is the number of histograms in `theirs` for an avg, and 0 for a sum. */
-  #mergeHistograms(cell: number, theirs: HistogramCell, wasEmpty: boolean, otherCount: number): void {
+  /** `theirCount` is the number of histograms in `theirs` for an avg, and 0 for a sum. */
+  #mergeHistograms(cell: number, theirs: HistogramCell, wasEmpty: boolean, theirCount: number): void {
     this.#histograms ??= new Map()
-    const known = this.#histograms.get(cell)
+    const ours = this.#histograms.get(cell)
     if (wasEmpty) {
       this.#histograms.set(cell, theirs)
       return
     }
-    if (known === undefined) return // this side has floats, so there is no result
-    known.resetSeen ||= theirs.resetSeen
-    known.notResetSeen ||= theirs.notResetSeen
-    this.#noteLayouts(known.sum.value, theirs.sum.value)
+    if (ours === undefined) return // this side has floats, so there is no result
+    ours.resetSeen ||= theirs.resetSeen
+    ours.notResetSeen ||= theirs.notResetSeen
+    this.#noteOrderDependence(ours.sum.value, theirs.sum.value)
 
-    // Null: the sums are incompatible. Undefined: one side already keeps a mean.
-    const merged = known.mean === null && theirs.mean === null ? mergeSums(known.sum, theirs.sum) : undefined
-    if (merged === null) return this.#markIncompatible(cell, theirs.name)
-    if (merged !== undefined && (this.#op === 'sum' || !overflows(merged.result.value))) {
-      if (merged.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
-      known.sum = merged.result
-      return
+    if (ours.mean === null && theirs.mean === null) {
+      const merged = mergeSums(ours.sum, theirs.sum)
+      if (merged === null) return this.#markIncompatible(cell, theirs.name)
+      if (this.#op === 'sum' || !overflows(merged.result.value)) {
+        if (merged.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
+        ours.sum = merged.result
+        return
+      }
     }
-    const count = this.#count[cell]!
+
     // The sum overflows, so the two means are weighted by their counts
-    const ownCount = count - otherCount
-    const own = known.mean ?? scaled(known.sum, 1 / ownCount, ownCount)
-    const other = theirs.mean ?? scaled(theirs.sum, 1 / otherCount, otherCount)
-    const mean = mergeSums(scaled(own, ownCount / count, 0), scaled(other, otherCount / count, 0))
+    const count = this.#count[cell]!
+    const ourCount = count - theirCount
+    const ourMean = ours.mean ?? divideSum(ours.sum, ourCount)
+    const theirMean = theirs.mean ?? divideSum(theirs.sum, theirCount)
+    const mean = mergeSums(multiplySum(ourMean, ourCount / count), multiplySum(theirMean, theirCount / count))
     if (mean === null) return this.#markIncompatible(cell, theirs.name)
-    known.mean = mean.result
+    ours.mean = mean.result
   }
 }
 
-function resetsOf(histogram: Histogram): { resetSeen: boolean; notResetSeen: boolean } {
-  return {
-    resetSeen: histogram.counterReset === counterReset.reset,
-    notResetSeen: histogram.counterReset === counterReset.notReset,
-  }
+export function divideSum({ value, compensation }: HistogramSum, divisor: number): HistogramSum {
+  return { value: divide(value, divisor), compensation: divide(compensation, divisor) }
 }
 
-/** Divides a sum by `divisor`. If `divisor` is 0, multiplies it by `factor` instead. The two round differently. */
-function scaled(sum: HistogramSum, factor: number, divisor: number): HistogramSum {
-  const each = (histogram: Histogram): Histogram =>
-    divisor === 0 ? multiply(histogram, factor) : divide(histogram, divisor)
-  return { value: each(sum.value), compensation: each(sum.compensation) }
+function multiplySum({ value, compensation }: HistogramSum, factor: number): HistogramSum {
+  return { value: multiply(value, factor), compensation: multiply(compensation, factor) }
 }
 
-function grow(from: Uint8Array<ArrayBuffer>, length: number): Uint8Array<ArrayBuffer> {
+function grow(column: Uint8Array<ArrayBuffer>, length: number): Uint8Array<ArrayBuffer> {
   const out = new Uint8Array(length)
-  out.set(from)
+  out.set(column)
   return out
 }
 
-function growNumbers(from: Float64Array<ArrayBuffer>, length: number): Float64Array<ArrayBuffer> {
-  if (length === 0) return from
+/** A column that the operation does not use has the length 0, and stays as it is. */
+function growNumbers(column: Float64Array<ArrayBuffer>, length: number): Float64Array<ArrayBuffer> {
+  if (length === 0) return column
   const out = new Float64Array(length)
-  out.set(from)
+  out.set(column)
   return out
 }

@@ -28,6 +28,9 @@ export type Annotation = { level: Level; text: string; span: Span; detail: Detai
 
 export type HistogramOperation = 'addition' | 'subtraction' | 'aggregation'
 
+/** The value of `countMax` with which `print` shows all annotations. */
+const noLimit = 0
+
 const rangeDependenceText = 'the result depends on the range'
 
 export class Annotations {
@@ -37,25 +40,28 @@ export class Annotations {
    */
   readonly entries: Annotation[]
   readonly #byText: Map<string, Annotation>
+
   constructor(entries: readonly Annotation[] = []) {
     this.entries = []
     this.#byText = new Map()
     for (const entry of entries) this.add(entry)
   }
+
   add(annotation: Annotation): void {
-    const known = this.#byText.get(annotation.text)
-    if (known === undefined) {
+    const existing = this.#byText.get(annotation.text)
+    if (existing === undefined) {
       const copy = { ...annotation, detail: annotation.detail === null ? null : { ...annotation.detail } }
       this.#byText.set(annotation.text, copy)
       this.entries.push(copy)
       return
     }
-    if (known.detail === null || annotation.detail === null) {
-      known.span = annotation.span
+    if (existing.detail === null || annotation.detail === null) {
+      existing.span = annotation.span
       return
     }
-    mergeDetail(known.detail, annotation.detail)
+    mergeDetail(existing.detail, annotation.detail)
   }
+
   merge(other: Annotations): void {
     for (const entry of other.entries) this.add(entry)
   }
@@ -67,9 +73,12 @@ export class Annotations {
   dependsOnRange(span: Span): void {
     this.add({ level: 'internal', text: rangeDependenceText, span, detail: null })
   }
+
   get isDependentOnRange(): boolean {
     return this.#byText.has(rangeDependenceText)
   }
+
+  // ── warnings ──
 
   invalidQuantile(phi: number, span: Span): void {
     this.#warn(`quantile value should be between 0 and 1, got ${formatFloatG(phi)}`, span)
@@ -84,7 +93,7 @@ export class Annotations {
     )
   }
   badBucketLabel(name: string, label: string, span: Span): void {
-    this.#warn(named(`bucket label "le" is missing or has a malformed value of ${quote(label)}`, name), span)
+    this.#warn(withMetricName(`bucket label "le" is missing or has a malformed value of ${quote(label)}`, name), span)
   }
   mixedFloatsHistograms(name: string, span: Span): void {
     this.#warn(`encountered a mix of histograms and floats for metric name ${quote(name)}`, span)
@@ -93,7 +102,7 @@ export class Annotations {
     this.#warn('encountered a mix of histograms and floats for aggregation', span)
   }
   mixedClassicNative(name: string, span: Span): void {
-    this.#warn(named('vector contains a mix of classic and native histograms', name), span)
+    this.#warn(withMetricName('vector contains a mix of classic and native histograms', name), span)
   }
   notCounter(name: string, span: Span): void {
     this.#warn(`this native histogram metric is not a counter: ${quote(name)}`, span)
@@ -120,6 +129,8 @@ export class Annotations {
     const text = `sample has start time that overlaps with previous sample timestamp for metric ${quote(name)}`
     this.add({ level: 'warning', text: `PromQL warning: ${text}`, span, detail: { kind: 'overlap', count: 1 } })
   }
+
+  // ── infos ──
 
   possibleNonCounter(name: string, span: Span): void {
     this.#info(`metric might not be a counter, name does not end in _total/_sum/_count/_bucket: ${quote(name)}`, span)
@@ -149,7 +160,7 @@ export class Annotations {
       maxDiff,
       count: 1,
     } as const
-    this.add({ level: 'info', text: `PromQL info: ${named(text, name)}`, span, detail })
+    this.add({ level: 'info', text: `PromQL info: ${withMetricName(text, name)}`, span, detail })
   }
   incompatibleTypes(left: string, operator: string, right: string, span: Span): void {
     this.#info(
@@ -167,14 +178,14 @@ export class Annotations {
     )
   }
   quantileNaNResult(name: string, span: Span): void {
-    this.#info(named('input to histogram_quantile has NaN observations, result is NaN', name), span)
+    this.#info(withMetricName('input to histogram_quantile has NaN observations, result is NaN', name), span)
   }
   quantileNaNSkew(name: string, span: Span): void {
-    this.#info(named('input to histogram_quantile has NaN observations, result is skewed higher', name), span)
+    this.#info(withMetricName('input to histogram_quantile has NaN observations, result is skewed higher', name), span)
   }
   fractionNaN(name: string, span: Span): void {
     this.#info(
-      named('input to histogram_fraction has NaN observations, which are excluded from all fractions', name),
+      withMetricName('input to histogram_fraction has NaN observations, which are excluded from all fractions', name),
       span,
     )
   }
@@ -190,23 +201,24 @@ export class Annotations {
   }
 
   /**
-   * Texts as the API shows them. At most `max` for each level, and a line that counts the others; 0 means no limit.
+   * Texts as the API shows them. At most `countMax` for each level, and a line that counts the others.
    * @param query the text of the query, to which the positions refer.
    */
-  print(query: string, max = 0): { warnings: string[]; infos: string[] } {
-    const level = (of: Level): string[] => {
-      const all = this.entries.filter((entry) => entry.level === of)
-      const shown = max === 0 ? all : all.slice(0, max)
+  print(query: string, countMax = noLimit): { warnings: string[]; infos: string[] } {
+    const printLevel = (level: Level): string[] => {
+      const entries = this.entries.filter((entry) => entry.level === level)
+      const shown = countMax === noLimit ? entries : entries.slice(0, countMax)
       const texts = shown.map((entry) => printAnnotation(entry, query))
-      if (shown.length < all.length) texts.push(`${all.length - shown.length} more ${of} annotations omitted`)
+      const omitted = entries.length - shown.length
+      if (omitted > 0) texts.push(`${omitted} more ${level} annotations omitted`)
       return texts
     }
-    return { warnings: level('warning'), infos: level('info') }
+    return { warnings: printLevel('warning'), infos: printLevel('info') }
   }
 }
 
-/** Appends the metric's name, unless that is ''. */
-function named(text: string, name: string): string {
+/** Appends the metric's name, if the series has one. */
+function withMetricName(text: string, name: string): string {
   return name === '' ? text : `${text} for metric name ${quote(name)}`
 }
 
@@ -229,16 +241,18 @@ function printAnnotation(annotation: Annotation, query: string): string {
   if (detail === null) return `${text} (${position})`
   if (detail.kind === 'overlap')
     return detail.count > 1 ? `${text} (${detail.count} occurrences) (${position})` : `${text} (${position})`
-  const buckets = `from buckets ${formatFloatG(detail.minBucket)} to ${formatFloatG(detail.maxBucket)}, with a max diff of ${twoDigits(detail.maxDiff)}`
+
+  const bounds = `${formatFloatG(detail.minBucket)} to ${formatFloatG(detail.maxBucket)}`
+  const buckets = `from buckets ${bounds}, with a max diff of ${formatTwoDigits(detail.maxDiff)}`
   const times = `over ${detail.count} samples from ${printSecond(detail.minMs)} to ${printSecond(detail.maxMs)}`
   return `${text}, ${buckets}, ${times} (${position})`
 }
 
 /** Formats a number like Go's %.2g. */
-function twoDigits(value: number): string {
+function formatTwoDigits(value: number): string {
   const rounded = Number(value.toPrecision(2))
-  const size = Math.abs(rounded)
-  return size >= 100 && Number.isFinite(size) ? formatFloatE(rounded) : formatFloatG(rounded)
+  const magnitude = Math.abs(rounded)
+  return magnitude >= 100 && Number.isFinite(magnitude) ? formatFloatE(rounded) : formatFloatG(rounded)
 }
 
 /** Formats a time as in RFC 3339, in UTC and seconds. */

@@ -2,7 +2,7 @@
 
 import type { Matcher } from '../core/model/matcher.ts'
 import { formatFloatF } from '../core/model/number-text.ts'
-import type { AtModifier, DurationExpr, Expr, VectorSelector } from './ast.ts'
+import type { AtModifier, DurationExpr, Expr, VectorMatching, VectorSelector } from './ast.ts'
 import { functionSignatures } from './functions/signatures.ts'
 
 export type JsonValue = string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue }
@@ -28,16 +28,7 @@ export function exprToJson(expr: Expr): JsonValue {
         op,
         lhs: exprToJson(left),
         rhs: exprToJson(right),
-        matching:
-          matching === null
-            ? null
-            : {
-                card: matching.cardinality,
-                labels: matching.labels,
-                on: matching.on,
-                include: matching.include,
-                fillValues: { lhs: matching.fillLeft, rhs: matching.fillRight },
-              },
+        matching: matching === null ? null : matchingToJson(matching),
         bool: returnBool,
       }
     }
@@ -75,6 +66,10 @@ export function exprToJson(expr: Expr): JsonValue {
 
 type JsonObject = { readonly [key: string]: JsonValue }
 
+function matchingToJson({ cardinality, labels, on, include, fillLeft, fillRight }: VectorMatching): JsonObject {
+  return { card: cardinality, labels, on, include, fillValues: { lhs: fillLeft, rhs: fillRight } }
+}
+
 function selectorToJson({ name, offset, matchers, at, anchored, smoothed }: VectorSelector): JsonObject {
   return {
     type: 'vectorSelector',
@@ -111,7 +106,8 @@ function termToJson(term: DurationExpr): JsonValue {
     case 'constant':
       return { type: 'numberLiteral', val: formatFloatF(term.seconds), duration: term.isDuration }
     case 'paren': {
-      // Prometheus marks the inner node; a bare number is put into a unary plus that has the mark
+      // Prometheus has no node for parentheses here, but sets `wrapped` on the inner node. A number lacks that field,
+      // so it is put into a unary plus
       const inner = termToJson(term.inner) as JsonObject
       return term.inner.kind === 'constant'
         ? durationNode('+', { rhs: inner, wrapped: true })

@@ -1,3 +1,4 @@
+// The types of PromQL's syntax tree, and of the feature flags that change the language.
 import type { Matcher } from '../core/model/matcher.ts'
 
 /** Half-open range of UTF-16 offsets into the query text. */
@@ -7,13 +8,23 @@ export type ValueType = 'scalar' | 'string' | 'vector' | 'matrix'
 
 /** PromQL's syntax tree: frozen data with a `kind` for each node. Each node has its position in the query. */
 export type Expr =
-  NumberLiteral | StringLiteral | VectorSelector | MatrixSelector | Subquery | Call | Aggregate | Binary | Unary | Paren
+  | NumberLiteral
+  | StringLiteral
+  | VectorSelector
+  | MatrixSelector
+  | Subquery
+  | Call
+  | Aggregate
+  | Binary
+  | Unary
+  | Paren
 
 export type NumberLiteral = Readonly<{
   kind: 'number'
   span: Span
   value: number
-  /** Written as a duration (`5m`), printed as one. */ isDuration: boolean
+  /** Whether the number was written as a duration (`5m`). It is then printed as one too. */
+  isDuration: boolean
 }>
 export type StringLiteral = Readonly<{ kind: 'string'; span: Span; value: string }>
 
@@ -31,7 +42,8 @@ export type DurationExpr =
       span: Span
       ms: number
       seconds: number
-      /** Written as a duration (`5m`), not as a number of seconds (`300`). */ isDuration: boolean
+      /** Whether it was written as a duration (`5m`), and not as a number of seconds (`300`). */
+      isDuration: boolean
     }>
   | Readonly<{ kind: 'step' | 'range'; span: Span }>
   | Readonly<{ kind: 'unary'; span: Span; op: '-' | '+'; operand: DurationExpr }>
@@ -92,6 +104,7 @@ export type Aggregate = Readonly<{
   /** The first argument of topk, quantile, count_values and the like; null for aggregations without one. */
   param: Expr | null
   expr: Expr
+  /** The labels in the `by` clause, or in the `without` clause if `without` is true. */
   grouping: readonly string[]
   without: boolean
 }>

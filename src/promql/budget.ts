@@ -33,20 +33,23 @@ export type BudgetOptions = Readonly<{
 /** Work between two polls of the clock and cancellation. This is about the number of samples read, and takes 1–3 ms. */
 const workBetweenPolls = 1 << 17
 
-/**
- * Size of a response: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a
- * few thousand series.
- */
+/** The limit of a response grows by this many bytes for each sample of --query.max-samples. */
 const responseBytesPerSample = 40
+/** The lowest limit of a response. It is enough for the labels of a few thousand series. */
 const responseBytesMin = 16 << 20
+
+/** `cellsMax` allows this many cells for each sample of --query.max-samples, but at least `cellLimitMin`. */
+const cellsPerSample = 4
+const cellLimitMin = 1 << 20
+
 /** `settle` does not measure a query that has reserved less than this. */
-const settledBytesMin = 256 << 10
+const measuredBytesMin = 256 << 10
 /**
- * Measuring visits each intermediate result (value) of a query. With more values than this, `settle` measures again
- * only after the query has reserved another `unsettledBytesPerValue` for each.
+ * Measuring visits each intermediate result of a query. With more results than this, `settle` measures again only after
+ * the query has reserved another `unmeasuredBytesPerResult` for each of them.
  */
-const settledValuesMax = 64
-const unsettledBytesPerValue = 4 << 10
+const alwaysMeasuredResultsMax = 64
+const unmeasuredBytesPerResult = 4 << 10
 
 /**
  * Counts the samples and the work of one query in one thread.
@@ -54,10 +57,9 @@ const unsettledBytesPerValue = 4 << 10
  */
 export class Budget {
   readonly #options: BudgetOptions
-  /** The work since the last poll. */
-  #work = 0
-  #current = 0
-  #peak = 0
+  #workSincePoll = 0
+  #heldSamples = 0
+  #peakSamples = 0
   #isPauseDue = false
   /** The reservation after the last measurement. */
   #settledBytes = 0
@@ -68,23 +70,23 @@ export class Budget {
 
   /** Number of samples that are held now. */
   get current(): number {
-    return this.#current
+    return this.#heldSamples
   }
 
   /** The largest number of samples that were held at once. */
   get peak(): number {
-    return this.#peak
+    return this.#peakSamples
   }
 
   /** Counts samples against --query.max-samples, until `give` returns them. */
   take(samples: number): void {
-    this.#current += samples
-    if (this.#current > this.#peak) this.#peak = this.#current
-    if (this.#current > this.#options.samplesMax) throw tooManySamples()
+    this.#heldSamples += samples
+    if (this.#heldSamples > this.#peakSamples) this.#peakSamples = this.#heldSamples
+    if (this.#heldSamples > this.#options.samplesMax) throw tooManySamples()
   }
 
   give(samples: number): void {
-    this.#current -= samples
+    this.#heldSamples -= samples
   }
 
   /**
@@ -92,7 +94,7 @@ export class Budget {
    * samples alone would not bound the columns of short-lived series.
    */
   get cellsMax(): number {
-    return Math.max(this.#options.samplesMax * 4, 1 << 20)
+    return Math.max(this.#options.samplesMax * cellsPerSample, cellLimitMin)
   }
 
   /** Whether the limits of a query allow it to hold this much at once. */
@@ -102,7 +104,7 @@ export class Budget {
   }
 
   /** To be called before columns with this many cells are allocated. */
-  cells(count: number, bytesPerCell = 1): void {
+  reserveCells(count: number, bytesPerCell = 1): void {
     if (count > this.cellsMax) throw tooManySamples()
     this.reserve(count * bytesPerCell)
   }
@@ -133,17 +135,20 @@ export class Budget {
 
   /**
    * Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring.
-   * @param values the number of intermediate results that `measure` visits; 0 if measuring must not be put off.
+   * @param resultCount the number of intermediate results that `measure` visits. With many, measuring is expensive and
+   * may be put off. Without this argument, it is never put off.
    */
-  settle(measure: () => number, values = 0): void {
+  settle(measure: () => number, resultCount = 0): void {
     const { memory } = this.#options
-    if (memory === undefined || memory.usedBytes < settledBytesMin) return
-    if (values > settledValuesMax && memory.usedBytes - this.#settledBytes < values * unsettledBytesPerValue) return
+    if (memory === undefined || memory.usedBytes < measuredBytesMin) return
+    const unmeasuredBytes = memory.usedBytes - this.#settledBytes
+    if (resultCount > alwaysMeasuredResultsMax && unmeasuredBytes < resultCount * unmeasuredBytesPerResult) return
+
     memory.settle(measure())
     this.#settledBytes = memory.usedBytes
   }
 
-  /** Limits the size of a response, in proportion to --query.max-samples. */
+  /** Throws if a response of this many bytes is too large. The limit is in proportion to --query.max-samples. */
   answerBytes(count: number): void {
     if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }
@@ -153,19 +158,19 @@ export class Budget {
    * is the part of a query that reads one selector.
    */
   notePeak(samples: number): void {
-    if (samples > this.#peak) this.#peak = samples
+    if (samples > this.#peakSamples) this.#peakSamples = samples
     if (samples > this.#options.samplesMax) throw tooManySamples()
   }
 
-  /** Checks the number of series that the query's selectors have found, together or alone. */
+  /** Throws if one selector, or all selectors of the query together, have found too many series. */
   checkSeries(count: number): void {
     const { seriesMax = 0 } = this.#options
-    if (seriesMax > 0 && count > seriesMax) throw overCost('seriesLimit', 'load too many series into memory')
+    if (seriesMax > 0 && count > seriesMax) throw costLimitError('seriesLimit', 'load too many series into memory')
   }
 
   checkSamplesRead(count: number): void {
     const { samplesReadMax = 0 } = this.#options
-    if (samplesReadMax > 0 && count > samplesReadMax) throw overCost('samplesLimit', 'read too many samples')
+    if (samplesReadMax > 0 && count > samplesReadMax) throw costLimitError('samplesLimit', 'read too many samples')
   }
 
   /**
@@ -173,12 +178,13 @@ export class Budget {
    * With `mayPause`, the thread may apply new samples and run other queries within this call.
    */
   tick(work: number, mayPause = true): void {
-    this.#work += work
-    if (this.#work >= workBetweenPolls) this.poll(mayPause)
+    this.#workSincePoll += work
+    if (this.#workSincePoll >= workBetweenPolls) this.poll(mayPause)
   }
 
+  /** Throws if the query has been cancelled or has timed out, and notes whether its time slice has ended. */
   poll(mayPause = true): void {
-    this.#work = 0
+    this.#workSincePoll = 0
     // Shows that this thread is making progress, and does not hang.
     noteProgress()
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
@@ -206,8 +212,8 @@ function tooManySamples(): PromhiveError {
   return new PromhiveError('QUERY_LIMIT', 'query processing would load too many samples into memory in query execution')
 }
 
-function overCost(queryFailure: QueryFailure, what: string): PromhiveError {
-  return new PromhiveError('QUERY_COST_LIMIT', `query would ${what} in query execution`, { queryFailure })
+function costLimitError(queryFailure: QueryFailure, excess: string): PromhiveError {
+  return new PromhiveError('QUERY_COST_LIMIT', `query would ${excess} in query execution`, { queryFailure })
 }
 
 /** An error of a valid query that cannot be evaluated with these samples. The text is Prometheus' own. */

@@ -24,11 +24,10 @@ export function valueType(expr: Expr): ValueType {
     case 'call':
       return functionSignatures.get(expr.func)!.returnType
     case 'binary':
-      if (!binaryTypes.has(expr))
-        binaryTypes.set(
-          expr,
-          valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar' ? 'scalar' : 'vector',
-        )
+      if (!binaryTypes.has(expr)) {
+        const isScalar = valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar'
+        binaryTypes.set(expr, isScalar ? 'scalar' : 'vector')
+      }
       return binaryTypes.get(expr)!
   }
 }
@@ -41,7 +40,8 @@ const binaryTypes = new WeakMap<Binary, ValueType>()
 
 /** A type as it is called in the documentation: `instant vector`, `range vector`, `scalar`, `string`. */
 export function documentedType(type: ValueType): string {
-  return type === 'vector' ? 'instant vector' : type === 'matrix' ? 'range vector' : type
+  if (type === 'vector') return 'instant vector'
+  return type === 'matrix' ? 'range vector' : type
 }
 
 /**
@@ -59,11 +59,18 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 const comparisons: ReadonlySet<string> = new Set(['==', '!=', '<', '<=', '>', '>='])
 const setOperators: ReadonlySet<string> = new Set(['and', 'or', 'unless'])
-const scalarParams: ReadonlySet<string> = new Set(['topk', 'bottomk', 'quantile', 'limitk', 'limit_ratio'])
+const aggregationsWithScalarParam: ReadonlySet<string> = new Set([
+  'topk',
+  'bottomk',
+  'quantile',
+  'limitk',
+  'limit_ratio',
+])
 
 class Checker {
   readonly problems: Problem[] = []
   readonly #text: string
+
   constructor(text: string) {
     this.#text = text
   }
@@ -123,7 +130,7 @@ class Checker {
   #aggregate({ op, expr, param }: Aggregate): void {
     this.#expectType(expr, 'vector', 'aggregation expression')
     if (param === null) return
-    if (scalarParams.has(op)) this.#expectType(param, 'scalar', 'aggregation parameter')
+    if (aggregationsWithScalarParam.has(op)) this.#expectType(param, 'scalar', 'aggregation parameter')
     if (op === 'count_values') this.#expectType(param, 'string', 'aggregation parameter')
   }
 
@@ -133,14 +140,16 @@ class Checker {
     const rightType = this.check(right)
     // The parser gives every operator a matching. It is set to null below unless both sides are vectors.
     const matching = expr.matching!
-    const isSet = setOperators.has(op)
-    const scalars = leftType === 'scalar' && rightType === 'scalar'
+    const isSetOperator = setOperators.has(op)
+    const areScalars = leftType === 'scalar' && rightType === 'scalar'
+
     if (expr.returnBool && !comparisons.has(op)) {
       this.#problem(this.#operatorSpan(expr), 'bool modifier can only be used on comparison operators')
     }
-    if (comparisons.has(op) && !expr.returnBool && scalars) {
+    if (comparisons.has(op) && !expr.returnBool && areScalars) {
       this.#problem(this.#operatorSpan(expr), 'comparisons between scalars must use BOOL modifier')
     }
+
     if (matching.on && matching.include.length > 0) {
       const included = new Set(matching.include)
       const operatorSpan = this.#operatorSpan(expr)
@@ -149,20 +158,16 @@ class Checker {
           this.#problem(operatorSpan, `label ${quote(label)} must not occur in ON and GROUP clause at once`)
       }
     }
-    for (const [side, type] of [
-      [left, leftType],
-      [right, rightType],
-    ] as const) {
-      if (type !== 'scalar' && type !== 'vector') {
-        this.#problem(side.span, 'binary expression must contain only scalar and instant vector types')
-      }
-    }
+
+    this.#checkOperandType(left, leftType)
+    this.#checkOperandType(right, rightType)
+
     const mutable = expr as Mutable<Binary>
     if (leftType !== 'vector' || rightType !== 'vector') {
       if (matching.labels.length > 0) this.#problem(span, 'vector matching only allowed between instant vectors')
       if (hasFill(matching)) this.#problem(span, 'filling in missing series only allowed between instant vectors')
       mutable.matching = null
-    } else if (isSet) {
+    } else if (isSetOperator) {
       if (matching.cardinality !== 'one-to-one') {
         this.#problem(span, `no grouping allowed for ${quote(op)} operation`)
         this.#problem(span, 'set operations must always be many-to-many')
@@ -170,10 +175,16 @@ class Checker {
       if (hasFill(matching)) this.#problem(span, 'filling in missing series not allowed for set operators')
       mutable.matching = { ...matching, cardinality: 'many-to-many' }
     }
-    if (isSet && (leftType === 'scalar' || rightType === 'scalar')) {
+
+    if (isSetOperator && (leftType === 'scalar' || rightType === 'scalar')) {
       this.#problem(span, `set operator ${quote(op)} not allowed in binary scalar expression`)
     }
-    return scalars ? 'scalar' : 'vector'
+    return areScalars ? 'scalar' : 'vector'
+  }
+
+  #checkOperandType(operand: Expr, type: ValueType): void {
+    if (type === 'scalar' || type === 'vector') return
+    this.#problem(operand.span, 'binary expression must contain only scalar and instant vector types')
   }
 
   /** Position of an operator and its modifiers: the text between the two sides, without surrounding spaces. */
@@ -193,18 +204,20 @@ class Checker {
         this.#problem(span, `expected ${argTypes.length} argument(s) in call to ${name}, got ${args.length}`)
       }
     } else {
-      const least = argTypes.length - 1
-      const most = least + variadic
-      if (args.length < least)
-        this.#problem(span, `expected at least ${least} argument(s) in call to ${name}, got ${args.length}`)
-      else if (variadic > 0 && args.length > most) {
-        this.#problem(span, `expected at most ${most} argument(s) in call to ${name}, got ${args.length}`)
+      const countMin = argTypes.length - 1
+      const countMax = countMin + variadic
+      if (args.length < countMin)
+        this.#problem(span, `expected at least ${countMin} argument(s) in call to ${name}, got ${args.length}`)
+      else if (variadic > 0 && args.length > countMax) {
+        this.#problem(span, `expected at most ${countMax} argument(s) in call to ${name}, got ${args.length}`)
       }
     }
+
     const selectorOfInfo = func === 'info' && args.length > 1 ? this.#infoSelector(call) : null
     for (const [i, arg] of args.entries()) {
       if (i >= argTypes.length && variadic === 0) break
       const wanted = argTypes[Math.min(i, argTypes.length - 1)]!
+      // The selector of info() is not checked like others, because it needs no matcher that excludes empty values
       const type = arg === selectorOfInfo ? 'vector' : this.check(arg)
       if (type !== wanted) {
         this.#problem(
@@ -217,18 +230,18 @@ class Checker {
   }
 
   /**
-   * The second argument of info(), which has only label matchers; all of them may match empty values.
+   * Checks the second argument of info(), which must have only label matchers.
    * @returns the argument if it is valid.
    */
   #infoSelector({ args, span }: Call): Expr | null {
-    const second = args[1]!
-    const type = valueType(second)
+    const selectorArg = args[1]!
+    const type = valueType(selectorArg)
     if (type !== 'vector') {
       this.#problem(span, `expected type instant vector in call to function "info", got ${documentedType(type)}`)
     }
-    if (second.kind === 'selector' && second.name === '') return second
-    const got = second.kind === 'selector' ? ', got vector selector instead' : ''
-    this.#problem(second.span, `expected label selectors only${got}`)
+    if (selectorArg.kind === 'selector' && selectorArg.name === '') return selectorArg
+    const got = selectorArg.kind === 'selector' ? ', got vector selector instead' : ''
+    this.#problem(selectorArg.span, `expected label selectors only${got}`)
     return null
   }
 

@@ -6,6 +6,9 @@ import { maxOf, minOf, power } from './operators.ts'
 /** Step and range of the query with the duration; both are 0 ms for an instant query. */
 export type DurationContext = Readonly<{ stepMs: number; rangeMs: number }>
 
+/** The limit of Go's time.Duration, which counts nanoseconds in 64 bits. */
+const secondsMax = 2 ** 63 / 1e9
+
 /**
  * @param allowNegative true for offsets; ranges and steps must be above zero.
  * @returns `ms`: whole milliseconds, rounded towards zero. `problem`: an error text in Prometheus' words, which begins
@@ -18,16 +21,17 @@ export function durationValue(
   allowNegative: boolean,
 ): { ms: number; problem: string | null } {
   if (duration.kind === 'constant') return { ms: duration.ms, problem: null } // the parser has checked it
+
   const failed = (why: string, { from, to } = duration.span): { ms: number; problem: string } => ({
     ms: 0,
     problem: `${from}:${to}: ${why}`,
   })
-  const value = seconds(duration, context)
-  if (typeof value !== 'number') return failed(value.why, value.span)
+  const value = evaluateSeconds(duration, context)
+  if (isFailure(value)) return failed(value.why, value.span)
   if (!Number.isFinite(value)) return failed('duration is NaN or infinite')
   if (value <= 0 && !allowNegative) return failed('duration must be greater than 0')
-  // The limit of Go's time.Duration, which counts nanoseconds in 64 bits.
-  if (Math.abs(value) > 2 ** 63 / 1e9) return failed('duration is out of range')
+  if (Math.abs(value) > secondsMax) return failed('duration is out of range')
+
   const ms = Math.trunc(value * 1000)
   // The comparison turns −0 into 0.
   return { ms: ms === 0 ? 0 : ms, problem: null }
@@ -52,7 +56,10 @@ export function usesRange(term: DurationExpr): boolean {
 
 type Failure = Readonly<{ why: string; span: DurationExpr['span'] }>
 
-function seconds(term: DurationExpr, context: DurationContext): number | Failure {
+const isFailure = (result: number | Failure): result is Failure => typeof result !== 'number'
+
+/** The value of a term in seconds. */
+function evaluateSeconds(term: DurationExpr, context: DurationContext): number | Failure {
   switch (term.kind) {
     case 'constant':
       return term.seconds
@@ -61,18 +68,20 @@ function seconds(term: DurationExpr, context: DurationContext): number | Failure
     case 'range':
       return context.rangeMs / 1000
     case 'paren':
-      return seconds(term.inner, context)
+      return evaluateSeconds(term.inner, context)
     case 'unary': {
-      const value = seconds(term.operand, context)
-      return typeof value === 'number' && term.op === '-' ? -value : value
+      const value = evaluateSeconds(term.operand, context)
+      if (isFailure(value)) return value
+      return term.op === '-' ? -value : value
     }
     default:
       break
   }
-  const left = seconds(term.left, context)
-  const right = seconds(term.right, context)
-  if (typeof left !== 'number') return left
-  if (typeof right !== 'number') return right
+
+  const left = evaluateSeconds(term.left, context)
+  const right = evaluateSeconds(term.right, context)
+  if (isFailure(left)) return left
+  if (isFailure(right)) return right
   if (term.kind !== 'binary') return term.kind === 'minOf' ? minOf(left, right) : maxOf(left, right)
   switch (term.op) {
     case '+':

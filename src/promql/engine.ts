@@ -61,8 +61,9 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 }
 
 /**
- * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the
- * number of slices in which the query has to start again.
+ * Runs all leaves over one source, with pauses. Usually returns null: the evaluation can then compute the result. If
+ * the series are short-lived, it returns a number instead: the caller must divide the query's time into that many
+ * slices, and start again.
  * @param narrowing restricts selectors to the series that the query can use (narrowing.ts); null leaves them unchanged.
  */
 export function* leavesSteps(
@@ -80,11 +81,12 @@ export function* leavesSteps(
       if (provided.has(index)) continue
       let leaf = evaluation.leaf(index)
 
-      const series = narrowing?.allows(index) === true ? narrowableSeries(leaf, source, budget) : null
-      if (narrowing !== null && series !== null && isWorthNarrowing(series)) {
-        const slices = yield* runSteps(narrowing.leavesBefore(index))
-        if (slices !== null) return slices
-        leaf = yield* narrowing.narrowSteps(index, leaf, series)
+      // To narrow one side of a join, the leaves of its other side must run first
+      const seriesCount = narrowing?.allows(index) === true ? narrowableSeries(leaf, source, budget) : null
+      if (narrowing !== null && seriesCount !== null && isWorthNarrowing(seriesCount)) {
+        const sliceCount = yield* runSteps(narrowing.leavesBefore(index))
+        if (sliceCount !== null) return sliceCount
+        leaf = yield* narrowing.narrowSteps(index, leaf, seriesCount)
       }
 
       let result = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, { isOnlySource: true })
@@ -96,8 +98,8 @@ export function* leavesSteps(
         evaluation.settleMemory()
         const surveys: LeafResult[] = []
         for (const survey of surveyLeaves(plan)) surveys.push(yield* leafSteps(survey, source, budget))
-        const slices = surveyedSliceCount(plan, result.sparsity, surveys, budget)
-        if (slices > 1) return slices
+        const sliceCount = surveyedSliceCount(plan, result.sparsity, surveys, budget)
+        if (sliceCount > 1) return sliceCount
 
         isSurveyed = true
         result = yield* leafSteps(withoutStop(leaf), source, budget, { isOnlySource: true })

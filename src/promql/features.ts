@@ -6,20 +6,22 @@ import { aggregateWords, modifierWords } from './lex/token.ts'
 
 /** Reads names of --enable-feature, and ignores those that do not concern PromQL. */
 export function promqlFeatures(names: Iterable<string>): PromqlFeatures {
-  const on = new Set(names)
+  const enabled = new Set(names)
   return Object.freeze({
-    experimentalFunctions: on.has('promql-experimental-functions'),
-    binopFillModifiers: on.has('promql-binop-fill-modifiers'),
-    printsUnquotedNames: on.has('promql-unquoted-utf8-names'),
-    delayedNameRemoval: on.has('promql-delayed-name-removal'),
-    nativeAsClassic: on.has('promql-native-histograms-as-classic'),
-    useStartTimestamps: on.has('use-start-timestamps'),
-    typeAndUnitLabels: on.has('type-and-unit-labels'),
-    perStepStats: on.has('promql-per-step-stats'),
+    experimentalFunctions: enabled.has('promql-experimental-functions'),
+    binopFillModifiers: enabled.has('promql-binop-fill-modifiers'),
+    printsUnquotedNames: enabled.has('promql-unquoted-utf8-names'),
+    delayedNameRemoval: enabled.has('promql-delayed-name-removal'),
+    nativeAsClassic: enabled.has('promql-native-histograms-as-classic'),
+    useStartTimestamps: enabled.has('use-start-timestamps'),
+    typeAndUnitLabels: enabled.has('type-and-unit-labels'),
+    perStepStats: enabled.has('promql-per-step-stats'),
   })
 }
 
 type Flags = Record<string, boolean>
+
+const operatorNames = '!= !~ % * + - / < </ <= == =~ > >/ >= @ ^ and atan2 bitand bitor bitxor or unless'.split(' ')
 
 /**
  * The lists of keywords, operators and functions in /api/v1/features (`promql`, `promql_operators`,
@@ -38,13 +40,16 @@ export function promqlFeatureFlags(features: PromqlFeatures): { promql: Flags; o
     unquoted_utf8_names: true,
   }
   for (const word of modifierWords) promql[word] = !word.startsWith('fill') || features.binopFillModifiers
+
   const operators: Flags = {}
-  for (const sign of '!= !~ % * + - / < </ <= == =~ > >/ >= @ ^ and atan2 bitand bitor bitxor or unless'.split(' '))
-    operators[sign] = true
+  for (const name of operatorNames) operators[name] = true
+  // Of the aggregations, only limitk and limit_ratio are experimental
   for (const word of aggregateWords) operators[word] = !word.startsWith('limit') || features.experimentalFunctions
+
   const functions: Flags = {}
   for (const { name, experimental } of functionSignatures.values())
     functions[name] = !experimental || features.experimentalFunctions
+
   return { promql: inNameOrder(promql), operators: inNameOrder(operators), functions: inNameOrder(functions) }
 }
 

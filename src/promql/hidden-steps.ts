@@ -20,13 +20,18 @@ export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue
     case 'matrix': {
       const { vector, grid, order } = value
       for (let k = 0; k < grid.steps; k++) if (isHidden(grid.startMs + k * grid.stepMs)) hideStep(vector, k)
-      return { ...value, order: order.filter((row) => rowHasSamples(vector.presence, row * grid.steps, grid.steps)) }
+      // `order` lists the vector's rows that the response shows
+      const hasSamples = (row: number): boolean => rowHasSamples(vector.presence, row * grid.steps, grid.steps)
+      return { ...value, order: order.filter(hasSamples) }
     }
     case 'samples': {
       // Without a grid of evaluation times, these are the raw samples of a range vector.
       if (value.grid === undefined) return value
-      const series = value.series.map((one) => withoutTimes(one, isHidden))
-      return { ...value, series: series.filter(({ times, histograms }) => times.length + histograms.length > 0) }
+      const remaining = value.series.map((series) => withoutTimes(series, isHidden))
+      return {
+        ...value,
+        series: remaining.filter(({ times, histograms }) => times.length > 0 || histograms.length > 0),
+      }
     }
     case 'string':
       return value
@@ -46,6 +51,7 @@ function withoutTimes(
   }
 }
 
+/** `presence` has an entry for each row (series) and step, which says whether there is a sample. */
 function hideStep({ length, steps, presence }: Vector, step: number): void {
   for (let row = 0; row < length; row++) presence[row * steps + step] = absent
 }

@@ -10,16 +10,16 @@ import type { SampleColumns } from '../core/model/samples.ts'
 /** Replaces the histograms of the columns by ones without buckets. */
 export function stripBuckets(columns: SampleColumns): void {
   const histograms = columns.histograms!
-  let before: Histogram | null = null
+  let previous: Histogram | null = null
   for (let i = 0; i < columns.length; i++) {
     const histogram = histograms[i] ?? null
     if (histogram === null) continue
     // Staleness markers stay as they are. Only a NaN can be one, so that is tested first.
     if (columns.values[i] !== columns.values[i] && isStaleAt(columns.bits, i)) continue
     let hint: CounterReset = histogram.counterReset
-    if (hint === counterReset.unknown && before !== null)
-      hint = detectReset(histogram, before) ? counterReset.reset : counterReset.notReset
-    before = histogram
+    if (hint === counterReset.unknown && previous !== null)
+      hint = detectReset(histogram, previous) ? counterReset.reset : counterReset.notReset
+    previous = histogram
     histograms[i] = {
       isFloat: true,
       schema: histogram.schema,

@@ -19,49 +19,51 @@ export type TimesOfQuery = Readonly<{
  */
 export function sharedReference(expr: Expr, times: TimesOfQuery): Reference | null {
   let shared: Reference | null = null
-  let differ = false
+  let hasConflict = false
 
   /**
    * @returns whether the expression has a selector.
-   * @param around the subqueries that enclose it, the outermost first.
+   * @param subqueries the subqueries that enclose it, the outermost first.
    */
-  const visit = (part: Expr, around: readonly Subquery[]): boolean => {
+  const visit = (part: Expr, subqueries: readonly Subquery[]): boolean => {
     const type = valueType(part)
     if (type !== 'vector' && type !== 'matrix') return false
     if (part.kind === 'selector') {
-      const found = referenceOf(part, around, times)
-      if (shared === null) shared = found
-      else if (shared.fixed !== found.fixed || shared.ms !== found.ms) differ = true
+      const reference = referenceOf(part, subqueries, times)
+      if (shared === null) shared = reference
+      else if (shared.fixed !== reference.fixed || shared.ms !== reference.ms) hasConflict = true
       return true
     }
+
     let hasSelector = false
-    const within = part.kind === 'subquery' ? [...around, part] : around
-    for (const child of partsOf(part)) if (visit(child, within)) hasSelector = true
-    if (!hasSelector) differ = true // it depends on the evaluation time, so no other time may be used
+    const childSubqueries = part.kind === 'subquery' ? [...subqueries, part] : subqueries
+    for (const child of seriesChildren(part)) if (visit(child, childSubqueries)) hasSelector = true
+    // A part without a selector, such as vector(1), depends on the evaluation time, so no other time may be used
+    if (!hasSelector) hasConflict = true
     return hasSelector
   }
 
   visit(expr, [])
-  return differ ? null : shared
+  return hasConflict ? null : shared
 }
 
 function referenceOf(
   selector: Expr & { kind: 'selector' },
-  around: readonly Subquery[],
+  subqueries: readonly Subquery[],
   times: TimesOfQuery,
 ): Reference {
   let { at } = selector
   let offsetMs = selector.offset === null ? 0 : times.durationMs(selector.offset)
-  // The subqueries around it shift its time, up to the first one with an @
-  for (let i = around.length - 1; at === null && i >= 0; i--) {
-    const { offset } = around[i]!
+  // Enclosing subqueries shift the selector's time, from the innermost up to the first one with an @
+  for (let i = subqueries.length - 1; at === null && i >= 0; i--) {
+    const { offset } = subqueries[i]!
     if (offset !== null) offsetMs += times.durationMs(offset)
-    at = around[i]!.at
+    at = subqueries[i]!.at
   }
   return at === null ? { fixed: false, ms: offsetMs } : { fixed: true, ms: times.atMs(at) - offsetMs }
 }
 
-/** The second argument of `info` selects labels, not series. */
-function partsOf(expr: Expr): readonly Expr[] {
+/** The children of a node, except for the second argument of `info`, which selects labels and not series. */
+function seriesChildren(expr: Expr): readonly Expr[] {
   return expr.kind === 'call' && expr.func === 'info' ? expr.args.slice(0, 1) : childrenOf(expr)
 }

@@ -3,7 +3,7 @@
 //
 // A leaf is a selector with the work that shards do for each series. Its chain is the operations above it that shards
 // could do too, such as label_replace or a join; each of them is a link. A stage is one round of requests from the
-// coordinator to the shards.
+// coordinator (the worker that combines the results) to the shards.
 //
 //   no chain             ─▶ run
 //   chain without a join ─▶ run with the pushdown
@@ -24,7 +24,7 @@ import { chainsOf, isJoin, joinedLabels, type Chain, type Link } from './plan/ch
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { checkFunctions } from './series-operations.ts'
 import type { Steps } from '../core/base/steps.ts'
-import { settleNames } from './vector.ts'
+import { removePendingNames } from './vector.ts'
 
 export type ScheduleOptions = Readonly<{
   /** A leaf that reads samples from before this time gets no pushdown. Infinity turns pushdown off. */
@@ -38,12 +38,16 @@ export type ScheduleOptions = Readonly<{
 /** Up to this number of series in each storage worker, sending them costs less than another stage. */
 const fewSeriesMax = 32
 
-/**
- * Why the coordinator evaluates a node that shards could evaluate. `otherSources`: the leaf reads from before
- * `pushdownFromMs`. `fewSeries`: sending the series is cheaper. `largeSide`: the other operand is too large to send, or
- * has failed. `equalLabels`: the pushdown has failed, or has given equal labels on two shards.
- */
-export type KeptReason = 'otherSources' | 'fewSeries' | 'largeSide' | 'equalLabels'
+/** Why the coordinator evaluates a node that shards could evaluate. */
+export type KeptReason =
+  /** The leaf reads from before `pushdownFromMs`. */
+  | 'otherSources'
+  /** Sending the series is cheaper. */
+  | 'fewSeries'
+  /** The other operand is too large to send, or has failed. */
+  | 'largeSide'
+  /** The pushdown has failed, or has given equal labels on two shards. */
+  | 'equalLabels'
 
 /** One leaf on its way through the stages. */
 export type LeafTask = {
@@ -86,14 +90,14 @@ export class LeafSchedule {
     this.tasks = plan.leaves.map(({ leaf }, index) => {
       const task = {
         index,
-        chain: worthwhile(chains.get(index) ?? null),
+        chain: chainIfWorthwhile(chains.get(index) ?? null),
         kept: null,
         selected: null,
         leaf: null,
         mayNarrow: false,
         isDone: false,
       }
-      if (leaf.startMs < options.pushdownFromMs) keepFrom(task, 0, 'otherSources')
+      if (leaf.startMs < options.pushdownFromMs) cutChain(task, 'otherSources')
       return task
     })
   }
@@ -108,7 +112,8 @@ export class LeafSchedule {
     this.#stageBytes = 0
     for (const task of this.tasks) {
       if (task.isDone || !this.#plan.leaves[task.index]!.params.every(isReady)) continue
-      const leaf = (task.leaf ??= this.#evaluation.leaf(task.index))
+      task.leaf ??= this.#evaluation.leaf(task.index)
+      const { leaf } = task
       const links = task.chain?.links ?? []
       if (task.selected === null && links.some(isJoin)) {
         const checksNarrowing = this.#narrowing?.allows(task.index) === true
@@ -117,7 +122,7 @@ export class LeafSchedule {
       } else if (links.every(({ operands }) => operands.every(isReady))) {
         if (task.mayNarrow) task.leaf = yield* this.#narrowing!.narrowSteps(task.index, leaf, task.selected!.series)
         task.mayNarrow = false
-        this.#stage.push({ task, leaf: yield* this.#withChain(task, task.leaf) })
+        this.#stage.push({ task, leaf: yield* this.#withChainSteps(task, task.leaf) })
       }
     }
     return this.#stage.map(({ leaf }) => leaf)
@@ -136,9 +141,9 @@ export class LeafSchedule {
       task.mayNarrow = results.every(({ isNarrowable }) => isNarrowable === true)
       // If any worker has only counted, the leaf runs again in a later stage.
       if (results.some(({ vector }) => vector === null)) return
-      keepFrom(task, 0, 'fewSeries')
+      cutChain(task, 'fewSeries')
     } else if (pushdown !== undefined && !this.#areIndependent(results)) {
-      keepFrom(task, 0, 'equalLabels')
+      cutChain(task, 'equalLabels')
       // If any worker has applied the pushdown, the leaf runs again. Otherwise the results are plain, and can be used.
       if (results.some((result) => result.pushdown !== undefined)) return
     }
@@ -147,54 +152,64 @@ export class LeafSchedule {
   }
 
   /** Whether the results of all leaves below a node have been provided. */
-  #isReady(node: Node, known: Map<Node, boolean>): boolean {
+  #isReady(node: Node, cache: Map<Node, boolean>): boolean {
     if (node.kind === 'leaf') return this.tasks[node.leaf]!.isDone
-    if (!known.has(node))
-      known.set(
-        node,
-        childrenOf(node).every((child) => this.#isReady(child, known)),
-      )
-    return known.get(node)!
+    if (!cache.has(node)) {
+      const areChildrenReady = childrenOf(node).every((child) => this.#isReady(child, cache))
+      cache.set(node, areChildrenReady)
+    }
+    return cache.get(node)!
   }
 
   /** Adds the chain to the leaf, up to the first link whose operands cannot be sent. */
-  *#withChain(task: LeafTask, leaf: Leaf): Steps<ExtendedLeaf> {
+  *#withChainSteps(task: LeafTask, leaf: Leaf): Steps<ExtendedLeaf> {
     const operations: PushedOperation[] = []
     for (const link of task.chain?.links ?? []) {
-      const operands = yield* this.#operandsOf(link, task)
+      const operands = yield* this.#packOperandsSteps(link, task)
       if (operands === null) {
-        keepFrom(task, operations.length, 'largeSide')
+        cutChain(task, 'largeSide', operations.length)
         break
       }
       operations.push({ operation: link.operation, operands, isChecked: link.isChecked })
     }
-    return task.chain === null
-      ? leaf
-      : { ...leaf, pushdown: { operations, aggregate: task.chain.top?.aggregate ?? null } }
+
+    if (task.chain === null) return leaf
+    const aggregate = task.chain.top?.aggregate ?? null
+    return { ...leaf, pushdown: { operations, aggregate } }
   }
 
   /**
-   * Null if an operand fails, or if its copies for all workers would be larger than the series that it is joined with.
+   * Evaluates a link's operands, and packs them for the shards. A null entry stands for the shard's own series. Returns
+   * null if an operand fails, or if its copies for all workers would be larger than the series that it is joined with.
    */
-  *#operandsOf(link: Link, { selected }: LeafTask): Steps<(PackedOperand | null)[] | null> {
+  *#packOperandsSteps(link: Link, { selected }: LeafTask): Steps<(PackedOperand | null)[] | null> {
     const packed: (PackedOperand | null)[] = []
     for (const node of link.operands) {
-      const operand = node === null ? null : yield* this.#evaluation.operandSteps(node)
-      if (node !== null && operand === null) return null
-      if (operand === null || operand instanceof Float64Array) {
+      if (node === null) {
+        packed.push(null)
+        continue
+      }
+
+      const operand = yield* this.#evaluation.operandSteps(node)
+      if (operand === null) return null
+      // A scalar is sent as it is
+      if (operand instanceof Float64Array) {
         packed.push(operand)
         continue
       }
+
       const { series, workers } = selected!
       if (operand.length * workers > series) return null
-      // Only the labels that the join uses are sent. `settleNames` first completes a pending removal of metric names.
-      const labels = joinedLabels(link, settleNames(operand).labels)
+      // Only the labels that the join uses are sent. Functions remove metric names lazily, so that is completed first.
+      const labels = joinedLabels(link, removePendingNames(operand).labels)
       const memory = new LiveMemory()
       memory.addVector({ ...operand, labels, values: operand.values.subarray(0, operand.length * operand.steps) })
       if (this.#stageBytes + memory.bytes > limits.joinSidesBytesMax) return null
       this.#stageBytes += memory.bytes
-      // For the packed operand, its copy in the main thread, and a message to each worker
-      this.#budget.reserve(memory.bytes * (2 + workers))
+
+      // The packed operand, its copy in the main thread, and a message to each worker
+      const copies = 2 + workers
+      this.#budget.reserve(memory.bytes * copies)
       packed.push(packOperand(operand, labels))
     }
     return packed
@@ -202,30 +217,37 @@ export class LeafSchedule {
 
   /** Whether all workers have applied a pushdown, and no two of them have made series with equal labels. */
   #areIndependent(results: readonly LeafResult[]): boolean {
-    const lists = results.flatMap(({ pushdown }) => (pushdown === undefined ? [] : [pushdown.fingerprints]))
-    if (lists.length < results.length) return false
-    const isShared = (i: number): boolean =>
-      haveCommonFingerprint(
-        lists.map((list) => list[i]!),
-        this.#budget,
-      )
-    return !lists[0]!.some((_, i) => isShared(i))
+    // Each worker sends hashes of its series' labels, in one list for each operation that may make labels equal
+    const listsByWorker = results.flatMap(({ pushdown }) => (pushdown === undefined ? [] : [pushdown.fingerprints]))
+    if (listsByWorker.length < results.length) return false
+
+    const operationCount = listsByWorker[0]!.length
+    for (let operation = 0; operation < operationCount; operation++) {
+      const fingerprints = listsByWorker.map((lists) => lists[operation]!)
+      if (haveCommonFingerprint(fingerprints, this.#budget)) return false
+    }
+    return true
   }
 }
 
-/** Leaves a link of the task's chain, and all that follow it, to the coordinator. */
-function keepFrom(task: LeafTask, first: number, reason: KeptReason): void {
+/** Shortens the task's chain to its first `pushedLinks` links, by default none. The coordinator evaluates the rest. */
+function cutChain(task: LeafTask, reason: KeptReason, pushedLinks = 0): void {
   if (task.chain === null) return
   const { base, links, top } = task.chain
-  task.kept = { node: links.slice(first).find((link) => !isCheck(link))?.node ?? top!.node, reason }
-  task.chain = worthwhile({ base, links: links.slice(0, first), top: null })
+  const firstCutLink = links.slice(pushedLinks).find((link) => !isCheck(link))
+  task.kept = { node: firstCutLink?.node ?? top!.node, reason }
+  task.chain = chainIfWorthwhile({ base, links: links.slice(0, pushedLinks), top: null })
 }
 
 /** Returns the chain, or null if it only checks series: the shards would then send as much as without it. */
-function worthwhile(chain: Chain | null): Chain | null {
-  return chain === null || (chain.top === null && chain.links.every(isCheck)) ? null : chain
+function chainIfWorthwhile(chain: Chain | null): Chain | null {
+  if (chain === null) return null
+  // `top` is the aggregation at the end of a chain
+  const onlyChecks = chain.top === null && chain.links.every(isCheck)
+  return onlyChecks ? null : chain
 }
 
+/** Whether a link only checks that series stay distinct without their metric names. */
 function isCheck({ operation }: Link): boolean {
   return operation.kind === 'call' && checkFunctions.has(operation.func)
 }

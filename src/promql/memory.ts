@@ -6,29 +6,40 @@ import type { PartialAggregate } from './aggregation.ts'
 import type { LeafResult, RawSeries } from './leaf/leaf-result.ts'
 import { cellBytes, type HistogramRow, type Vector } from './vector.ts'
 
+/** Estimates for the objects of a series and of a histogram, without their labels and columns. */
+const seriesObjectBytes = 700
+const histogramObjectBytes = 600
+/** A float and its time. */
+const sampleBytes = 16
+const referenceBytes = 8
+
 /** Adds up the memory of values. Vectors may share their columns or labels, which then count once. */
 export class LiveMemory {
   bytes = 0
   readonly #seen = new Set<object>()
 
   addVector({ values, labels, histograms }: Vector): void {
-    if (this.#isNew(values)) this.bytes += values.length * cellBytes
-    if (histograms !== null && this.#isNew(histograms)) this.bytes += listBytes(histograms, histogramRowBytes)
+    if (this.#markIfNew(values)) this.bytes += values.length * cellBytes
+    if (histograms !== null && this.#markIfNew(histograms)) this.bytes += listBytes(histograms, histogramRowBytes)
     this.#addLabels(labels)
   }
 
   addColumns(...columns: Float64Array[]): void {
-    for (const column of columns) if (this.#isNew(column)) this.bytes += column.byteLength
+    for (const column of columns) if (this.#markIfNew(column)) this.bytes += column.byteLength
   }
 
   addRaw(series: readonly RawSeries[]): void {
-    if (this.#isNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
+    if (this.#markIfNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
   }
 
-  /** Adds the result of a leaf, the part of a query that reads one selector. */
+  /**
+   * Adds the result of a leaf, the part of a query that reads one selector. `kept` has the series of topk and bottomk,
+   * and `parts` the partial results of other aggregations. leaf/leaf-result.ts explains all fields.
+   */
   addLeaf({ vector, kept, parts, raw, profiles, pushdown }: LeafResult): void {
     for (const { byteLength } of pushdown?.fingerprints ?? []) this.bytes += byteLength
-    for (const one of [vector, ...kept]) if (one !== null) this.addVector(one)
+    if (vector !== null) this.addVector(vector)
+    for (const topSeries of kept) if (topSeries !== null) this.addVector(topSeries)
     for (const part of parts) if (part !== null) this.#addPart(part)
     if (raw !== null) this.addRaw(raw)
     for (const { levels, labels } of profiles ?? []) {
@@ -44,31 +55,33 @@ export class LiveMemory {
   }
 
   #addLabels(labels: readonly Labels[]): void {
-    if (this.#isNew(labels)) this.bytes += listBytes(labels, labelSetBytes)
+    if (this.#markIfNew(labels)) this.bytes += listBytes(labels, labelSetBytes)
   }
 
-  #isNew(value: object): boolean {
-    // Adds the value to the set, which grows only if the value is new.
-    return this.#seen.size < this.#seen.add(value).size
+  /** Returns true if the value has not been counted before, and remembers it. */
+  #markIfNew(value: object): boolean {
+    if (this.#seen.has(value)) return false
+    this.#seen.add(value)
+    return true
   }
 }
 
-/** 700 bytes are an estimate for the objects themselves, and each float takes 16 with its time. */
 export function rawSeriesBytes({ labels, times, histograms }: RawSeries): number {
-  return 700 + labelSetBytes(labels) + times.length * 16 + histogramRowBytes(histograms)
+  return seriesObjectBytes + labelSetBytes(labels) + times.length * sampleBytes + histogramRowBytes(histograms)
 }
 
-/** Steps within the lookback of one sample share its histogram. */
+/** The memory of a series' histograms at all steps. Consecutive steps may share one histogram, which counts once. */
 export function histogramRowBytes(row: HistogramRow | null): number {
   let bytes = 0
   let previous: Histogram | undefined
   for (const histogram of row ?? []) {
-    bytes += histogram === undefined || histogram === previous ? 8 : 8 + histogramBytes(histogram)
+    bytes += referenceBytes
+    if (histogram !== undefined && histogram !== previous) bytes += histogramBytes(histogram)
     previous = histogram
   }
   return bytes
 }
 
 function histogramBytes({ positiveBuckets, negativeBuckets }: Histogram): number {
-  return 600 + positiveBuckets.byteLength + negativeBuckets.byteLength
+  return histogramObjectBytes + positiveBuckets.byteLength + negativeBuckets.byteLength
 }

@@ -28,6 +28,7 @@ const valuesMax = 256
 const charactersMax = 32 << 10
 /** With no more series than this, reading them all is as fast as narrowing the selector. */
 const seriesMin = 32
+const regexSpecialCharacters = /[\\.+*?()|[\]{}^$]/g
 
 /** The narrowing of one evaluation. */
 export class Narrowing {
@@ -58,25 +59,28 @@ export class Narrowing {
 
   /**
    * Evaluates the other side, and returns the leaf with a further matcher if that is safe and pays.
-   * @param series the result of `narrowableSeries`.
+   * @param seriesCount the result of `narrowableSeries`.
    */
-  *narrowSteps(index: number, leaf: Leaf, series: number): Steps<Leaf> {
+  *narrowSteps(index: number, leaf: Leaf, seriesCount: number): Steps<Leaf> {
+    // `other` is the other side's node, and `names` are the labels by which the selector may be narrowed
     const { other, matching, needsUniqueOther, names } = this.#leaves.get(index)!
     const vector = yield* this.#evaluation.operandSteps(other)
     // The value is null if the other side has failed, and a Float64Array if it is a scalar.
     if (vector === null || vector instanceof Float64Array) return leaf
 
     this.#budget.tick(vector.length * names.length)
-    const matcher = matcherFor(vector, names, Math.min(valuesMax, series / seriesPerValueMin))
-    if (matcher === null || (needsUniqueOther && hasClash(vector, matching, this.#budget))) return leaf
+    const matcher = matcherFor(vector, names, Math.min(valuesMax, seriesCount / seriesPerValueMin))
+    if (matcher === null) return leaf
+    if (needsUniqueOther && hasClash(vector, matching, this.#budget)) return leaf
+
     this.matchers.set(index, matcher)
     return { ...leaf, matchers: [...leaf.matchers, matcher] }
   }
 }
 
 /** Whether a selector that finds so many series is worth narrowing. */
-export function isWorthNarrowing(series: number): boolean {
-  return series > seriesMin
+export function isWorthNarrowing(seriesCount: number): boolean {
+  return seriesCount > seriesMin
 }
 
 /**
@@ -95,9 +99,13 @@ export function narrowableSeries(leaf: Leaf, source: SeriesSource, budget: Budge
   // Functions, operators and aggregations have warnings about histograms, and about their mix with floats
   const isBareSelector = work.kind === 'lookback' && operations.length === 0 && aggregates.length === 0
   if (!isBareSelector && !outline.hasOnlyFloats) return null
+
   // These labels are removed with the name, which may make two series equal
-  for (const name of ['__type__', '__unit__'])
-    if (outlineOf([...matchers, { name, kind: '!=', value: '' }])?.series !== 0) return null
+  for (const name of ['__type__', '__unit__']) {
+    const hasLabel: Matcher = { name, kind: '!=', value: '' }
+    const isCertainlyAbsent = outlineOf([...matchers, hasLabel])?.series === 0
+    if (!isCertainlyAbsent) return null
+  }
   return outline.series
 }
 
@@ -109,8 +117,10 @@ function matcherFor(vector: Vector, names: readonly string[], countMax: number):
   let best: Readonly<{ name: string; values: ReadonlySet<string> }> | null = null
   for (const name of names) {
     const values = new Set<string>()
-    for (let i = 0; i < vector.length; i++)
-      if (values.add(labelValue(vector.labels[i]!, name)).size > countMax) return null
+    for (let i = 0; i < vector.length; i++) {
+      values.add(labelValue(vector.labels[i]!, name))
+      if (values.size > countMax) return null
+    }
     if (values.size > (best?.values.size ?? 0) && canLookUp(values)) best = { name, values }
   }
   if (best === null) return null
@@ -118,7 +128,7 @@ function matcherFor(vector: Vector, names: readonly string[], countMax: number):
   // Sorted, so that the same values give the same selector, whose series are cached
   const values = [...best.values].sort()
   if (values.length === 1) return { name: best.name, kind: '=', value: values[0]! }
-  const literals = values.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&'))
+  const literals = values.map((value) => value.replace(regexSpecialCharacters, '\\$&'))
   return { name: best.name, kind: '=~', value: literals.join('|') }
 }
 
@@ -137,15 +147,15 @@ function canLookUp(values: ReadonlySet<string>): boolean {
  */
 function hasClash(vector: Vector, matching: VectorMatching, budget: Budget): boolean {
   const signatures = new Signatures(matching, budget)
-  const signatureOf = signatures.of(vector)
+  const signatureByRow = signatures.of(vector)
   if (signatures.count === vector.length) return false
 
   const { steps, presence } = vector
-  budget.cells(signatures.count * steps)
+  budget.reserveCells(signatures.count * steps)
   const isTaken = new Uint8Array(signatures.count * steps)
   for (let i = 0; i < vector.length; i++) {
     budget.tick(steps)
-    const base = signatureOf[i]! * steps
+    const base = signatureByRow[i]! * steps
     for (let k = 0; k < steps; k++) {
       if (presence[i * steps + k] === absent) continue
       if (isTaken[base + k] === 1) return true

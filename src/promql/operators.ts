@@ -16,19 +16,29 @@ import { executionError } from './budget.ts'
 
 /** Go's math.Pow: 1 to any power and −1 to ±Inf are 1, where JavaScript says NaN. */
 export function power(base: number, exponent: number): number {
-  if (base === 1 || (base === -1 && (exponent === Infinity || exponent === -Infinity))) return 1
+  if (base === 1) return 1
+  if (base === -1 && (exponent === Infinity || exponent === -Infinity)) return 1
   return base ** exponent
 }
+
+const wordRange = 2 ** 32
 
 /**
  * Applies the operator to the bits of whole numbers that a float holds exactly, in two halves, because JavaScript's
  * operators work on 32 bits. Gives NaN for all other numbers.
  */
 function bitwise(op: 'bitand' | 'bitor' | 'bitxor'): (a: number, b: number) => number {
-  const half = (a: number, b: number): number => (op === 'bitand' ? a & b : op === 'bitor' ? a | b : a ^ b) >>> 0
+  // `>>> 0` makes the result unsigned
+  const applyToWords = (a: number, b: number): number => {
+    if (op === 'bitand') return (a & b) >>> 0
+    if (op === 'bitor') return (a | b) >>> 0
+    return (a ^ b) >>> 0
+  }
   return (a, b) => {
-    if (!(a >= 0 && b >= 0 && Number.isSafeInteger(a) && Number.isSafeInteger(b))) return NaN
-    return half(Math.floor(a / 2 ** 32), Math.floor(b / 2 ** 32)) * 2 ** 32 + half(a % 2 ** 32, b % 2 ** 32)
+    if (a < 0 || b < 0 || !Number.isSafeInteger(a) || !Number.isSafeInteger(b)) return NaN
+    const high = applyToWords(Math.floor(a / wordRange), Math.floor(b / wordRange))
+    const low = applyToWords(a % wordRange, b % wordRange)
+    return high * wordRange + low
   }
 }
 
@@ -101,25 +111,25 @@ export function scalarOperation(op: BinaryOp): (a: number, b: number) => number 
 export type HistogramOutcome = Readonly<{ histogram: Histogram; keep: boolean }> | null
 
 /**
- * An operation with a histogram on at least one side. `a` and `b` are null if that side is a float.
+ * An operation with a histogram on at least one side. A side's histogram is null if that side is a float.
  * For incompatible types, there is no result and an info; for incompatible buckets, a warning. `</` and `>/` trim a
  * histogram's buckets at the float.
  */
 export function histogramOperation(
   op: BinaryOp,
-  aFloat: number,
-  a: Histogram | null,
-  bFloat: number,
-  b: Histogram | null,
+  leftFloat: number,
+  left: Histogram | null,
+  rightFloat: number,
+  right: Histogram | null,
   span: Span,
   annotations: Annotations,
 ): HistogramOutcome {
-  if (a !== null && b !== null) {
+  if (left !== null && right !== null) {
     switch (op) {
       case '+':
       case '-': {
         const operation = op === '+' ? 'addition' : 'subtraction'
-        const combined = op === '+' ? add(a, b) : subtract(a, b)
+        const combined = op === '+' ? add(left, right) : subtract(left, right)
         if (combined === null) {
           annotations.incompatibleBuckets(op, span)
           return null
@@ -133,29 +143,31 @@ export function histogramOperation(
         return { histogram: op === '+' ? result : withCounterReset(result, counterReset.gauge), keep: true }
       }
       case '==':
-        return { histogram: a, keep: equals(a, b) }
+        return { histogram: left, keep: equals(left, right) }
       case '!=':
-        return { histogram: a, keep: !equals(a, b) }
+        return { histogram: left, keep: !equals(left, right) }
       default:
         annotations.incompatibleTypes('histogram', op, 'histogram', span)
         return null
     }
   }
-  if (a !== null) {
+
+  if (left !== null) {
     switch (op) {
       case '*':
-        return { histogram: compact(multiply(a, bFloat)), keep: true }
+        return { histogram: compact(multiply(left, rightFloat)), keep: true }
       case '/':
-        return { histogram: compact(divide(a, bFloat)), keep: true }
+        return { histogram: compact(divide(left, rightFloat)), keep: true }
       case '</':
       case '>/':
-        return { histogram: trimHistogram(a, bFloat, op === '</'), keep: true }
+        return { histogram: trimHistogram(left, rightFloat, op === '</'), keep: true }
       default:
         annotations.incompatibleTypes('histogram', op, 'float', span)
         return null
     }
   }
-  if (op === '*') return { histogram: compact(multiply(b!, aFloat)), keep: true }
+
+  if (op === '*') return { histogram: compact(multiply(right!, leftFloat)), keep: true }
   annotations.incompatibleTypes('float', op, 'histogram', span)
   return null
 }
@@ -165,8 +177,9 @@ export function histogramOperation(
  * NaN.
  */
 export function maxOf(a: number, b: number): number {
-  return a < b || a !== a ? b : a
+  return a < b || Number.isNaN(a) ? b : a
 }
+
 export function minOf(a: number, b: number): number {
-  return a > b || a !== a ? b : a
+  return a > b || Number.isNaN(a) ? b : a
 }

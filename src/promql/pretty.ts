@@ -16,16 +16,19 @@ const lineBytesMax = 100
  */
 export function prettyExpr(root: Expr, unquoted = false): string {
   const tooLong = new Set<Expr>()
-  const fits = (expr: Expr): boolean =>
-    !childrenOf(expr).some((child) => tooLong.has(child)) && utf8Length(printExpr(expr, unquoted)) <= lineBytesMax
+  const fits = (expr: Expr): boolean => {
+    if (childrenOf(expr).some((child) => tooLong.has(child))) return false
+    return utf8Length(printExpr(expr, unquoted)) <= lineBytesMax
+  }
   // Children come first, so that a long part is not printed again for each node above it
   for (const expr of nodesOf(root).reverse()) if (!fits(expr)) tooLong.add(expr)
-  // Passes texts through, and throws once the indentation of all lines together is too long.
-  const counted = limitedText()
 
-  /** @param level 0 if the parent has not begun a new line. */
+  // Passes texts through, and throws once the indentation of all lines together is too long.
+  const checkTotalLength = limitedText()
+
+  /** @param level the depth of indentation; 0 if the parent has not begun a new line. */
   function prettyAt(expr: Expr, level: number): string {
-    const indent = counted('  '.repeat(level))
+    const indent = checkTotalLength('  '.repeat(level))
     switch (expr.kind) {
       case 'number':
       case 'string':
@@ -38,21 +41,25 @@ export function prettyExpr(root: Expr, unquoted = false): string {
       default:
         break
     }
+
     // Prometheus does not indent a short subquery
     if (fits(expr)) return (expr.kind === 'subquery' ? '' : indent) + printExpr(expr, unquoted)
-    const below = (child: Expr): string => prettyAt(child, level + 1)
+
+    const prettyChild = (child: Expr): string => prettyAt(child, level + 1)
     switch (expr.kind) {
       case 'subquery':
         return prettyAt(expr.expr, level) + printSubquerySuffix(expr)
-      case 'binary':
-        return `${below(leftOperand(expr))}\n${indent}${printOperator(expr, unquoted)}\n${below(expr.right)}`
+      case 'binary': {
+        const left = prettyChild(leftOperand(expr))
+        return `${left}\n${indent}${printOperator(expr, unquoted)}\n${prettyChild(expr.right)}`
+      }
       case 'paren':
-        return `${indent}(\n${below(expr.expr)}\n${indent})`
+        return `${indent}(\n${prettyChild(expr.expr)}\n${indent})`
       case 'call':
-        return `${indent}${expr.func}(\n${expr.args.map(below).join(',\n')}\n${indent})`
+        return `${indent}${expr.func}(\n${expr.args.map(prettyChild).join(',\n')}\n${indent})`
       case 'aggregate': {
-        const param = expr.param === null ? '' : `${below(expr.param)},\n`
-        return `${indent}${printAggregateHead(expr, unquoted)}(\n${param}${below(expr.expr)}\n${indent})`
+        const param = expr.param === null ? '' : `${prettyChild(expr.param)},\n`
+        return `${indent}${printAggregateHead(expr, unquoted)}(\n${param}${prettyChild(expr.expr)}\n${indent})`
       }
     }
   }

@@ -24,8 +24,8 @@ export function printExpr(expr: Expr, unquoted = false): string {
     case 'matrix': {
       const { selector, range } = expr
       const bare = printSelector({ ...selector, offset: null, at: null, anchored: false, smoothed: false }, unquoted)
-      const extension = selector.anchored ? ' anchored' : selector.smoothed ? ' smoothed' : ''
-      return `${bare}[${printDurationExpr(range)}]${extension}${printAt(selector.at)}${printOffset(selector.offset)}`
+      const modifiers = printExtension(selector) + printAt(selector.at) + printOffset(selector.offset)
+      return `${bare}[${printDurationExpr(range)}]${modifiers}`
     }
     case 'subquery':
       return printExpr(expr.expr, unquoted) + printSubquerySuffix(expr)
@@ -35,8 +35,10 @@ export function printExpr(expr: Expr, unquoted = false): string {
       const param = expr.param === null ? '' : `${printExpr(expr.param, unquoted)}, `
       return `${printAggregateHead(expr, unquoted)}(${param}${printExpr(expr.expr, unquoted)})`
     }
-    case 'binary':
-      return `${printExpr(leftOperand(expr), unquoted)} ${printOperator(expr, unquoted)} ${printExpr(expr.right, unquoted)}`
+    case 'binary': {
+      const left = printExpr(leftOperand(expr), unquoted)
+      return `${left} ${printOperator(expr, unquoted)} ${printExpr(expr.right, unquoted)}`
+    }
     case 'unary':
       return expr.op + printExpr(expr.expr, unquoted)
     case 'paren':
@@ -73,11 +75,13 @@ export function printOperator(
 ): string {
   let out = returnBool ? `${op} bool` : op
   if (matching === null) return out
+
   const { cardinality, labels, on, include, fillLeft, fillRight } = matching
   const isGrouped = cardinality === 'many-to-one' || cardinality === 'one-to-many'
   if (labels.length > 0 || on || isGrouped) out += ` ${on ? 'on' : 'ignoring'} (${printLabelNames(labels, unquoted)})`
   if (isGrouped)
     out += ` group_${cardinality === 'many-to-one' ? 'left' : 'right'} (${printLabelNames(include, unquoted)})`
+
   if (fillLeft !== null && fillLeft === fillRight) return `${out} fill (${formatFloatG(fillLeft)})`
   if (fillLeft !== null) out += ` fill_left (${formatFloatG(fillLeft)})`
   if (fillRight !== null) out += ` fill_right (${formatFloatG(fillRight)})`
@@ -86,7 +90,8 @@ export function printOperator(
 
 /** Prints what follows the expression of a subquery: `[1h:5m] @ 12.000 offset 1m`. */
 export function printSubquerySuffix({ range, step, at, offset }: Subquery): string {
-  return `[${printDurationExpr(range)}:${step === null ? '' : printDurationExpr(step)}]${printAt(at)}${printOffset(offset)}`
+  const stepText = step === null ? '' : printDurationExpr(step)
+  return `[${printDurationExpr(range)}:${stepText}]${printAt(at)}${printOffset(offset)}`
 }
 
 /** Prints a matcher: `a="b"`. Unusual names are quoted. @see prometheus/model/labels Matcher.String */
@@ -112,28 +117,39 @@ function isBareName(name: string): boolean {
  * so the text would have another meaning.
  */
 export function leftOperand({ op, left, span }: Binary): Expr {
-  const signed =
-    left.kind === 'unary' ||
-    (left.kind === 'number' && (left.value < 0 || Object.is(left.value, -0) || left.value === Infinity))
-  return op === '^' && signed ? { kind: 'paren', span, expr: left } : left
+  return op === '^' && isPrintedWithSign(left) ? { kind: 'paren', span, expr: left } : left
 }
 
-function printSelector({ name, matchers, at, offset, anchored, smoothed }: VectorSelector, unquoted: boolean): string {
+function isPrintedWithSign(expr: Expr): boolean {
+  if (expr.kind !== 'number') return expr.kind === 'unary'
+  // Infinity is printed as +Inf
+  return expr.value < 0 || Object.is(expr.value, -0) || expr.value === Infinity
+}
+
+function printSelector(selector: VectorSelector, unquoted: boolean): string {
+  const modifiers = printAt(selector.at) + printExtension(selector) + printOffset(selector.offset)
+  return printNameAndMatchers(selector, unquoted) + modifiers
+}
+
+function printNameAndMatchers({ name, matchers }: VectorSelector, unquoted: boolean): string {
   // A name that only newer parsers accept without quotes is printed as a matcher
-  const front = unquoted || /^[a-zA-Z_:][a-zA-Z0-9_:]*$/.test(name) ? name : ''
-  const shown = matchers.filter((m) => !(m.name === '__name__' && m.kind === '=' && m.value === front && front !== ''))
-  const braces =
-    shown.length === 0
-      ? // a selector whose matchers were all deleted
-        front === ''
-        ? '{}'
-        : ''
-      : `{${shown
-          .map((matcher) => printMatcher(matcher, unquoted))
-          .sort(compareText)
-          .join(',')}}`
-  const extension = anchored ? ' anchored' : smoothed ? ' smoothed' : ''
-  return front + braces + printAt(at) + extension + printOffset(offset)
+  const isNameInFront = name !== '' && (unquoted || /^[a-zA-Z_:][a-zA-Z0-9_:]*$/.test(name))
+  if (!isNameInFront) return printBraces(matchers, unquoted)
+
+  const isForName = (matcher: Matcher): boolean =>
+    matcher.name === '__name__' && matcher.kind === '=' && matcher.value === name
+  const others = matchers.filter((matcher) => !isForName(matcher))
+  return others.length === 0 ? name : name + printBraces(others, unquoted)
+}
+
+function printBraces(matchers: readonly Matcher[], unquoted: boolean): string {
+  const texts = matchers.map((matcher) => printMatcher(matcher, unquoted)).sort(compareText)
+  return `{${texts.join(',')}}`
+}
+
+function printExtension({ anchored, smoothed }: VectorSelector): string {
+  if (anchored) return ' anchored'
+  return smoothed ? ' smoothed' : ''
 }
 
 function printAt(at: AtModifier | null): string {
@@ -142,7 +158,7 @@ function printAt(at: AtModifier | null): string {
   return ` @ ${at.timeMs < 0 ? '-' : ''}${printThousandths(Math.abs(at.timeMs))}`
 }
 
-/** Prints whole milliseconds as seconds with three decimals, however many there are. */
+/** Prints whole milliseconds as seconds with three decimals. Moving the point avoids rounding errors. */
 function printThousandths(ms: number): string {
   const digits = formatFloatF(ms).padStart(4, '0')
   return `${digits.slice(0, -3)}.${digits.slice(-3)}`
@@ -166,8 +182,10 @@ function printDurationTerm(term: DurationExpr): string {
     case 'range':
       return `${term.kind}()`
     case 'minOf':
-    case 'maxOf':
-      return `${term.kind === 'minOf' ? 'min_of' : 'max_of'}(${printDurationTerm(term.left)}, ${printDurationTerm(term.right)})`
+    case 'maxOf': {
+      const func = term.kind === 'minOf' ? 'min_of' : 'max_of'
+      return `${func}(${printDurationTerm(term.left)}, ${printDurationTerm(term.right)})`
+    }
     case 'unary':
       return (term.op === '-' ? '-' : '') + printDurationTerm(term.operand)
     case 'binary':

@@ -28,6 +28,9 @@ const seriesWork = 64
 const valueWork = 4
 /** Texts are copied eight bytes at a time, so a copy may read and write this many bytes beyond its end. */
 const overrun = 7
+/** A point has a comma before it, and a closing bracket. */
+const pointPunctuationBytes = 2
+const littleEndian = true
 
 // ASCII codes
 const comma = 44
@@ -46,7 +49,8 @@ export function* queryValueSteps(
 ): Steps<void> {
   const columnGrid = asColumns && 'grid' in value ? value.grid : null
   const isColumns = columnGrid !== null
-  out.ascii(`{"resultType":"${isColumns ? 'columns' : value.kind === 'samples' ? 'matrix' : value.kind}","result":`)
+  const standardType = value.kind === 'samples' ? 'matrix' : value.kind
+  out.ascii(`{"resultType":"${isColumns ? 'columns' : standardType}","result":`)
   switch (value.kind) {
     case 'scalar':
       out.ascii(`[${value.timeMs / 1000},"${formatFloatF(value.value)}"]`)
@@ -84,7 +88,7 @@ function writeHtmlSafe(text: string, out: JsonBytes): void {
   out.raw(bytes, 0, bytes.length)
 }
 
-const metric = readyText((out) => out.ascii('{"metric":'))
+const metricOpening = readyText((out) => out.ascii('{"metric":'))
 
 function* vectorSteps(vector: Vector, timeMs: number, out: JsonBytes, budget: Budget | null): Steps<void> {
   const value = readyText((text) => {
@@ -101,7 +105,7 @@ function* vectorSteps(vector: Vector, timeMs: number, out: JsonBytes, budget: Bu
     }
 
     if (i > 0) out.byte(comma)
-    out.ready(metric)
+    out.ready(metricOpening)
     out.labels(vector.labels[i]!)
     if (vector.presence[i] === histogramSample) {
       out.ascii(',"histogram":[')
@@ -137,17 +141,17 @@ function* matrixSteps(
     }
 
     if (i > 0) out.byte(comma)
-    out.ready(metric)
+    out.ready(metricOpening)
     out.labels(vector.labels[row]!)
     const hasHistograms = isColumns ? writeColumn(vector, base, out) : writeFloats(vector, base, openings, out)
     if (hasHistograms) {
-      let first = true
+      let isFirst = true
       for (let k = 0; k < steps; k++) {
         if (presence[base + k] !== histogramSample) continue
-        if (first) out.ascii(',"histograms":[')
+        if (isFirst) out.ascii(',"histograms":[')
         else out.byte(comma)
-        first = false
-        out.raw(openings.bytes, openings.ends[k]!, openings.ends[k + 1]!)
+        isFirst = false
+        out.raw(openings.bytes, openings.offsets[k]!, openings.offsets[k + 1]!)
         writeHistogram(vector.histograms![row]![k]!, out)
         out.byte(closeBracket)
       }
@@ -168,15 +172,18 @@ function writeFloats(
   openings: PointOpenings,
   out: JsonBytes,
 ): boolean {
-  const { view: opening, ends } = openings
-  const pointBytesMax = openings.bytesMax + sampleBytesMax + 2 + overrun
+  const { view: openingsView, offsets } = openings
+  const pointBytesMax = openings.bytesMax + sampleBytesMax + pointPunctuationBytes + overrun
   let hasHistogram = false
-  let first = true
+  let isFirst = true
+  // For speed, the loop writes directly to the buffer of `out`, at the offset `at`. Around each call of a method of
+  // `out`, it must store that offset and load all three variables again
   let { bytes, view, at } = out
 
-  // Values often repeat. The previous value's text, bytes[textAt, textEnd), is then copied instead of formatted again
+  // Values often repeat. The previous value's text, bytes[textStart, textEnd), is then copied instead of formatted
+  // again
   let previousValue = NaN
-  let textAt = 0
+  let textStart = 0
   let textEnd = 0
   for (let k = 0; k < steps; k++) {
     const kind = presence[base + k]!
@@ -186,7 +193,7 @@ function writeFloats(
       continue
     }
 
-    if (first) {
+    if (isFirst) {
       out.at = at
       out.ascii(',"values":[')
       ;({ bytes, view, at } = out)
@@ -198,32 +205,35 @@ function writeFloats(
       // The buffer may have changed, so the previous text cannot be copied
       previousValue = NaN
     }
-    if (first) first = false
+    if (isFirst) isFirst = false
     else bytes[at++] = comma
 
     // Copy the point's opening, `[time,`, eight bytes at a time as floats. ASCII never forms a NaN, whose bits could
     // change. The next write overwrites any excess bytes
-    const from = ends[k]!
-    const length = ends[k + 1]! - from
-    for (let i = 0; i < length; i += 8) view.setFloat64(at + i, opening.getFloat64(from + i, true), true)
+    const from = offsets[k]!
+    const length = offsets[k + 1]! - from
+    for (let i = 0; i < length; i += 8)
+      view.setFloat64(at + i, openingsView.getFloat64(from + i, littleEndian), littleEndian)
     at += length
 
     const value = values[base + k]!
     // 0 and −0 are equal, but have different texts
     if (value === previousValue && value !== 0) {
-      const size = textEnd - textAt
-      for (let i = 0; i < size; i += 8) view.setFloat64(at + i, view.getFloat64(textAt + i, true), true)
+      const size = textEnd - textStart
+      for (let i = 0; i < size; i += 8)
+        view.setFloat64(at + i, view.getFloat64(textStart + i, littleEndian), littleEndian)
       at += size
     } else {
       previousValue = value
-      textAt = at
-      textEnd = at = writeSample(bytes, at, value)
+      textStart = at
+      at = writeSample(bytes, at, value)
+      textEnd = at
     }
     bytes[at++] = closeBracket
   }
 
   out.at = at
-  if (!first) out.byte(closeBracket)
+  if (!isFirst) out.byte(closeBracket)
   return hasHistogram
 }
 
@@ -250,9 +260,9 @@ function writeColumn({ steps, values, presence }: Cells, base: number, out: Json
       out.room(sampleBytesMax)
       // writeSample adds quotes, which a column omits. Start one byte early, restore the byte that the opening quote
       // has overwritten, and continue on top of the closing quote
-      const before = out.bytes[out.at - 1]!
+      const overwrittenByte = out.bytes[out.at - 1]!
       const end = writeSample(out.bytes, out.at - 1, value)
-      out.bytes[out.at - 1] = before
+      out.bytes[out.at - 1] = overwrittenByte
       out.at = end - 1
     }
   }
@@ -273,30 +283,32 @@ function openingsOf(startMs: number, stepMs: number, steps: number): PointOpenin
 }
 
 /**
- * The texts `[1435781430.781,` for all steps, which all series share. That of step k is bytes[ends[k], ends[k + 1]).
+ * An opening is the beginning of a point with its time: `[1435781430.781,`. This class has the openings of all steps,
+ * which all series share. The opening of step k is bytes[offsets[k], offsets[k + 1]).
  */
 class PointOpenings {
   readonly bytes: Uint8Array
   /** Longer than the texts by `overrun`. */
   readonly view: DataView
-  readonly ends: Int32Array
+  readonly offsets: Int32Array
+  /** The length of the longest opening. */
   readonly bytesMax: number
 
   constructor(startMs: number, stepMs: number, steps: number) {
     const scratch = new JsonBytes()
-    this.ends = new Int32Array(steps + 1)
-    let most = 0
+    this.offsets = new Int32Array(steps + 1)
+    let longest = 0
     for (let k = 0; k < steps; k++) {
       scratch.byte(openBracket)
       scratch.timestamp(startMs + k * stepMs)
       scratch.byte(comma)
-      this.ends[k + 1] = scratch.length
-      most = Math.max(most, scratch.length - this.ends[k]!)
+      this.offsets[k + 1] = scratch.length
+      longest = Math.max(longest, scratch.length - this.offsets[k]!)
     }
     this.bytes = new Uint8Array(scratch.length + overrun)
     this.bytes.set(scratch.copy())
     this.view = new DataView(this.bytes.buffer)
-    this.bytesMax = most
+    this.bytesMax = longest
   }
 }
 
@@ -321,19 +333,20 @@ function columnWriter({ startMs, stepMs, steps }: Grid): typeof writePoints {
       cells.values[step] = values[i]!
       cells.presence[step] = floatSample
     }
-    writeColumn(cells, 0, out)
+    const rowStart = 0
+    writeColumn(cells, rowStart, out)
   }
 }
 
 function* samplesSteps(
-  all: readonly RawSeries[],
+  seriesList: readonly RawSeries[],
   out: JsonBytes,
   budget: Budget | null,
   columnGrid: Grid | null,
 ): Steps<void> {
   const writeValues = columnGrid === null ? writePoints : columnWriter(columnGrid)
   out.byte(openBracket)
-  for (const [i, series] of all.entries()) {
+  for (const [i, series] of seriesList.entries()) {
     if (budget !== null) {
       budget.tick(seriesWork + (columnGrid?.steps ?? series.times.length) * valueWork)
       budget.answerBytes(out.length)
@@ -357,6 +370,7 @@ function* samplesSteps(
   out.byte(closeBracket)
 }
 
+/** Reused for all histograms. `fill` lists a histogram's buckets in it. */
 const buckets = new BucketList()
 
 /**
@@ -369,11 +383,11 @@ function writeHistogram(histogram: Histogram, out: JsonBytes): void {
   out.ascii(',"sum":')
   out.sample(histogram.sum)
   buckets.fill(histogram)
-  let first = true
+  let isFirst = true
   for (let i = 0; i < buckets.length; i++) {
     if (buckets.counts[i] === 0) continue
-    out.ascii(first ? ',"buckets":[[' : ',[')
-    first = false
+    out.ascii(isFirst ? ',"buckets":[[' : ',[')
+    isFirst = false
     out.digits(buckets.inclusive[i]!)
     out.byte(comma)
     out.sample(buckets.lower[i]!)
@@ -383,6 +397,6 @@ function writeHistogram(histogram: Histogram, out: JsonBytes): void {
     out.sample(buckets.counts[i]!)
     out.byte(closeBracket)
   }
-  if (!first) out.byte(closeBracket)
+  if (!isFirst) out.byte(closeBracket)
   out.byte(closeBrace)
 }

@@ -19,8 +19,8 @@ export type QueryValue =
   /** The result of a range query. `order` has the row numbers, sorted by labels. */
   | Readonly<{ kind: 'matrix'; grid: Grid; vector: Vector; order: Int32Array }>
   /**
-   * A range vector as the result of an instant query, or with `grid` the result of a sliced range query. Sorted by
-   * labels.
+   * Series with their samples, sorted by labels. Without `grid`, this is the range vector of an instant query. With
+   * `grid`, it is the result of a range query that was evaluated in slices of time.
    */
   | Readonly<{ kind: 'samples'; series: readonly RawSeries[]; grid?: Grid }>
 
@@ -42,6 +42,10 @@ export type QueryResult = Readonly<{ value: QueryValue; annotations: Annotations
 /** For a histogram, `value` is its sum. */
 export type VectorSample = Readonly<{ labels: Labels; timeMs: number; value: number; histogram: Histogram | null }>
 
+const onlyStep = 0
+/** The work of sorting one row, in the units of `budget.tick`. */
+const workPerSortedRow = 32
+
 /** The samples of an instant query as objects, for rules and templates. A scalar is one sample without labels. */
 export function vectorSamplesOf(value: QueryValue): VectorSample[] {
   if (value.kind === 'scalar') return [{ labels: [], timeMs: value.timeMs, value: value.value, histogram: null }]
@@ -49,13 +53,10 @@ export function vectorSamplesOf(value: QueryValue): VectorSample[] {
   const { vector, timeMs } = value
   const out: VectorSample[] = []
   for (let i = 0; i < vector.length; i++) {
-    const isHistogram = vector.presence[i] === histogramSample
-    out.push({
-      labels: vector.labels[i]!,
-      timeMs,
-      value: isHistogram ? vector.histograms![i]![0]!.sum : vector.values[i]!,
-      histogram: isHistogram ? vector.histograms![i]![0]! : null,
-    })
+    // With only one step, the cell of row i has the index i
+    const histogram = vector.presence[i] === histogramSample ? vector.histograms![i]![onlyStep]! : null
+    const sampleValue = histogram === null ? vector.values[i]! : histogram.sum
+    out.push({ labels: vector.labels[i]!, timeMs, value: sampleValue, histogram })
   }
   return out
 }
@@ -72,28 +73,29 @@ export function matrixSeries(value: QueryValue): readonly RawSeries[] {
 export function rowSeries(vector: Vector, row: number, grid: Grid): RawSeries {
   const { steps, presence } = vector
   const base = row * steps
-  let floats = 0
-  let histograms = 0
+  let floatCount = 0
+  let histogramCount = 0
   for (let k = 0; k < steps; k++) {
-    if (presence[base + k] === floatSample) floats++
-    else if (presence[base + k] !== absent) histograms++
+    if (presence[base + k] === floatSample) floatCount++
+    else if (presence[base + k] !== absent) histogramCount++
   }
+
   const out: RawSeries = {
     labels: vector.labels[row]!,
-    times: new Float64Array(floats),
-    values: new Float64Array(floats),
-    histogramTimes: new Float64Array(histograms),
+    times: new Float64Array(floatCount),
+    values: new Float64Array(floatCount),
+    histogramTimes: new Float64Array(histogramCount),
     histograms: [],
   }
-  let f = 0
+  let floatIndex = 0
   for (let k = 0; k < steps; k++) {
     const kind = presence[base + k]!
-    const time = grid.startMs + k * grid.stepMs
+    const timeMs = grid.startMs + k * grid.stepMs
     if (kind === floatSample) {
-      out.times[f] = time
-      out.values[f++] = vector.values[base + k]!
+      out.times[floatIndex] = timeMs
+      out.values[floatIndex++] = vector.values[base + k]!
     } else if (kind === histogramSample) {
-      out.histogramTimes[out.histograms.length] = time
+      out.histogramTimes[out.histograms.length] = timeMs
       out.histograms.push(vector.histograms![row]![k]!)
     }
   }
@@ -102,6 +104,6 @@ export function rowSeries(vector: Vector, row: number, grid: Grid): RawSeries {
 
 /** Row numbers, sorted by labels. */
 export function sortedRows(vector: Vector, budget: Budget): Int32Array {
-  budget.tick(vector.length * 32)
+  budget.tick(vector.length * workPerSortedRow)
   return orderOf(vector.labels.slice(0, vector.length))
 }

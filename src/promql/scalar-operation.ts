@@ -1,6 +1,6 @@
 // Binary operators between a vector and a scalar.
 // A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
-// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
+// or a histogram. `reserveRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
 import type { BinaryContext } from './matching.ts'
 import { changesMetric, histogramOperation, isComparison, scalarOperation } from './operators.ts'
 import {
@@ -9,7 +9,7 @@ import {
   dropsName,
   floatSample,
   histogramSample,
-  nextRow,
+  reserveRow,
   pushRow,
   rowHasSamples,
   startVector,
@@ -18,16 +18,18 @@ import {
 } from './vector.ts'
 
 /**
- * Writes the result for the row at `from` to the row at `to`, which may be the same one. Returns its histograms. `own`
- * has the histograms of the input row, or is null.
+ * Applies the operator to one row, and returns the histograms of the result. The two rows are given by the indexes of
+ * their first cells, and may be the same row. Either list of histograms is null if the row has none.
  */
 type ScalarRowOperation = (
   input: Vector,
-  from: number,
-  own: HistogramRow | null,
+  inputBase: number,
+  inputHistograms: HistogramRow | null,
   out: Vector,
-  to: number,
+  outBase: number,
 ) => HistogramRow | null
+
+const noHistogram = null
 
 /** An operator between a vector and a scalar with a value for each step. */
 export function scalarVectorOperation(
@@ -36,66 +38,69 @@ export function scalarVectorOperation(
   scalarSide: 'left' | 'right',
   context: BinaryContext,
 ): Vector {
-  const { op, returnBool, budget, delayed } = context
+  const { op, returnBool, budget, delaysNameRemoval } = context
   const { steps } = vector
   const operate = scalarRowOperation(scalar, scalarSide === 'left', context)
   const dropsNames = changesMetric(op) || returnBool
   const out = startVector(steps, vector.length, budget)
-  // Metric names are removed lazily. With delayed name removal, `pushRow` marks each row instead.
-  out.namesPending = vector.namesPending || (dropsNames && !delayed)
+  // Metric names are removed lazily, when the labels are next needed. With the feature promql-delayed-name-removal,
+  // each row is marked instead, and loses its name at the end of the query.
+  const marksRows = dropsNames && delaysNameRemoval
+  out.namesPending = vector.namesPending || (dropsNames && !delaysNameRemoval)
   out.distinctWithoutNames = vector.distinctWithoutNames
+
   for (let i = 0; i < vector.length; i++) {
     budget.tick(steps)
-    const base = nextRow(out, budget)
-    const histograms = operate(vector, i * steps, vector.histograms === null ? null : vector.histograms[i]!, out, base)
-    if (rowHasSamples(out.presence, base, steps))
-      pushRow(out, vector.labels[i]!, histograms, dropsName(vector, i) || (dropsNames && delayed), createdAt(vector, i))
+    const base = reserveRow(out, budget)
+    const inputHistograms = vector.histograms === null ? null : vector.histograms[i]!
+    const histograms = operate(vector, i * steps, inputHistograms, out, base)
+    if (!rowHasSamples(out.presence, base, steps)) continue
+    pushRow(out, vector.labels[i]!, histograms, dropsName(vector, i) || marksRows, createdAt(vector, i))
   }
   return out
 }
 
-/**
- * @param scalar the value of the scalar at each step.
- * @param swapped whether the scalar is the left operand.
- */
+/** @param scalar the value of the scalar at each step. */
 export function scalarRowOperation(
   scalar: Float64Array,
-  swapped: boolean,
+  isScalarLeft: boolean,
   { op, returnBool, span, annotations }: Pick<BinaryContext, 'op' | 'returnBool' | 'span' | 'annotations'>,
 ): ScalarRowOperation {
-  const filters = isComparison(op) && !returnBool
-  // These operators trim histograms. They have no result for floats, so `float` is then only a placeholder.
-  const trims = op === '</' || op === '>/'
-  const float = trims ? () => 0 : scalarOperation(op)
-  return (input, from, own, out, to) => {
+  const isFilter = isComparison(op) && !returnBool
+  // These operators trim histograms. They have no result for floats, so their function is only a placeholder.
+  const isTrim = op === '</' || op === '>/'
+  const operateOnFloats = isTrim ? () => 0 : scalarOperation(op)
+  return (input, inputBase, inputHistograms, out, outBase) => {
     let histograms: HistogramRow | null = null
     for (let k = 0; k < input.steps; k++) {
-      const kind = input.presence[from + k]!
-      out.presence[to + k] = absent
+      const kind = input.presence[inputBase + k]!
+      out.presence[outBase + k] = absent
       if (kind === absent) continue
-      const value = input.values[from + k]!
-      const other = scalar[k]!
+      const value = input.values[inputBase + k]!
+      const scalarValue = scalar[k]!
       if (kind === floatSample) {
-        if (trims) {
+        if (isTrim) {
           annotations.incompatibleTypes('float', op, 'float', span)
           continue
         }
-        const result = swapped ? float(other, value) : float(value, other)
-        if (filters && result === 0) continue
+        const result = isScalarLeft ? operateOnFloats(scalarValue, value) : operateOnFloats(value, scalarValue)
+        // A comparison gives 0 if it is false
+        if (isFilter && result === 0) continue
         // A comparison returns the value of the vector, on whichever side it is
-        out.values[to + k] = filters ? value : result
-        out.presence[to + k] = floatSample
+        out.values[outBase + k] = isFilter ? value : result
+        out.presence[outBase + k] = floatSample
         continue
       }
-      const histogram = own![k]!
-      const outcome = swapped
-        ? histogramOperation(op, other, null, value, histogram, span, annotations)
-        : histogramOperation(op, value, histogram, other, null, span, annotations)
+
+      const histogram = inputHistograms![k]!
+      const outcome = isScalarLeft
+        ? histogramOperation(op, scalarValue, noHistogram, value, histogram, span, annotations)
+        : histogramOperation(op, value, histogram, scalarValue, noHistogram, span, annotations)
       if (outcome === null) continue
       histograms ??= []
       histograms[k] = outcome.histogram
-      out.presence[to + k] = histogramSample
-      out.values[to + k] = 0
+      out.presence[outBase + k] = histogramSample
+      out.values[outBase + k] = 0
     }
     return histograms
   }

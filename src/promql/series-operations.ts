@@ -1,9 +1,12 @@
 // Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The
 // coordinator and the shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same
 // errors wherever it runs.
-// The coordinator is the worker that combines the shards' results. Metric names are removed lazily: `namesPending` says
-// that this is due, and `settleNames` does it in place. With `delayed`, `dropNames` marks the series that lose theirs
-// at the end of the query. `distinctWithoutNames` says that no two series become equal by the removal.
+// The coordinator is the worker that combines the shards' results.
+//
+// Most operations remove metric names, but do so lazily: they set the vector's `namesPending`, and `removePendingNames`
+// later changes the labels. With the feature promql-delayed-name-removal, they mark series in `dropNames` instead,
+// which lose their names at the end of the query. `distinctWithoutNames` says that no two series become equal by the
+// removal.
 import { multiply } from '../core/model/histogram-arithmetic.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { type Budget, duplicateError } from './budget.ts'
@@ -14,7 +17,14 @@ import { setOperation, vectorOperation, type BinaryContext } from './matching.ts
 import { isSetOperator } from './operators.ts'
 import type { Node } from './plan/node.ts'
 import { scalarVectorOperation } from './scalar-operation.ts'
-import { duplicateText, hasDuplicates, mergeDuplicates, settleNames, type Vector } from './vector.ts'
+import {
+  duplicateText,
+  hasDuplicates,
+  mergeDuplicates,
+  removePendingNames,
+  type HistogramRow,
+  type Vector,
+} from './vector.ts'
 
 /** A node of a plan without its operands. */
 export type SeriesOperation =
@@ -35,19 +45,16 @@ export const checkFunctions: ReadonlySet<string> = new Set(['distinct', 'merged'
 export function seriesOperationOf(node: Node): SeriesOperation | null {
   if (node.type !== 'vector') return null
   if (node.kind === 'negate') return { kind: 'negate' }
-  if (node.kind === 'binary')
-    return {
-      kind: 'binary',
-      op: node.op,
-      returnBool: node.returnBool,
-      matching: node.matching,
-      span: node.spans.list[0]!,
-    }
+  if (node.kind === 'binary') {
+    const { op, returnBool, matching } = node
+    const [span] = node.spans.list
+    return { kind: 'binary', op, returnBool, matching, span: span! }
+  }
+
   if (node.kind !== 'call' || node.args[0]?.type !== 'vector') return null
   const { func, strings } = node
-  return isRowFunction(func) || labelFunctions.has(func) || checkFunctions.has(func)
-    ? { kind: 'call', func, strings }
-    : null
+  const isPerSeries = isRowFunction(func) || labelFunctions.has(func) || checkFunctions.has(func)
+  return isPerSeries ? { kind: 'call', func, strings } : null
 }
 
 /** Throws the errors of the budget, and PROMQL_EXECUTION. */
@@ -59,10 +66,13 @@ export function applyOperation(
   switch (operation.kind) {
     case 'negate':
       return negate(operands[0] as Vector, context)
-    case 'binary':
-      return binary(operands[0]!, operands[1]!, operation.matching, { ...operation, ...context })
+    case 'binary': {
+      const [left, right] = operands
+      return applyBinary(left!, right!, operation.matching, { ...operation, ...context })
+    }
     case 'call': {
-      const vector = call(operation, operands[0] as Vector, operands.slice(1) as Float64Array[], context)
+      const [input, ...scalars] = operands
+      const vector = applyFunction(operation, input as Vector, scalars as Float64Array[], context)
       return withDistinctSeries(vector, context.budget, { isStrict: operation.func === 'distinct' })
     }
   }
@@ -74,39 +84,44 @@ export function applyOperation(
  */
 export function withDistinctSeries(vector: Vector, budget: Budget, { isStrict = false } = {}): Vector {
   if (!vector.namesPending || vector.distinctWithoutNames) return vector
-  settleNames(vector)
+  removePendingNames(vector)
   if (!isStrict && vector.steps !== 1) return mergeDuplicates(vector, budget)
   if (hasDuplicates(vector, budget)) throw duplicateError(duplicateText)
   return vector
 }
 
-function negate(input: Vector, { delayed, budget }: OperationContext): Vector {
+function negate(input: Vector, { delaysNameRemoval, budget }: OperationContext): Vector {
   budget.reserve(input.values.byteLength)
   const vector: Vector = {
     ...input,
-    labels: delayed ? input.labels : input.labels.slice(),
+    labels: delaysNameRemoval ? input.labels : input.labels.slice(),
     values: input.values.map((x) => -x),
-    histograms:
-      input.histograms?.map((row) => row?.map((histogram) => histogram && multiply(histogram, -1)) ?? null) ?? null,
-    namesPending: input.namesPending || !delayed,
-    dropNames: delayed ? new Uint8Array(input.length).fill(1) : null,
+    histograms: input.histograms?.map(negateHistograms) ?? null,
+    namesPending: input.namesPending || !delaysNameRemoval,
+    dropNames: delaysNameRemoval ? new Uint8Array(input.length).fill(1) : null,
   }
   return withDistinctSeries(vector, budget)
 }
 
-function binary(left: Operand, right: Operand, matching: VectorMatching | null, context: BinaryContext): Vector {
+function negateHistograms(row: HistogramRow | null): HistogramRow | null {
+  if (row === null) return null
+  return row.map((histogram) => histogram && multiply(histogram, -1))
+}
+
+function applyBinary(left: Operand, right: Operand, matching: VectorMatching | null, context: BinaryContext): Vector {
   const { op, budget } = context
   if (left instanceof Float64Array)
     return withDistinctSeries(scalarVectorOperation(right as Vector, left, 'left', context), budget)
   if (right instanceof Float64Array)
     return withDistinctSeries(scalarVectorOperation(left, right, 'right', context), budget)
-  return (isSetOperator(op) ? setOperation : vectorOperation)(left, right, matching!, context)
+  if (isSetOperator(op)) return setOperation(left, right, matching!, context)
+  return vectorOperation(left, right, matching!, context)
 }
 
-function call(
+function applyFunction(
   { func, strings }: SeriesOperation & { kind: 'call' },
   input: Vector,
-  [first, second]: readonly Float64Array[],
+  [firstScalar, secondScalar]: readonly Float64Array[],
   context: OperationContext,
 ): Vector {
   if (checkFunctions.has(func)) return input
@@ -116,18 +131,18 @@ function call(
     case 'label_join':
       return labelJoin(input, strings, context)
     case 'clamp':
-      return clamp(input, first!, second!, context)
+      return clamp(input, { min: firstScalar!, max: secondScalar! }, context)
     case 'clamp_min':
-      return clamp(input, first!, null, context)
+      return clamp(input, { min: firstScalar!, max: null }, context)
     case 'clamp_max':
-      return clamp(input, null, first!, context)
+      return clamp(input, { min: null, max: firstScalar! }, context)
     case 'round':
-      return round(input, first ?? null, context)
+      return round(input, firstScalar ?? null, context)
     default: {
-      const ofHistogram = histogramFunctions.get(func)
-      return ofHistogram === undefined
+      const mapHistogram = histogramFunctions.get(func)
+      return mapHistogram === undefined
         ? mapFloats(input, context, floatFunction(func)!)
-        : mapHistograms(input, context, ofHistogram)
+        : mapHistograms(input, context, mapHistogram)
     }
   }
 }

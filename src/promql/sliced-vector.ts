@@ -11,7 +11,15 @@ import type { Grid, RawSeries } from './leaf/leaf.ts'
 import { rawSeriesBytes } from './memory.ts'
 import { firstStepOf } from './plan/slicing.ts'
 import { rowSeries } from './result.ts'
-import { nextRow, pushRow, rowHasSamples, settleNames, type HistogramRow, type Vector } from './vector.ts'
+import {
+  absent,
+  reserveRow,
+  pushRow,
+  rowHasSamples,
+  removePendingNames,
+  type HistogramRow,
+  type Vector,
+} from './vector.ts'
 
 export type Slice = Readonly<{ grid: Grid; vector: Vector }>
 export type SliceRow = Slice & Readonly<{ row: number }>
@@ -19,30 +27,37 @@ export type SliceRow = Slice & Readonly<{ row: number }>
 export type SlicedSeries = Readonly<{ labels: Labels; rows: SliceRow[] }>
 
 const sliceRowBytes = 64
+/** The work of finding the series of a row, in the units of `budget.tick`. */
+const workPerRow = 32
 
 /**
  * Groups the slices' rows by series. With one slice, series keep their order; with several, they are sorted by labels.
  */
 export function* seriesOfSlices(slices: readonly Slice[], budget: Budget): Generator<SlicedSeries> {
-  const found = new Map<string, SlicedSeries>()
+  const seriesByKey = new Map<string, SlicedSeries>()
   for (const { grid, vector } of slices) {
     // Apply any pending removal of metric names, so that labels can be compared
-    settleNames(vector)
+    removePendingNames(vector)
     for (let row = 0; row < vector.length; row++) {
       const labels = vector.labels[row]!
       if (slices.length === 1) {
         yield { labels, rows: [{ grid, vector, row }] }
         continue
       }
+
       const key = labelsKey(labels)
-      const known = found.get(key)
-      budget.tick(32)
-      budget.reserve(sliceRowBytes + (known === undefined ? keyBytes(key) + labelSetBytes(labels) : 0))
-      if (known === undefined) found.set(key, { labels, rows: [{ grid, vector, row }] })
-      else known.rows.push({ grid, vector, row })
+      const series = seriesByKey.get(key)
+      budget.tick(workPerRow)
+      if (series === undefined) {
+        budget.reserve(sliceRowBytes + keyBytes(key) + labelSetBytes(labels))
+        seriesByKey.set(key, { labels, rows: [{ grid, vector, row }] })
+      } else {
+        budget.reserve(sliceRowBytes)
+        series.rows.push({ grid, vector, row })
+      }
     }
   }
-  yield* [...found.values()].sort((a, b) => compareLabels(a.labels, b.labels))
+  yield* [...seriesByKey.values()].sort((a, b) => compareLabels(a.labels, b.labels))
 }
 
 /** The samples of each series with their times. */
@@ -62,9 +77,9 @@ export function samplesOfSlices(slices: readonly Slice[], budget: Budget): RawSe
   })
 }
 
-/** Moves the first row of `from`, which has the steps of all slices, to those slices in which it has samples. */
+/** Moves the first row of `source`, which has the steps of all slices, to those slices in which it has samples. */
 export function moveToSlices(
-  from: Vector,
+  source: Vector,
   labels: Labels,
   histograms: HistogramRow | null,
   slices: readonly Slice[],
@@ -72,14 +87,14 @@ export function moveToSlices(
 ): void {
   for (const { grid, vector } of slices) {
     const first = firstStepOf(grid, slices[0]!.grid)
-    if (!rowHasSamples(from.presence, first, grid.steps)) continue
+    if (!rowHasSamples(source.presence, first, grid.steps)) continue
     const end = first + grid.steps
     // Makes room for a row, which `pushRow` then adds.
-    const base = nextRow(vector, budget)
-    vector.values.set(from.values.subarray(first, end), base)
-    vector.presence.set(from.presence.subarray(first, end), base)
-    // Empties the cells, so that `from` can take the next series.
-    from.presence.fill(0, first, end)
+    const base = reserveRow(vector, budget)
+    vector.values.set(source.values.subarray(first, end), base)
+    vector.presence.set(source.presence.subarray(first, end), base)
+    // Empties the cells, so that `source` can take the next series.
+    source.presence.fill(absent, first, end)
     pushRow(vector, labels, histograms?.slice(first, end) ?? null)
   }
 }

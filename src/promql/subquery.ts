@@ -20,7 +20,7 @@ import {
   emptyVector,
   floatSample,
   histogramSample,
-  nextRow,
+  reserveRow,
   pushRow,
   rowHasSamples,
   startVector,
@@ -31,6 +31,9 @@ import {
  * scratch space.
  */
 const rowBytesPerStep = 40
+const initialSampleCapacity = 16
+/** The `value` of a histogram sample, which range functions do not read. */
+const unusedValue = 0
 
 /**
  * Returns the result, which is a single slice unless the node asks for several, and the number of samples that each
@@ -51,8 +54,12 @@ export function subqueryCall(
   const removesName = traitsOf(call.func).keepsName !== true
 
   // Without slices, `out` is the result. With slices, it is a scratch row, from which each series is distributed
-  const out = startVector(grid.steps, node.slices === null ? input[0]!.vector.length : 1, budget)
-  const slices = node.slices?.map((own) => ({ grid: own, vector: emptyVector(own.steps) })) ?? [{ grid, vector: out }]
+  const rowCapacity = node.slices === null ? input[0]!.vector.length : 1
+  const out = startVector(grid.steps, rowCapacity, budget)
+  const slices =
+    node.slices === null
+      ? [{ grid, vector: out }]
+      : node.slices.map((sliceGrid) => ({ grid: sliceGrid, vector: emptyVector(sliceGrid.steps) }))
   for (const { vector } of slices) {
     // The vector removes metric names when its labels are first needed. With the feature of delayed removal, `pushRow`
     // marks each row instead
@@ -61,28 +68,31 @@ export function subqueryCall(
   }
 
   if (input.some(({ vector }) => vector.length > 0)) budget.reserve(node.of.grid.steps * rowBytesPerStep)
-  const columns = new SampleColumns(16)
+  const columns = new SampleColumns(initialSampleCapacity)
   const slicedSeries: Labels[] = []
   for (const { labels, rows } of seriesOfSlices(input, budget)) {
     columns.clear()
     for (const row of rows) appendRow(row, columns)
-    const base = nextRow(out, budget)
+    const base = reserveRow(out, budget)
     const histograms = runner.run(columns, labels, out.values, out.presence, base)
     if (!rowHasSamples(out.presence, base, grid.steps)) continue
 
-    if (node.slices === null)
-      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (removesName && delayedNameRemoval))
-    else {
+    if (node.slices === null) {
+      const { vector, row } = rows[0]!
+      const dropName = dropsName(vector, row) || (removesName && delayedNameRemoval)
+      pushRow(out, labels, histograms, dropName)
+    } else {
       moveToSlices(out, labels, histograms, slices, budget)
       slicedSeries.push(labels)
     }
   }
 
   // Series that become equal without their names are an error even if they are in different slices
-  if (slicedSeries.length > 1)
-    withDistinctSeries({ ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }, budget, {
-      isStrict: true,
-    })
+  if (slicedSeries.length > 1) {
+    // The check reads only the labels of this vector
+    const allSeries = { ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }
+    withDistinctSeries(allSeries, budget, { isStrict: true })
+  }
   return { slices, samples: runner.stats().samples }
 }
 
@@ -96,14 +106,15 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
   const { times, values } = columns
 
   // Fast path: only floats
-  if (columns.histograms === null && (input.histograms === null || input.histograms[row] === null)) {
-    let n = columns.length
+  const hasOnlyFloats = input.histograms === null || input.histograms[row] === null
+  if (hasOnlyFloats && columns.histograms === null) {
+    let length = columns.length
     for (let k = 0; k < input.steps; k++) {
       if (input.presence[base + k] !== floatSample) continue
-      times[n] = startMs + k * stepMs
-      values[n++] = input.values[base + k]!
+      times[length] = startMs + k * stepMs
+      values[length++] = input.values[base + k]!
     }
-    columns.length = n
+    columns.length = length
     return
   }
 
@@ -114,7 +125,7 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
       let histogram = input.histograms![row]![k]!
       if (histogram.counterReset === counterReset.reset || histogram.counterReset === counterReset.notReset)
         histogram = withCounterReset(histogram, counterReset.unknown)
-      columns.push(startMs + k * stepMs, 0, histogram)
+      columns.push(startMs + k * stepMs, unusedValue, histogram)
     }
   }
 }
@@ -124,25 +135,29 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
  * contains them. Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
  * @param into the counts by step of the `outer` query.
  * @param read the counts by step of the subquery, `inner`.
- * @param rangeMs the length of the outer windows; 0 counts all samples.
+ * @param rangeMs the length of the outer windows. If it is 0 or omitted, all samples count.
  */
 export function mergeSubqueryRead(
   into: Float64Array,
   outer: { startMs: number; stepMs: number; steps: number },
   read: Float64Array,
   inner: { startMs: number; stepMs: number },
-  offsetMs: number,
-  rangeMs: number,
+  offsetMs = 0,
+  rangeMs = 0,
 ): void {
-  for (let k = 0; k < read.length && into.length > 0; k++) {
+  if (into.length === 0) return
+  for (let k = 0; k < read.length; k++) {
     if (read[k] === 0) continue
     if (outer.steps <= 1) {
       into[0]! += read[k]!
       continue
     }
-    const time = inner.startMs + k * inner.stepMs + offsetMs
-    const step = Math.min(outer.steps - 1, time > outer.startMs ? Math.ceil((time - outer.startMs) / outer.stepMs) : 0)
-    if (rangeMs > 0 && time <= outer.startMs + step * outer.stepMs - rangeMs) continue
+
+    const timeMs = inner.startMs + k * inner.stepMs + offsetMs
+    const firstStepAtOrAfter = timeMs > outer.startMs ? Math.ceil((timeMs - outer.startMs) / outer.stepMs) : 0
+    const step = Math.min(outer.steps - 1, firstStepAtOrAfter)
+    const windowStartMs = outer.startMs + step * outer.stepMs - rangeMs
+    if (rangeMs > 0 && timeMs <= windowStartMs) continue
     into[step]! += read[k]!
   }
 }

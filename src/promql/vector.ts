@@ -5,7 +5,8 @@
 //   series 0  values[0 … K−1]              presence: 0 nothing, 1 float, 2 histogram
 //   series 1  values[K … 2K−1]             histograms[series]![step] where presence is 2
 //
-// Rows without samples are removed. A finished vector never changes, so nodes of a plan may share it.
+// A cell is one series at one step, and a row is the cells of one series. Metadata labels are `__name__`, `__type__`
+// and `__unit__`. Rows without samples are removed. A finished vector never changes, so nodes of a plan may share it.
 import { freeColumn } from '../core/base/short-lived-columns.ts'
 import { IdList, LabelIds } from '../core/model/label-ids.ts'
 import { LabelSets } from '../core/model/label-sets.ts'
@@ -18,14 +19,21 @@ export const absent = 0
 export const floatSample = 1
 export const histogramSample = 2
 
-/** Memory of a value and its presence. A cell is one series at one step, and a row is the cells of one series. */
+/** Memory of a value and its presence. */
 export const cellBytes = 9
+
+const rowCapacityMin = 4
+const dropNamesCapacityMin = 16
+const underscoreCode = 95
+/** The work of looking up the labels of one series, in the units of `budget.tick`. */
+const workPerLabelSet = 8
 
 /** The histograms of one series, by step. */
 export type HistogramRow = (Histogram | undefined)[]
 
 export type Vector = {
   steps: number
+  /** The number of series. */
   length: number
   labels: Labels[]
   /** When each series was created, in µs, to sort the series of several workers; null if unknown. */
@@ -40,7 +48,8 @@ export type Vector = {
    */
   dropNames: Uint8Array | null
   /**
-   * Whether metadata labels have still to be removed from `labels`. `settleNames` does this when the labels are needed.
+   * Whether metadata labels have still to be removed from `labels`. `removePendingNames` does this when the labels are
+   * needed.
    */
   namesPending: boolean
   /** Whether all series are still distinct without metadata labels. */
@@ -65,21 +74,21 @@ export function emptyVector(steps: number): Vector {
 /** Starts a vector to which rows are added. Makes room for `rows` at once, and for more when needed. */
 export function startVector(steps: number, rows: number, budget: Budget): Vector {
   const vector = emptyVector(steps)
-  reserveRows(vector, rows, budget)
+  growToRows(vector, rows, budget)
   return vector
 }
 
-function reserveRows(vector: Vector, rows: number, budget: Budget): void {
+function growToRows(vector: Vector, rows: number, budget: Budget): void {
   const cells = rows * vector.steps
-  const before = vector.values.length
-  budget.cells(cells, cellBytes)
+  const previousCells = vector.values.length
+  budget.reserveCells(cells, cellBytes)
   const values = new Float64Array(cells)
   const presence = new Uint8Array(cells)
   values.set(vector.values.subarray(0, vector.length * vector.steps))
   presence.set(vector.presence.subarray(0, vector.length * vector.steps))
   vector.values = values
   vector.presence = presence
-  if (before > 0) budget.release(before * cellBytes)
+  if (previousCells > 0) budget.release(previousCells * cellBytes)
 }
 
 /**
@@ -92,18 +101,20 @@ export function freeVector({ values, presence }: Vector): void {
 }
 
 /**
- * Makes room for one more row, and returns its start. `pushRow` then adds the row.
- * @param rowsMax the most rows that it can get.
+ * Makes room for one more row, and returns the index of its first cell. `pushRow` then adds the row.
+ * @param rowsMax the most rows that the vector can ever have, which limits its growth.
  */
-export function nextRow(vector: Vector, budget: Budget, rowsMax = Infinity): number {
+export function reserveRow(vector: Vector, budget: Budget, rowsMax = Infinity): number {
   const base = vector.length * vector.steps
-  if (base + vector.steps > vector.values.length)
-    reserveRows(vector, Math.min(rowsMax, Math.max(4, vector.length * 2)), budget)
+  if (base + vector.steps > vector.values.length) {
+    const doubledRows = Math.max(rowCapacityMin, vector.length * 2)
+    growToRows(vector, Math.min(rowsMax, doubledRows), budget)
+  }
   return base
 }
 
 /**
- * Adds the row whose cells were written after `nextRow`.
+ * Adds the row whose cells were written after `reserveRow`.
  * @param createdUs must be given for all rows of a vector, or for none.
  */
 export function pushRow(
@@ -115,14 +126,20 @@ export function pushRow(
 ): void {
   const row = vector.length++
   vector.labels.push(labels)
-  if (createdUs !== null) (vector.createdUs ??= []).push(createdUs)
+  if (createdUs !== null) {
+    vector.createdUs ??= []
+    vector.createdUs.push(createdUs)
+  }
+
+  // `histograms` and `dropNames` are allocated only when the first row needs them
   if (histograms !== null) {
     vector.histograms ??= new Array<HistogramRow | null>(row).fill(null)
     vector.histograms[row] = histograms
   } else if (vector.histograms !== null) vector.histograms[row] = null
+
   if (dropName || vector.dropNames !== null) {
     if (vector.dropNames === null || vector.dropNames.length <= row) {
-      const grown = new Uint8Array(Math.max(16, row * 2 + 2))
+      const grown = new Uint8Array(Math.max(dropNamesCapacityMin, row * 2 + 2))
       if (vector.dropNames !== null) grown.set(vector.dropNames)
       vector.dropNames = grown
     }
@@ -150,9 +167,12 @@ export function vectorSamples(vector: Vector): number {
   let count = 0
   const cells = vector.length * vector.steps
   for (let i = 0; i < cells; i++) if (vector.presence[i] === floatSample) count++
-  if (vector.histograms !== null)
-    for (const row of vector.histograms)
-      if (row !== null) for (const h of row) if (h !== undefined) count += histogramSize(h)
+  if (vector.histograms === null) return count
+
+  for (const row of vector.histograms) {
+    if (row === null) continue
+    for (const histogram of row) if (histogram !== undefined) count += histogramSize(histogram)
+  }
   return count
 }
 
@@ -166,17 +186,23 @@ export function isMetadataLabel(name: string): boolean {
 
 /** Removes metadata labels. Returns the same array if there are none. */
 export function withoutMetadata(labels: Labels): Labels {
+  // A label set alternates between names and values
   let count = 0
-  let first = -1
+  let foundIndex = 0
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
-    if (name.charCodeAt(0) > 95) break // labels are sorted, and metadata labels start with an underscore
-    if (isMetadataLabel(name)) {
-      if (count++ === 0) first = i
-    }
+    // Labels are sorted, and metadata labels start with an underscore
+    if (name.charCodeAt(0) > underscoreCode) break
+    if (!isMetadataLabel(name)) continue
+    count++
+    foundIndex = i
   }
+
+  // Fast paths for the usual cases
   if (count === 0) return labels
-  if (count === 1) return first === 0 ? labels.slice(2) : [...labels.slice(0, first), ...labels.slice(first + 2)]
+  if (count === 1 && foundIndex === 0) return labels.slice(2)
+  if (count === 1) return [...labels.slice(0, foundIndex), ...labels.slice(foundIndex + 2)]
+
   const out: string[] = []
   for (let i = 0; i < labels.length; i += 2) if (!isMetadataLabel(labels[i]!)) out.push(labels[i]!, labels[i + 1]!)
   return out
@@ -186,14 +212,14 @@ export function withoutMetadata(labels: Labels): Labels {
 export function hasTypeOrUnit(labels: Labels): boolean {
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
-    if (name.charCodeAt(0) > 95) return false
+    if (name.charCodeAt(0) > underscoreCode) return false
     if (name === '__type__' || name === '__unit__') return true
   }
   return false
 }
 
 /** Removes pending metadata labels. The vector means the same as before, so it counts as unchanged. */
-export function settleNames(vector: Vector): Vector {
+export function removePendingNames(vector: Vector): Vector {
   if (vector.namesPending) {
     const { labels } = vector
     for (let i = 0; i < labels.length; i++) labels[i] = withoutMetadata(labels[i]!)
@@ -207,14 +233,15 @@ export const duplicateText = 'vector cannot contain metrics with the same labels
 /** Whether two series have the same labels. */
 export function hasDuplicates(vector: Vector, budget: Budget): boolean {
   if (vector.length < 2) return false
-  budget.tick(vector.length * 8)
+  budget.tick(vector.length * workPerLabelSet)
   const ids = new LabelIds()
   const seen = new LabelSets(ids)
   const list = new IdList()
   for (let i = 0; i < vector.length; i++) {
     list.set(vector.labels[i]!, ids)
     // `add` numbers label sets in order, so a lower number means that this one was seen before.
-    if (seen.add(list) < i) return true
+    const number = seen.add(list)
+    if (number < i) return true
   }
   return false
 }
@@ -223,8 +250,9 @@ export function hasDuplicates(vector: Vector, budget: Budget): boolean {
  * Joins series with the same labels. Throws PROMQL_EXECUTION if two of them have a sample at the same step.
  */
 export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
-  settleNames(vector)
+  removePendingNames(vector)
   if (!hasDuplicates(vector, budget)) return vector
+
   const { steps } = vector
   const out = startVector(steps, vector.length, budget)
   out.distinctWithoutNames = vector.distinctWithoutNames
@@ -232,24 +260,21 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
   for (let i = 0; i < vector.length; i++) {
     const key = labelsKey(vector.labels[i]!)
     const from = i * steps
-    const known = rows.get(key)
+    const mergedRow = rows.get(key)
     const histograms = vector.histograms === null ? null : vector.histograms[i]!
-    if (known === undefined) {
-      const base = nextRow(out, budget)
+    if (mergedRow === undefined) {
+      const base = reserveRow(out, budget)
       out.values.set(vector.values.subarray(from, from + steps), base)
       out.presence.set(vector.presence.subarray(from, from + steps), base)
       rows.set(key, out.length)
-      pushRow(
-        out,
-        vector.labels[i]!,
-        histograms === null ? null : histograms.slice(),
-        dropsName(vector, i),
-        createdAt(vector, i),
-      )
+      // Copied, because a later duplicate may add histograms to the row
+      const copiedHistograms = histograms === null ? null : histograms.slice()
+      pushRow(out, vector.labels[i]!, copiedHistograms, dropsName(vector, i), createdAt(vector, i))
       continue
     }
+
     budget.tick(steps)
-    const base = known * steps
+    const base = mergedRow * steps
     for (let k = 0; k < steps; k++) {
       const kind = vector.presence[from + k]!
       if (kind === absent) continue
@@ -258,8 +283,8 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
       out.values[base + k] = vector.values[from + k]!
       if (kind === histogramSample) {
         out.histograms ??= new Array<HistogramRow | null>(out.length).fill(null)
-        out.histograms[known] ??= []
-        out.histograms[known][k] = histograms![k]!
+        out.histograms[mergedRow] ??= []
+        out.histograms[mergedRow][k] = histograms![k]!
       }
     }
   }
@@ -267,18 +292,18 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
 }
 
 /** Repeats a vector of one step for all steps. */
-export function repeated(one: Vector, steps: number, budget: Budget): Vector {
-  const out = startVector(steps, one.length, budget)
-  out.namesPending = one.namesPending
-  out.distinctWithoutNames = one.distinctWithoutNames
-  for (let i = 0; i < one.length; i++) {
+export function repeated(input: Vector, steps: number, budget: Budget): Vector {
+  const out = startVector(steps, input.length, budget)
+  out.namesPending = input.namesPending
+  out.distinctWithoutNames = input.distinctWithoutNames
+  for (let i = 0; i < input.length; i++) {
     budget.tick(steps)
-    const base = nextRow(out, budget)
-    out.values.fill(one.values[i]!, base, base + steps)
-    out.presence.fill(one.presence[i]!, base, base + steps)
-    const histogram = one.presence[i] === histogramSample ? one.histograms![i]![0]! : null
-    const row: HistogramRow | null = histogram === null ? null : new Array<typeof histogram>(steps).fill(histogram)
-    pushRow(out, one.labels[i]!, row, dropsName(one, i))
+    const base = reserveRow(out, budget)
+    out.values.fill(input.values[i]!, base, base + steps)
+    out.presence.fill(input.presence[i]!, base, base + steps)
+    const histogram = input.presence[i] === histogramSample ? input.histograms![i]![0]! : null
+    const row = histogram === null ? null : new Array<Histogram>(steps).fill(histogram)
+    pushRow(out, input.labels[i]!, row, dropsName(input, i))
   }
   return out
 }

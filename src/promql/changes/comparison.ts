@@ -1,5 +1,5 @@
-// The times that "what changed" compares: a range, and the baseline before it. Both are divided into steps of one
-// length, because the longer a step is, the less its average varies.
+// The feature "what changed" lists the series that behave differently in a range than in the baseline before it. This
+// file divides both into steps. All steps have the same length, because the average of a longer step would vary less.
 //
 //   (──────────── baseline ────────────](──── range ────]
 //   │   │   │   │   │   │   │   │   │   │   │   │   │   │
@@ -19,7 +19,7 @@ export type Comparison = Readonly<{
 const usualSteps = 64
 const baselineStepsMin = 8
 
-/** The range and the baseline must not be empty. */
+/** Chooses the steps. The range and the baseline must not be empty. */
 export function comparisonOf(times: Pick<Comparison, 'startMs' | 'endMs' | 'baselineMs'>): Comparison {
   const { startMs, endMs, baselineMs } = times
   const rangeMs = endMs - startMs

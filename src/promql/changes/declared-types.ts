@@ -4,14 +4,16 @@ import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import { metricTypeLabel, type MetricType } from '../../core/model/metadata.ts'
 
 export type DeclaredKind = 'counter' | 'gauge'
-/** `job` is null for a sender, which declares a type for the series of all its jobs. */
+/** `job` is null for a remote write sender, which declares a type for the series of all its jobs. */
 export type Declaration = Readonly<{ job: string | null; metric: string; type: MetricType }>
 
-/** Plain data. Entries have a job only if jobs disagree. An entry without one applies to all other jobs. */
-export type DeclaredTypes = readonly (readonly [metric: string, kind: DeclaredKind, job?: string])[]
+/** An entry has a job only if jobs disagree about the metric. An entry without a job applies to all other jobs. */
+type Entry = readonly [metric: string, kind: DeclaredKind, job?: string]
+export type DeclaredTypes = readonly Entry[]
 
 /** The encoded size of an entry besides its texts. */
 const entryCharacters = 12
+const gaugeTypes: ReadonlySet<string> = new Set(['gauge', 'info', 'stateset', 'summary'])
 
 /**
  * The kind of the series that have exactly the metric's name; null if the type does not say. For a summary, these are
@@ -19,34 +21,37 @@ const entryCharacters = 12
  */
 function kindOf(type: string): DeclaredKind | null {
   if (type === 'counter') return 'counter'
-  return type === 'gauge' || type === 'info' || type === 'stateset' || type === 'summary' ? 'gauge' : null
+  return gaugeTypes.has(type) ? 'gauge' : null
 }
 
 /** Builds the list. If it exceeds `charactersMax`, entries are dropped, first those whose name suggests their kind. */
 export function declaredTypesOf(declarations: readonly Declaration[], charactersMax: number): DeclaredTypes {
-  const entries: DeclaredTypes[number][] = []
-  for (const [metric, all] of Map.groupBy(declarations, (one) => one.metric)) {
-    const common = commonKind(all)
-    if (common !== null) {
-      entries.push([metric, common])
+  const entries: Entry[] = []
+  for (const [metric, metricDeclarations] of Map.groupBy(declarations, ({ metric }) => metric)) {
+    const kindInAllJobs = commonKind(metricDeclarations)
+    if (kindInAllJobs !== null) {
+      entries.push([metric, kindInAllJobs])
       continue
     }
-    for (const [job, ofJob] of Map.groupBy(all, (one) => one.job)) {
-      const kind = commonKind(ofJob)
+    for (const [job, jobDeclarations] of Map.groupBy(metricDeclarations, ({ job }) => job)) {
+      const kind = commonKind(jobDeclarations)
       if (kind !== null) entries.push(job === null ? [metric, kind] : [metric, kind, job])
     }
   }
 
-  // Whether the name's suffix suggests the declared kind. Such entries are sorted to the end, which is cut off.
-  const fitsName = ([metric, kind]: DeclaredTypes[number]): boolean =>
-    /_(total|count|sum)$/.test(metric) === (kind === 'counter')
-  entries.sort((a, b) => Number(fitsName(a)) - Number(fitsName(b)))
+  const byImportance = [...entries.filter((entry) => !nameSuggestsKind(entry)), ...entries.filter(nameSuggestsKind)]
   let characters = 0
-  for (const [i, [metric, , job = '']] of entries.entries()) {
+  for (const [i, entry] of byImportance.entries()) {
+    const [metric, , job = ''] = entry
     characters += metric.length + job.length + entryCharacters
-    if (characters > charactersMax) return entries.slice(0, i)
+    if (characters > charactersMax) return byImportance.slice(0, i)
   }
-  return entries
+  return byImportance
+}
+
+function nameSuggestsKind([metric, kind]: Entry): boolean {
+  const hasCounterSuffix = /_(total|count|sum)$/.test(metric)
+  return kind === 'counter' ? hasCounterSuffix : !hasCounterSuffix
 }
 
 /** The kind that all declarations agree on; null if they disagree or do not say. */
@@ -61,11 +66,14 @@ export function kindLookup(types: DeclaredTypes): (labels: Labels) => DeclaredKi
   return (labels) => {
     const name = metricName(labels)
     // Other values of the type label say nothing: a summary's `_sum` and `_count` have the same one as its quantiles
-    const labelled = labelValue(labels, metricTypeLabel)
-    if (labelled === 'counter' || labelled === 'gauge') return labelled
+    const labelledType = labelValue(labels, metricTypeLabel)
+    if (labelledType === 'counter' || labelledType === 'gauge') return labelledType
 
     const entries = byMetric.get(name) ?? []
-    const ofJob = entries.find(([, , job]) => job === labelValue(labels, 'job'))
-    return (ofJob ?? entries.find(([, , job]) => job === undefined))?.[1] ?? null
+    const jobEntry = entries.find(([, , job]) => job === labelValue(labels, 'job'))
+    const entry = jobEntry ?? entries.find(([, , job]) => job === undefined)
+    if (entry === undefined) return null
+    const [, kind] = entry
+    return kind
   }
 }

@@ -5,24 +5,29 @@
 import { labelValue, metricName, type Labels } from '../../core/model/labels.ts'
 import type { Change } from './ranking.ts'
 
-/** If more metrics of a job than this began, or ended, then whole targets did. All their changes form one group. */
-const metricsApartMax = 3
+/**
+ * If more metrics of a job than this have begun, a whole target has probably started, and all these changes form one
+ * group. The same holds for metrics that have ended.
+ */
+const separateMetricsMax = 3
 
 /** Takes changes with the highest score first, and keeps that order among the groups and within them. */
 export function groupsOf(changes: readonly Change[]): Change[][] {
-  const trendOfJob = (change: Change): string => `${trendOf(change)} ${labelValue(change.labels, 'job')}`
+  const trendAndJob = (change: Change): string => `${trendOf(change)} ${labelValue(change.labels, 'job')}`
 
   const metricsByTrend = new Map<string, Set<string>>()
   for (const change of changes) {
     if (change.presence === 'continued' || change.replaced !== undefined) continue
-    const key = trendOfJob(change)
-    metricsByTrend.set(key, (metricsByTrend.get(key) ?? new Set<string>()).add(metricName(change.labels)))
+    const key = trendAndJob(change)
+    const metrics = metricsByTrend.get(key) ?? new Set<string>()
+    metrics.add(metricName(change.labels))
+    metricsByTrend.set(key, metrics)
   }
 
   const groups = Map.groupBy(changes, (change) => {
-    const key = trendOfJob(change)
-    const isOfWholeTarget = (metricsByTrend.get(key)?.size ?? 0) > metricsApartMax
-    return JSON.stringify(isOfWholeTarget ? [key] : [key, metricName(change.labels), change.quantity])
+    const key = trendAndJob(change)
+    const isWholeTarget = (metricsByTrend.get(key)?.size ?? 0) > separateMetricsMax
+    return JSON.stringify(isWholeTarget ? [key] : [key, metricName(change.labels), change.quantity])
   })
   return [...groups.values()]
 }
@@ -39,6 +44,7 @@ export function commonLabels(group: readonly Change[]): Labels {
   return common
 }
 
+/** One of 'replaced', 'began', 'ended', 'rose' and 'fell'. */
 function trendOf({ presence, before, during, replaced }: Change): string {
   if (replaced !== undefined) return 'replaced'
   if (presence !== 'continued') return presence

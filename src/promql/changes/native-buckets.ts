@@ -1,4 +1,5 @@
-// Presents a native histogram as a few classic buckets, so that tails.ts treats both kinds alike.
+// Presents a native histogram as a few classic buckets. "What changed" can then search both kinds of histograms in the
+// same way for a growing share of large observations (tails.ts).
 import { usesCustomBuckets } from '../../core/model/histogram-arithmetic.ts'
 import { BucketList } from '../../core/model/histogram-buckets.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
@@ -16,13 +17,14 @@ export function upperBoundsOf(histogram: Histogram): number[] {
   buckets.fill(histogram)
   for (let i = 0; i < buckets.length; i++) {
     const lower = buckets.lower[i]!
-    if (lower > 0 && lower < Infinity && buckets.counts[i]! > 0)
-      bounds.add(usesCustomBuckets(histogram) ? lower : 2 ** Math.floor(Math.log2(lower)))
+    const isUsable = lower > 0 && lower < Infinity && buckets.counts[i]! > 0
+    if (!isUsable) continue
+    bounds.add(usesCustomBuckets(histogram) ? lower : 2 ** Math.floor(Math.log2(lower)))
   }
   return [...bounds].slice(-boundsMax)
 }
 
-/** Writes the number of observations up to bound b to `into[offset + b * stride]`. */
+/** For each of the `bounds`, writes the number of observations up to it to `into[offset + boundIndex * stride]`. */
 export function writeCumulativeCounts(
   histogram: Histogram,
   bounds: readonly number[],
@@ -33,8 +35,8 @@ export function writeCumulativeCounts(
   buckets.fill(histogram)
   let count = 0
   let i = 0
-  for (let b = 0; b < bounds.length; b++) {
-    for (; i < buckets.length && buckets.upper[i]! <= bounds[b]!; i++) count += buckets.counts[i]!
-    into[offset + b * stride] = count
+  for (let boundIndex = 0; boundIndex < bounds.length; boundIndex++) {
+    for (; i < buckets.length && buckets.upper[i]! <= bounds[boundIndex]!; i++) count += buckets.counts[i]!
+    into[offset + boundIndex * stride] = count
   }
 }

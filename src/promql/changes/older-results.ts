@@ -1,5 +1,6 @@
-// Lets "what changed" work with nodes before 0.9, which return a selector's raw samples instead of profiles
-// (profiles.ts). This file presents those samples as a `SeriesSet`, from which the coordinator makes the profiles.
+// "What changed" needs a profile of each series: its average or rate at each step (profiles.ts). Nodes before release
+// 0.9 return raw samples instead. This file presents those samples as a `SeriesSet`, so that the node that runs the
+// query can make the profiles itself.
 // Raw samples have no staleness markers, so a series counts as ended only when it has missed some samples.
 import type { SeriesSet } from '../../core/model/samples.ts'
 import type { RawSeries } from '../leaf/leaf-result.ts'

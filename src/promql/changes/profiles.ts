@@ -1,10 +1,10 @@
-// The part of "what changed" that runs on the shards. It reduces each series to a profile: its level, an average or a
-// rate, at each step of the baseline and the range (comparison.ts). Only the profiles that the ranking needs are kept,
-// so memory and traffic grow with the series that have changed, and not with all that were read.
+// "What changed" lists the series that behave differently in a range of time than in the baseline before it. This file
+// is its part on the shards. It reduces each series to a profile, which has a level (an average or a rate) for each
+// step (comparison.ts). Only the profiles that the ranking needs are kept, so memory and traffic grow with the series
+// that have changed, and not with all that were read.
 //
 // The sum, the count and the buckets of a histogram may be on different shards, and their ratios can change while none
 // of them stands out. So they are kept unless they are constant, and ranking.ts joins them.
-// The range is the time that the user asks about, and the baseline is the time before it.
 import { growTo } from '../../core/base/grow-column.ts'
 import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import type { Steps } from '../../core/base/steps.ts'
@@ -27,7 +27,7 @@ import { fitsDeclaredCounter, isClock, isCounter, mayBeCounter, mayCountRareEven
  * events.
  */
 export type Measure = 'value' | 'rate' | 'sum' | 'count' | 'bucket' | 'events'
-/** Coordinators before 0.10 send no options, and do not know the measures `bucket` and `events`. */
+/** If a node before release 0.10 runs the query, it sends no options, and knows neither `bucket` nor `events`. */
 export type ProfileOptions = Readonly<{ types: DeclaredTypes; comparesBuckets: boolean }>
 export type Presence = 'began' | 'ended' | 'continued'
 
@@ -46,8 +46,13 @@ const missedSamplesMin = 3
 const missedMsMin = 60_000
 /** The squares of larger values would overflow. Some exporters report the largest float for "no limit". */
 const magnitudeMax = 1e100
+/** The work for each sample and each step of a series, in the units of `budget.tick`. */
+const workPerValue = 4
 
-/** @param samplesRead its only entry is increased by the samples that are read. */
+/**
+ * Profiles all series of a set, with pauses between them.
+ * @param samplesRead a counter in an array of length 1, to which the number of samples read is added.
+ */
 export function* profileSteps(
   set: SeriesSet,
   comparison: Comparison,
@@ -57,7 +62,8 @@ export function* profileSteps(
 ): Steps<Profiles> {
   const profiler = new Profiler(comparison, options, budget)
   const samples = new SampleColumns()
-  const buckets = (samples.reusedBuckets = new ReusedBuckets())
+  const buckets = new ReusedBuckets()
+  samples.reusedBuckets = buckets
   for (let i = 0; i < set.length; i++) {
     buckets.reset()
     set.read(i, samples)
@@ -69,7 +75,7 @@ export function* profileSteps(
     if (length > 0) profiler.add(samples, () => set.labels(i))
     budget.give(length)
 
-    budget.tick(4 * (length + comparison.steps))
+    budget.tick(workPerValue * (length + comparison.steps))
     if (budget.takePause()) yield
   }
   return profiler.profiles
@@ -96,20 +102,20 @@ class Profiler {
 
   /**
    * Profiles one series. Modifies `samples`.
-   * @param labelsOf is called only if needed, because decoding labels costs more than the rest.
+   * @param readLabels is called only if needed, because decoding labels costs more than the rest.
    */
-  add(samples: SampleColumns, labelsOf: () => Labels): void {
-    const presence = presenceOf(samples, this.#comparison)
-    keepFinite(samples)
+  add(samples: SampleColumns, readLabels: () => Labels): void {
+    const presence = detectPresence(samples, this.#comparison)
+    removeNonFinite(samples)
     if (presence === null || samples.length === 0) return
 
     // The number of samples in the baseline.
     const baselineLength = firstAfter(samples.times, 0, samples.length, this.#comparison.startMs)
-    if (presence !== 'continued' || (baselineLength >= baselineLevelsMin && baselineLength < samples.length))
-      this.profiles.compared++
+    const hasBaselineAndRange = baselineLength >= baselineLevelsMin && baselineLength < samples.length
+    if (presence !== 'continued' || hasBaselineAndRange) this.profiles.compared++
     if (presence === 'continued' && samples.histograms === null && isConstant(samples)) return
 
-    const labels = labelsOf()
+    const labels = readLabels()
     if (hasCountingHistograms(samples)) this.#addNativeHistogram(labels, samples, presence)
     else if (hasFiniteBound(labels)) this.#addBucket(labels, samples, presence)
     else this.#addFloats(labels, samples, presence, baselineLength)
@@ -119,16 +125,16 @@ class Profiler {
     const name = metricName(labels)
     if (presence !== 'continued' || !name.endsWith('_bucket')) return
     this.#setRates(samples)
-    this.#keep(withLabel(labels, metricNameLabel, name.slice(0, -'_bucket'.length)), 'bucket', presence)
+    this.#addProfile(withLabel(labels, metricNameLabel, name.slice(0, -'_bucket'.length)), 'bucket', presence)
   }
 
   #addFloats(labels: Labels, samples: SampleColumns, presence: Presence, baselineLength: number): void {
     const name = metricName(labels)
-    const part = name.endsWith('_sum') ? 'sum' : name.endsWith('_count') ? 'count' : null
+    const part = sumOrCountSuffix(name)
     const declared = this.#declaredKind(labels)
     if (part !== null && declared !== 'gauge' && mayBeCounter(samples)) {
       this.#setRates(samples)
-      this.#keep(withLabel(labels, metricNameLabel, name.slice(0, name.lastIndexOf('_'))), part, presence)
+      this.#addProfile(withLabel(labels, metricNameLabel, name.slice(0, name.lastIndexOf('_'))), part, presence)
     }
 
     // Also score a `_sum` or `_count` as a series of its own, because it may be a gauge such as `thread_count`
@@ -139,20 +145,27 @@ class Profiler {
 
     const score = scoreOf(this.#levels, this.#comparison)
     const standsOut = presence !== 'continued' || (score ?? 0) >= scoreMin
-    const isUntypedValue = this.#options !== undefined && declared === null && !isRate && score !== null
-    if (!standsOut && !(isUntypedValue && mayCountRareEvents(name, samples, baselineLength))) return
+    if (!standsOut) {
+      // A node that sends no options does not know the measure `events`
+      const knowsEvents = this.#options !== undefined
+      const isUntypedValue = declared === null && !isRate && score !== null
+      const isEventCount = knowsEvents && isUntypedValue && mayCountRareEvents(name, samples, baselineLength)
+      if (!isEventCount) return
+    }
     if (isClock(name, samples, baselineLength, isDeclaredCounter)) return
-    this.#keep(labels, isRate ? 'rate' : standsOut ? 'value' : 'events', presence)
+
+    if (isRate) this.#addProfile(labels, 'rate', presence)
+    else this.#addProfile(labels, standsOut ? 'value' : 'events', presence)
   }
 
   #addNativeHistogram(labels: Labels, samples: SampleColumns, presence: Presence): void {
     // The value of a histogram sample is its sum
     this.#setRates(samples)
-    this.#keep(labels, 'sum', presence)
+    this.#addProfile(labels, 'sum', presence)
 
     for (let i = 0; i < samples.length; i++) samples.values[i] = samples.histograms![i]!.count
     this.#setRates(samples)
-    this.#keep(labels, 'count', presence)
+    this.#addProfile(labels, 'count', presence)
 
     if (this.#options?.comparesBuckets === true && presence === 'continued') this.#addNativeBuckets(labels, samples)
   }
@@ -161,14 +174,15 @@ class Profiler {
     const { length } = samples
     const bounds = upperBoundsOf(samples.histograms![length - 1]!)
     const cells = bounds.length * length
-    this.#budget.cells(cells, Float64Array.BYTES_PER_ELEMENT)
+    this.#budget.reserveCells(cells, Float64Array.BYTES_PER_ELEMENT)
+    // For each bound, a row with the cumulative count at each sample
     const counts = new Float64Array(cells)
     for (let i = 0; i < length; i++) writeCumulativeCounts(samples.histograms![i]!, bounds, counts, i, length)
 
-    for (const [b, bound] of bounds.entries()) {
-      samples.values.set(counts.subarray(b * length, (b + 1) * length))
+    for (const [boundIndex, bound] of bounds.entries()) {
+      samples.values.set(counts.subarray(boundIndex * length, (boundIndex + 1) * length))
       this.#setRates(samples)
-      this.#keep(withLabel(labels, 'le', String(bound)), 'bucket', 'continued')
+      this.#addProfile(withLabel(labels, 'le', String(bound)), 'bucket', 'continued')
     }
     this.#budget.release(counts.byteLength)
     this.#budget.tick(cells)
@@ -199,13 +213,13 @@ class Profiler {
   }
 
   /** Adds the current `#levels` to the result as a profile. */
-  #keep(labels: Labels, measure: Measure, presence: Presence): void {
+  #addProfile(labels: Labels, measure: Measure, presence: Presence): void {
     const { profiles } = this
     const { steps } = this.#comparison
     const base = profiles.labels.length * steps
     if (base === profiles.levels.length) {
       const cells = Math.max(steps, base * 2)
-      this.#budget.cells(cells, Float64Array.BYTES_PER_ELEMENT)
+      this.#budget.reserveCells(cells, Float64Array.BYTES_PER_ELEMENT)
       profiles.levels = growTo(profiles.levels, cells)
       this.#budget.release(base * Float64Array.BYTES_PER_ELEMENT)
     }
@@ -219,14 +233,19 @@ class Profiler {
   }
 }
 
-/** Whether a series is a classic bucket other than `+Inf`, which can stand in for a histogram's missing `_count`. */
+function sumOrCountSuffix(name: string): 'sum' | 'count' | null {
+  if (name.endsWith('_sum')) return 'sum'
+  return name.endsWith('_count') ? 'count' : null
+}
+
+/** Whether a series is a classic bucket, except for `+Inf`: that one can stand in for a missing `_count`. */
 export function hasFiniteBound(labels: Labels): boolean {
   const bound = labelValue(labels, 'le')
   return bound !== '' && bound !== '+Inf'
 }
 
 /** Whether the series began, ended or continued in the range; null if it has ended well before the range. */
-function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparison): Presence | null {
+function detectPresence({ times, bits, length }: SampleColumns, comparison: Comparison): Presence | null {
   const { startMs, endMs, baselineMs, stepMs } = comparison
   const firstMs = times[0]!
   const lastMs = times[length - 1]!
@@ -238,11 +257,12 @@ function presenceOf({ times, bits, length }: SampleColumns, comparison: Comparis
   // A series that began just before the range has no baseline either
   const recentMs = Math.min(baselineLevelsMin * Math.max(stepMs, intervalMs), baselineMs / 2)
   if (firstMs > startMs - recentMs && lastMs > startMs) return 'began'
-  return isStaleAt(bits, length - 1) || endMs - lastMs > silenceMs ? 'ended' : 'continued'
+  const hasEnded = isStaleAt(bits, length - 1) || endMs - lastMs > silenceMs
+  return hasEnded ? 'ended' : 'continued'
 }
 
 /** Removes staleness markers, NaN, infinities, and huge values that stand for infinity. */
-function keepFinite(samples: SampleColumns): void {
+function removeNonFinite(samples: SampleColumns): void {
   let length = 0
   for (let i = 0; i < samples.length; i++)
     if (Math.abs(samples.values[i]!) < magnitudeMax) moveSample(samples, i, length++)

@@ -49,28 +49,34 @@ type ProfilesByMeasure = Record<Measure, Map<string, Profile>>
 /** For the budget: the memory of a profile and its change, and the work of making them. */
 const bytesPerProfile = 400
 const workPerProfile = 512
+/** The labels that tell the quantiles or buckets of one family apart. */
 const partLabels = new Set(['quantile', 'le'])
+const highQuantileMin = 0.9
 
 export const byScore = (a: Change, b: Change): number => b.score - a.score || compareLabels(a.labels, b.labels)
 
 /** Returns the changes that stand out, the highest score first. */
-export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, budget: Budget): Steps<Change[]> {
-  const { value, rate, sum, count, bucket, events } = yield* indexSteps(all, comparison, budget)
+export function* rankingSteps(
+  shardProfiles: readonly Profiles[],
+  comparison: Comparison,
+  budget: Budget,
+): Steps<Change[]> {
+  const byMeasure = yield* indexSteps(shardProfiles, comparison, budget)
   const changes: Change[] = []
-  function* add(change: Change): Steps<void> {
+  function* addIfStandsOutSteps(change: Change): Steps<void> {
     if (change.score >= scoreMin) changes.push(change)
     budget.tick(workPerProfile + comparison.steps)
     if (budget.takePause()) yield
   }
 
-  const buckets = yield* bucketsByFamilySteps(bucket, budget)
+  const buckets = yield* bucketsByFamilySteps(byMeasure.bucket, budget)
   const listedFamilies = new Set<string>()
-  for (const [key, counts] of count) {
-    const sums = sum.get(key)
+  for (const [key, counts] of byMeasure.count) {
+    const sums = byMeasure.sum.get(key)
     if (sums === undefined) continue
     const change = histogramChange({ sums, counts, buckets: buckets.get(key) ?? [] }, comparison, budget)
     if (change.score >= scoreMin) listedFamilies.add(key)
-    yield* add(change)
+    yield* addIfStandsOutSteps(change)
   }
 
   /** Whether a series is left out because the change of its histogram or summary stands for it. */
@@ -79,24 +85,26 @@ export function* rankingSteps(all: readonly Profiles[], comparison: Comparison, 
     if (hasFiniteBound(labels)) return true
     const key = labelsKey(familyOf(labels))
     if (isHighQuantile(labels)) return listedFamilies.has(key)
-    return count.has(key) && (sum.has(key) || metricName(labels).endsWith('_bucket'))
+    if (!byMeasure.count.has(key)) return false
+    return byMeasure.sum.has(key) || metricName(labels).endsWith('_bucket')
   }
-  for (const [quantity, profiles] of [['value', value] as const, ['rate', rate] as const]) {
-    for (const profile of profiles.values())
-      if (!isCoveredByFamily(profile.labels)) yield* add(changeOf(profile, quantity, comparison))
+  for (const quantity of ['value', 'rate'] as const) {
+    for (const profile of byMeasure[quantity].values())
+      if (!isCoveredByFamily(profile.labels)) yield* addIfStandsOutSteps(changeOf(profile, quantity, comparison))
   }
 
   // These series may count rare events, so they are listed with the lowest score that is reported.
-  for (const profile of events.values())
-    if (!isCoveredByFamily(profile.labels)) yield* add({ ...changeOf(profile, 'value', comparison), score: scoreMin })
+  for (const profile of byMeasure.events.values())
+    if (!isCoveredByFamily(profile.labels))
+      yield* addIfStandsOutSteps({ ...changeOf(profile, 'value', comparison), score: scoreMin })
 
   return changes.sort(byScore)
 }
 
-/** Such a quantile is the tail of a summary. The quantile 1 is a single observation, which varies too much. */
+/** Whether a series is the tail of a summary. The quantile 1 is not: it is one observation, which varies too much. */
 function isHighQuantile(labels: Labels): boolean {
   const quantile = Number(labelValue(labels, 'quantile'))
-  return quantile >= 0.9 && quantile < 1
+  return quantile >= highQuantileMin && quantile < 1
 }
 
 function* bucketsByFamilySteps(profiles: ReadonlyMap<string, Profile>, budget: Budget): Steps<Map<string, Bucket[]>> {
@@ -114,7 +122,11 @@ function* bucketsByFamilySteps(profiles: ReadonlyMap<string, Profile>, budget: B
   return byFamily
 }
 
-function* indexSteps(all: readonly Profiles[], { steps }: Comparison, budget: Budget): Steps<ProfilesByMeasure> {
+function* indexSteps(
+  shardProfiles: readonly Profiles[],
+  { steps }: Comparison,
+  budget: Budget,
+): Steps<ProfilesByMeasure> {
   const index: ProfilesByMeasure = {
     value: new Map(),
     rate: new Map(),
@@ -123,7 +135,7 @@ function* indexSteps(all: readonly Profiles[], { steps }: Comparison, budget: Bu
     bucket: new Map(),
     events: new Map(),
   }
-  for (const { labels, measures, presences, levels } of all) {
+  for (const { labels, measures, presences, levels } of shardProfiles) {
     for (let i = 0; i < labels.length; i++) {
       const key = labelsKey(labels[i]!)
       budget.reserve(bytesPerProfile + keyBytes(key))
@@ -165,13 +177,15 @@ function histogramChange({ sums, counts, buckets }: HistogramParts, comparison: 
   budget.tick(buckets.length * comparison.steps)
   const tail = grownTail(buckets, counts.levels, comparison)
   if (tail === null) return larger
-  budget.cells(comparison.steps, Float64Array.BYTES_PER_ELEMENT)
+  budget.reserveCells(comparison.steps, Float64Array.BYTES_PER_ELEMENT)
   return { ...changeOf({ ...counts, levels: tail.levels }, 'tail', comparison), ...tail }
 }
 
 function changeOf({ labels, presence, levels }: Profile, quantity: Quantity, comparison: Comparison): Change {
   const { baselineSteps, steps } = comparison
-  const score = Math.max(scoreOf(levels, comparison) ?? 0, presence === 'continued' ? 0 : scoreOfPresence)
+  const levelScore = scoreOf(levels, comparison) ?? 0
+  const presenceScore = presence === 'continued' ? 0 : scoreOfPresence
+  const score = Math.max(levelScore, presenceScore)
   const before = averageOf(levels, 0, baselineSteps)
   const during = averageOf(levels, baselineSteps, steps)
   return { labels, quantity, presence, score, before, during, levels }

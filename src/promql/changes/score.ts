@@ -8,7 +8,8 @@
 // A series that stands out only because of one past step gets `scoreMin`, the lowest score that is reported. Every busy
 // machine has such spikes, but one of them may be a restart or an OOM kill.
 //
-// A series is given as its levels: a value or a rate for each step of the comparison, NaN where it has none.
+// A series is given as its levels: a value or a rate for each step, NaN where it has none. The first `baselineSteps`
+// steps are the baseline, and the others are the range that the user asks about.
 import type { Comparison } from './comparison.ts'
 
 /** Lower scores do not stand out. */
@@ -24,21 +25,24 @@ const shareOfLargest = 0.05
  * @param unitMin is added to the unit in which the distance is measured, so that small absolute changes score low.
  */
 export function scoreOf(levels: Float64Array, { baselineSteps, steps }: Comparison, unitMin = 0): number | null {
-  if (countOf(levels, 0, baselineSteps) < baselineLevelsMin || countOf(levels, baselineSteps, steps) === 0) return null
+  const baselineCount = countLevels(levels, 0, baselineSteps)
+  const rangeCount = countLevels(levels, baselineSteps, steps)
+  if (baselineCount < baselineLevelsMin || rangeCount === 0) return null
 
   let largest = 0
   for (let k = 0; k < steps; k++) if (Math.abs(levels[k]!) > largest) largest = Math.abs(levels[k]!)
   if (largest === 0) return 0
 
-  const before = averageOf(levels, 0, baselineSteps)!
-  const deviation = Math.sqrt(squaresFrom(before, levels, 0, baselineSteps) / countOf(levels, 0, baselineSteps))
+  const baselineAverage = averageOf(levels, 0, baselineSteps)!
+  const deviation = Math.sqrt(sumOfSquaredDistances(baselineAverage, levels, 0, baselineSteps) / baselineCount)
   const unit = deviation + shareOfLargest * largest + unitMin
-  const count = countOf(levels, baselineSteps, steps)
-  const squares = squaresFrom(before, levels, baselineSteps, steps)
 
-  const score = Math.sqrt(squares / count) / unit
-  const withoutOutlier = Math.sqrt(Math.max(0, squares - outlierSquare(before, levels, baselineSteps)) / count) / unit
-  return withoutOutlier < scoreMin ? Math.min(score, scoreMin) : score
+  const squares = sumOfSquaredDistances(baselineAverage, levels, baselineSteps, steps)
+  const score = Math.sqrt(squares / rangeCount) / unit
+
+  const squaresWithoutOutlier = Math.max(0, squares - outlierSquare(baselineAverage, levels, baselineSteps))
+  const scoreWithoutOutlier = Math.sqrt(squaresWithoutOutlier / rangeCount) / unit
+  return scoreWithoutOutlier < scoreMin ? Math.min(score, scoreMin) : score
 }
 
 /**
@@ -58,19 +62,19 @@ function outlierSquare(center: number, levels: Float64Array, from: number): numb
 
 /** The average of the levels [from, to); null if there are none. */
 export function averageOf(levels: Float64Array, from: number, to: number): number | null {
-  const count = countOf(levels, from, to)
+  const count = countLevels(levels, from, to)
   let sum = 0
   for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) sum += levels[k]!
   return count === 0 ? null : sum / count
 }
 
-function countOf(levels: Float64Array, from: number, to: number): number {
+function countLevels(levels: Float64Array, from: number, to: number): number {
   let count = 0
   for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) count++
   return count
 }
 
-function squaresFrom(center: number, levels: Float64Array, from: number, to: number): number {
+function sumOfSquaredDistances(center: number, levels: Float64Array, from: number, to: number): number {
   let squares = 0
   for (let k = from; k < to; k++) if (!Number.isNaN(levels[k])) squares += (levels[k]! - center) ** 2
   return squares

@@ -9,8 +9,11 @@ import type { SampleColumns } from '../../core/model/samples.ts'
 const risesMin = 3
 /** Such a series may also fall only once, to less than this share of its value, as a counter does at a reboot. */
 const shareAfterResetMax = 0.01
-/** September 2001, in seconds. */
+/** Larger values may be Unix times: this is September 2001, in seconds. */
 const timestampMin = 1e9
+const timestampName = /timestamp|_m?time(_seconds|_ms)?$|_created$|_expir|_last_.*_seconds$/
+/** How far the rate of a clock may be from one per second. This allows for clocks that show whole seconds. */
+const clockRateTolerance = 0.1
 
 const hasCounterName = (name: string): boolean => name.endsWith('_total') || name.endsWith('_bucket')
 
@@ -26,7 +29,8 @@ export function isCounter(name: string, samples: SampleColumns, baselineLength: 
   for (let i = 1; i < length; i++) {
     if (values[i]! < values[i - 1]!) {
       const isReset = values[i]! >= 0 && values[i]! < values[i - 1]! * shareAfterResetMax
-      if (!isReset || ++resets > 1) return false
+      resets++
+      if (!isReset || resets > 1) return false
     }
     if (i < baselineLength && values[i]! > values[i - 1]!) rises++
   }
@@ -48,14 +52,18 @@ export function mayCountRareEvents(name: string, { values, length }: SampleColum
   if (name.endsWith('_bytes') || values[0]! < 0 || values[0]! > timestampMin) return false
   for (let i = 1; i < length; i++) {
     const rise = values[i]! - values[i - 1]!
-    if (!Number.isInteger(values[i]) || rise < 0 || (rise > 0 && i < baselineLength)) return false
+    const risesInBaseline = rise > 0 && i < baselineLength
+    if (!Number.isInteger(values[i]) || rise < 0 || risesInBaseline) return false
   }
   return values[length - 1]! > values[0]!
 }
 
 /** Whether each fall looks like a reset, which goes most of the way to zero. Some gauges have the name of a counter. */
 export function mayBeCounter({ values, length }: SampleColumns): boolean {
-  for (let i = 1; i < length; i++) if (values[i]! < values[i - 1]! && values[i]! > values[i - 1]! / 2) return false
+  for (let i = 1; i < length; i++) {
+    const fellByLessThanHalf = values[i]! < values[i - 1]! && values[i]! > values[i - 1]! / 2
+    if (fellByLessThanHalf) return false
+  }
   return true
 }
 
@@ -68,11 +76,11 @@ export function isClock(
 ): boolean {
   const { values, length } = samples
   const mayBeTimestamp = Math.max(values[0]!, values[length - 1]!) > timestampMin
-  if (mayBeTimestamp && /timestamp|_m?time(_seconds|_ms)?$|_created$|_expir|_last_.*_seconds$/.test(name)) return true
+  if (mayBeTimestamp && timestampName.test(name)) return true
   if (name.includes('uptime')) return true
 
-  // Any other clock changes by one per second. Counters are excluded, because the time of an idle CPU does that too. It
-  // must hold in both the baseline and the range: a lag that starts or stops growing at that rate is a real change
+  // Any other clock changes by one per second. Counters are excluded, because the time of an idle CPU does that too.
+  // Both the baseline and the range must have this rate: if a lag starts or stops growing, that is a real change
   if (isDeclaredCounter || hasCounterName(name) || length < 2) return false
   return followsTime(samples, 0, baselineLength) && followsTime(samples, baselineLength, length)
 }
@@ -80,11 +88,10 @@ export function isClock(
 /** Whether most of the samples [from, to) differ from the previous one by the time between them. True for none. */
 function followsTime({ times, values }: SampleColumns, from: number, to: number): boolean {
   const first = Math.max(1, from)
-  let ticks = 0
+  let clockLikeSamples = 0
   for (let i = first; i < to; i++) {
     const secondsPerSecond = (Math.abs(values[i]! - values[i - 1]!) * 1000) / (times[i]! - times[i - 1]!)
-    // The tolerance allows for whole seconds
-    if (Math.abs(secondsPerSecond - 1) < 0.1) ticks++
+    if (Math.abs(secondsPerSecond - 1) < clockRateTolerance) clockLikeSamples++
   }
-  return ticks * 2 >= to - first
+  return clockLikeSamples * 2 >= to - first
 }

@@ -16,76 +16,81 @@ import type { HistogramSum } from '../../core/model/histogram-sum.ts'
 
 /** Larger histograms are left to the general operations. */
 export const bucketsMax = 1024
-/**
- * Scratch memory that `contains` fills. `indexes`: the bucket index of each bucket of `outer`. `places`: for each
- * bucket of `inner`, the position of the same bucket in `outer.positiveBuckets`.
- */
+/** Scratch memory that `alignBuckets` fills: the index that the spans of `outer` give to each of its buckets. */
 const indexes = new Int32Array(bucketsMax)
-const places = new Int32Array(bucketsMax)
+/** Also filled by `alignBuckets`: for each bucket of `inner`, its position in `outer.positiveBuckets`. */
+const positions = new Int32Array(bucketsMax)
 /** Scratch memory for the bucket counts of a difference. */
 const counts = new Float64Array(bucketsMax)
 const kahan = new Compensated()
 
 /**
- * Whether the fast operations apply: both histograms have the same schema and bounds, neither has negative buckets, and
- * `outer` has all buckets of `inner`. If so, `indexes` and `places` are set.
+ * Finds the buckets of `inner` in `outer`, and fills `indexes` and `positions`. Returns whether the fast operations
+ * apply: both histograms have the same schema and bounds, neither has negative buckets, and `outer` has all buckets of
+ * `inner`.
  */
-function contains(outer: Histogram, inner: Histogram): boolean {
-  const { schema, zeroThreshold, positiveBuckets } = outer
-  if (
-    inner.schema !== schema ||
-    inner.zeroThreshold !== zeroThreshold ||
-    !boundsMatch(outer.customBounds, inner.customBounds)
-  )
-    return false
-  if (outer.negativeBuckets.length + inner.negativeBuckets.length > 0) return false
-  const { length } = inner.positiveBuckets
-  if (positiveBuckets.length > bucketsMax || length > positiveBuckets.length) return false
-  if (expand(outer.positiveSpans, indexes) !== positiveBuckets.length || expand(inner.positiveSpans, places) !== length)
-    return false
-  if (
-    length > 0 &&
-    zeroThreshold !== 0 &&
-    (usesCustomBuckets(outer) || exponentialBound(places[0]!, schema) <= zeroThreshold)
-  )
-    return false
-  for (let i = 0, at = 0; i < length; i++) {
-    while (at < positiveBuckets.length && indexes[at]! < places[i]!) at++
-    if (at === positiveBuckets.length || indexes[at] !== places[i]) return false
-    places[i] = at++
+function alignBuckets(outer: Histogram, inner: Histogram): boolean {
+  const { schema, zeroThreshold } = outer
+  if (inner.schema !== schema || inner.zeroThreshold !== zeroThreshold) return false
+  if (!boundsMatch(outer.customBounds, inner.customBounds)) return false
+  if (outer.negativeBuckets.length > 0 || inner.negativeBuckets.length > 0) return false
+
+  const outerLength = outer.positiveBuckets.length
+  const innerLength = inner.positiveBuckets.length
+  if (outerLength > bucketsMax || innerLength > outerLength) return false
+
+  // `positions` first gets the bucket indexes of `inner`. The loop below replaces each by its position in `outer`
+  const innerIndexes = positions
+  if (expandSpans(outer.positiveSpans, indexes) !== outerLength) return false
+  if (expandSpans(inner.positiveSpans, innerIndexes) !== innerLength) return false
+
+  // A bucket that may lie within the zero bucket needs the general operations
+  if (innerLength > 0 && zeroThreshold !== 0) {
+    if (usesCustomBuckets(outer) || exponentialBound(innerIndexes[0]!, schema) <= zeroThreshold) return false
+  }
+
+  let position = 0
+  for (let i = 0; i < innerLength; i++) {
+    while (position < outerLength && indexes[position]! < innerIndexes[i]!) position++
+    if (position === outerLength || indexes[position] !== innerIndexes[i]) return false
+    positions[i] = position++
   }
   return true
 }
 
 /** Writes the index of each bucket of the spans to `into`. Returns their number, or −1 if they do not fit. */
-function expand(spans: readonly Span[], into: Int32Array): number {
-  let n = 0
+function expandSpans(spans: readonly Span[], into: Int32Array): number {
+  let count = 0
   let index = 0
   for (const { offset, length } of spans) {
-    if (n + length > into.length) return -1
+    if (count + length > into.length) return -1
     index += offset
-    for (let i = 0; i < length; i++) into[n++] = index++
+    for (let i = 0; i < length; i++) into[count++] = index++
   }
-  return n
+  return count
 }
 
 /**
- * (last − first) × factor as a gauge without empty buckets. Its buckets are pooled. Null if the general operations are
- * needed.
+ * (last − first) × factor as a gauge without empty buckets. The buckets' memory comes from a pool. Null if the general
+ * operations are needed.
  */
 export function scaledDifference(last: Histogram, first: Histogram, factor: number): Histogram | null {
-  if (!contains(last, first)) return null
+  if (!alignBuckets(last, first)) return null
+
   const { length } = last.positiveBuckets
   for (let i = 0; i < length; i++) counts[i] = last.positiveBuckets[i]!
-  for (let i = 0; i < first.positiveBuckets.length; i++) counts[places[i]!]! -= first.positiveBuckets[i]!
-  let kept = 0
+  for (let i = 0; i < first.positiveBuckets.length; i++) counts[positions[i]!]! -= first.positiveBuckets[i]!
+
+  // Remove the empty buckets
+  let nonEmptyCount = 0
   for (let i = 0; i < length; i++) {
     if (counts[i] === 0) continue
-    indexes[kept] = indexes[i]!
-    counts[kept++] = counts[i]!
+    indexes[nonEmptyCount] = indexes[i]!
+    counts[nonEmptyCount++] = counts[i]!
   }
-  const positiveBuckets = pooledBuckets(kept)
-  for (let i = 0; i < kept; i++) positiveBuckets[i] = counts[i]! * factor
+
+  const positiveBuckets = pooledBuckets(nonEmptyCount)
+  for (let i = 0; i < nonEmptyCount; i++) positiveBuckets[i] = counts[i]! * factor
   return {
     isFloat: true,
     schema: last.schema,
@@ -93,7 +98,7 @@ export function scaledDifference(last: Histogram, first: Histogram, factor: numb
     zeroCount: (usesCustomBuckets(last) ? last.zeroCount : last.zeroCount - first.zeroCount) * factor,
     count: (last.count - first.count) * factor,
     sum: (last.sum - first.sum) * factor,
-    positiveSpans: spansOf(indexes, kept),
+    positiveSpans: spansOf(indexes, nonEmptyCount),
     negativeSpans: noSpans,
     positiveBuckets,
     negativeBuckets: noBuckets,
@@ -107,35 +112,39 @@ export function scaledDifference(last: Histogram, first: Histogram, factor: numb
  * general `addToSum` is needed.
  */
 export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
-  if (!contains(sum.value, other)) return false
+  if (!alignBuckets(sum.value, other)) return false
+
+  // A Kahan sum keeps the rounding errors of all fields and buckets in a second histogram, here called `rest`
   const value: MutableHistogram = sum.value
   const rest: MutableHistogram = sum.compensation
   // `collision` means that the two counter reset hints contradict each other.
   const hint = combinedReset(value.counterReset, other.counterReset)
   value.counterReset = hint === collision ? counterReset.unknown : hint
   value.isFloat = true
+
   if (!usesCustomBuckets(value)) {
-    value.zeroCount = added(value.zeroCount, rest.zeroCount, other.zeroCount)
+    value.zeroCount = addCompensated(value.zeroCount, rest.zeroCount, other.zeroCount)
     // Also add the compensation of `other`, which is 0. That turns −0 into 0
-    value.zeroCount = added(value.zeroCount, kahan.rest, 0)
+    value.zeroCount = addCompensated(value.zeroCount, kahan.rest, 0)
     rest.zeroCount = kahan.rest
   }
-  value.count = added(value.count, rest.count, other.count)
+  value.count = addCompensated(value.count, rest.count, other.count)
   rest.count = kahan.rest
-  value.sum = added(value.sum, rest.sum, other.sum)
+  value.sum = addCompensated(value.sum, rest.sum, other.sum)
   rest.sum = kahan.rest
+
   const sums = value.positiveBuckets
   const rests = rest.positiveBuckets
   for (let i = 0; i < other.positiveBuckets.length; i++) {
-    const at = places[i]!
-    sums[at] = added(sums[at]!, rests[at]!, other.positiveBuckets[i]!)
-    rests[at] = kahan.rest
+    const position = positions[i]!
+    sums[position] = addCompensated(sums[position]!, rests[position]!, other.positiveBuckets[i]!)
+    rests[position] = kahan.rest
   }
   return true
 }
 
 /** Adds a value to a Kahan sum with the compensation `rest`. Leaves the new compensation in `kahan.rest`. */
-function added(sum: number, rest: number, value: number): number {
+function addCompensated(sum: number, rest: number, value: number): number {
   kahan.set(sum, rest)
   kahan.add(value)
   return kahan.sum

@@ -2,8 +2,8 @@
 // or both. The buckets of each classic histogram are found once, and then only their counts are collected at each step.
 // Source: prometheus promql/functions.go.
 // A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
-// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row. A `span` is a
-// position in the query, for annotations.
+// or a histogram. `reserveRow` returns the index of a new row's first cell, and `pushRow` then adds the row. A `span`
+// is a position in the query, for annotations.
 import { keyBytes, labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../core/model/labels.ts'
 import { openMetricsFloat, parseGoFloat } from '../../core/model/number-text.ts'
@@ -14,9 +14,9 @@ import {
   duplicateText,
   floatSample,
   histogramSample,
-  nextRow,
+  reserveRow,
   pushRow,
-  settleNames,
+  removePendingNames,
   startVector,
   withoutMetadata,
   type Vector,
@@ -32,6 +32,12 @@ type Classic = Readonly<{ labels: Labels; rows: readonly number[]; bounds: reado
 const bucketLabel: ReadonlySet<string> = new Set(['le'])
 /** Memory of the lists of rows and bounds of a classic histogram. */
 const classicBytes = 400
+/** The work of evaluating a native histogram besides that for its buckets, and of one classic bucket. */
+const workPerNativeHistogram = 16
+const workPerClassicBucket = 2
+const resultRowsMin = 4
+/** Stands for the result's row until its first value is written. */
+const noRow = -1
 
 /** Divides an argument into native and classic histograms, and finds those with the same labels. */
 class HistogramArgument {
@@ -39,11 +45,15 @@ class HistogramArgument {
   /** Rows with native histograms. */
   readonly native: number[] = []
   /** For rows with native histograms: the classic histogram with the same labels. */
-  readonly twin = new Map<number, Classic>()
+  readonly classicWithSameLabels = new Map<number, Classic>()
   readonly input: Vector
-  constructor(input: Vector, span: Span, annotations: Annotations, { delayed, budget }: FunctionContext) {
+
+  constructor(input: Vector, span: Span, annotations: Annotations, context: FunctionContext) {
+    const { budget } = context
     // Completes a pending removal of metric names, so that the labels can be compared.
-    this.input = settleNames(input)
+    this.input = removePendingNames(input)
+
+    // Group the rows with floats by their labels other than `le`
     const groups = new Map<string, { labels: Labels; rows: number[]; bounds: number[] }>()
     const { steps } = input
     for (let i = 0; i < input.length; i++) {
@@ -53,22 +63,27 @@ class HistogramArgument {
       for (let cell = i * steps; cell < (i + 1) * steps && !hasFloat; cell++)
         hasFloat = input.presence[cell] === floatSample
       if (!hasFloat) continue
+
       const le = labelValue(labels, 'le')
       const bound = parseBound(le)
       if (bound === null) {
-        annotations.badBucketLabel(delayed ? metricName(labels) : '', le, span)
+        annotations.badBucketLabel(nameInAnnotations(labels, context), le, span)
         continue
       }
-      const rest = withoutLabels(labels, bucketLabel)
-      const key = labelsKey(rest)
+
+      const groupLabels = withoutLabels(labels, bucketLabel)
+      const key = labelsKey(groupLabels)
       let group = groups.get(key)
       if (group === undefined) {
-        budget.reserve(classicBytes + labelSetBytes(rest) + keyBytes(key))
-        groups.set(key, (group = { labels: rest, rows: [], bounds: [] }))
+        budget.reserve(classicBytes + labelSetBytes(groupLabels) + keyBytes(key))
+        group = { labels: groupLabels, rows: [], bounds: [] }
+        groups.set(key, group)
       }
       group.rows.push(i)
       group.bounds.push(bound)
     }
+
+    // Sort the buckets of each group by their bounds
     const byKey = new Map<string, Classic>()
     for (const [key, { labels, rows, bounds }] of groups) {
       // `|| 0` handles two infinite bounds, whose difference is NaN.
@@ -77,11 +92,13 @@ class HistogramArgument {
       this.classic.push(sorted)
       byKey.set(key, sorted)
     }
+
     for (const row of this.native) {
-      const twin = byKey.get(labelsKey(input.labels[row]!))
-      if (twin !== undefined) this.twin.set(row, twin)
+      const classic = byKey.get(labelsKey(input.labels[row]!))
+      if (classic !== undefined) this.classicWithSameLabels.set(row, classic)
     }
   }
+
   /** Collects the buckets of a step. Returns false if there are none. */
   gather({ rows, bounds }: Classic, step: number, into: ClassicBuckets): boolean {
     const { presence, values, steps } = this.input
@@ -98,35 +115,44 @@ class HistogramArgument {
 function parseBound(text: string): number | null {
   if (text === '+Inf') return Infinity
   const bound = parseGoFloat(text)
-  return bound === bound ? bound : null
+  return Number.isNaN(bound) ? null : bound
+}
+
+/** Prometheus looks up the name after removing it. So annotations have it only with delayed name removal. */
+function nameInAnnotations(labels: Labels, { delaysNameRemoval }: FunctionContext): string {
+  return delaysNameRemoval ? metricName(labels) : ''
 }
 
 /**
  * Builds the result, with one row for each label set. Two samples of one row at the same step are an error. Metric
- * names are removed here, except with delayed name removal (`delayed`), in which case they keep the rows apart.
+ * names are removed here, except with delayed name removal, in which case they keep the rows apart.
  */
 class Output {
   readonly vector: Vector
   readonly #context: FunctionContext
   readonly #rows = new Map<string, number>()
+
   constructor(steps: number, rows: number, context: FunctionContext) {
     this.vector = startVector(steps, rows, context.budget)
     this.#context = context
   }
-  row(labels: Labels): number {
-    const { delayed, budget } = this.#context
-    const shown = delayed ? labels : withoutMetadata(labels)
-    const key = labelsKey(shown)
-    const known = this.#rows.get(key)
-    if (known !== undefined) return known
-    budget.reserve(labelSetBytes(shown) + key.length)
-    const base = nextRow(this.vector, budget)
+
+  findOrAddRow(labels: Labels): number {
+    const { delaysNameRemoval, budget } = this.#context
+    const resultLabels = delaysNameRemoval ? labels : withoutMetadata(labels)
+    const key = labelsKey(resultLabels)
+    const existingRow = this.#rows.get(key)
+    if (existingRow !== undefined) return existingRow
+
+    budget.reserve(labelSetBytes(resultLabels) + key.length)
+    const base = reserveRow(this.vector, budget)
     this.vector.presence.fill(absent, base, base + this.vector.steps)
     const row = this.vector.length
-    pushRow(this.vector, shown, null, delayed)
+    pushRow(this.vector, resultLabels, null, delaysNameRemoval)
     this.#rows.set(key, row)
     return row
   }
+
   set(row: number, step: number, value: number): void {
     const cell = row * this.vector.steps + step
     if (this.vector.presence[cell] !== absent) throw duplicateError(duplicateText)
@@ -152,56 +178,59 @@ function evaluate(
   context: FunctionContext,
   evaluations: readonly Evaluation[],
 ): Vector {
-  const { input, classic, native, twin } = argument
+  const { input, classic, native, classicWithSameLabels } = argument
   const { steps, presence } = input
-  const { budget, delayed } = context
-  const out = new Output(steps, Math.max(4, classic.length + native.length), context)
+  const { budget } = context
+  const out = new Output(steps, Math.max(resultRowsMin, classic.length + native.length), context)
   const buckets = new ClassicBuckets()
-  /** Steps at which a classic histogram is ignored, because a native one has the same labels. */
+  /** Marks with 1 the steps at which a classic and a native histogram have the same labels. Both are then ignored. */
   const clashes = new Map<Classic, Uint8Array>()
+
   for (const row of native) {
     const labels = input.labels[row]!
-    // Like Prometheus: the name is looked up after it was removed, so it is empty unless names are removed later
-    const name = delayed ? metricName(labels) : ''
-    const same = twin.get(row)
-    for (const { labels: label, labelsVary, native: evaluateNative } of evaluations) {
-      // The row in the result; −1 until the first value is written.
-      let target = -1
+    const name = nameInAnnotations(labels, context)
+    const classicTwin = classicWithSameLabels.get(row)
+    for (const { labels: resultLabels, labelsVary, native: evaluateNative } of evaluations) {
+      let resultRow = noRow
       for (let k = 0; k < steps; k++) {
         if (presence[row * steps + k] !== histogramSample) continue
-        if (same !== undefined && argument.gather(same, k, buckets)) {
-          annotations.mixedClassicNative(delayed ? metricName(labels) : '', span)
-          let at = clashes.get(same)
-          if (at === undefined) clashes.set(same, (at = new Uint8Array(steps)))
-          at[k] = 1
+        const hasClassicBuckets = classicTwin !== undefined && argument.gather(classicTwin, k, buckets)
+        if (hasClassicBuckets) {
+          annotations.mixedClassicNative(name, span)
+          const clashingSteps = clashes.get(classicTwin) ?? new Uint8Array(steps)
+          clashingSteps[k] = 1
+          clashes.set(classicTwin, clashingSteps)
           continue
         }
+
         const histogram = input.histograms![row]![k]!
-        budget.tick(histogram.positiveBuckets.length + histogram.negativeBuckets.length + 16)
+        budget.tick(histogram.positiveBuckets.length + histogram.negativeBuckets.length + workPerNativeHistogram)
         const value = evaluateNative(histogram, k, name)
-        if (target < 0 || labelsVary) target = out.row(label(labels, k))
-        out.set(target, k, value)
+        if (resultRow === noRow || labelsVary) resultRow = out.findOrAddRow(resultLabels(labels, k))
+        out.set(resultRow, k, value)
       }
     }
   }
+
   for (const group of classic) {
-    const name = delayed ? metricName(group.labels) : ''
-    const clash = clashes.get(group)
-    for (const { labels: label, labelsVary, classic: evaluateClassic } of evaluations) {
-      let target = -1
+    const name = nameInAnnotations(group.labels, context)
+    const clashingSteps = clashes.get(group)
+    for (const { labels: resultLabels, labelsVary, classic: evaluateClassic } of evaluations) {
+      let resultRow = noRow
       for (let k = 0; k < steps; k++) {
-        budget.tick(group.rows.length * 2)
-        if (clash !== undefined && clash[k] === 1) continue
+        budget.tick(group.rows.length * workPerClassicBucket)
+        if (clashingSteps !== undefined && clashingSteps[k] === 1) continue
         if (!argument.gather(group, k, buckets)) continue
         const value = evaluateClassic(buckets, k, name)
-        if (target < 0 || labelsVary) target = out.row(label(group.labels, k))
-        out.set(target, k, value)
+        if (resultRow === noRow || labelsVary) resultRow = out.findOrAddRow(resultLabels(group.labels, k))
+        out.set(resultRow, k, value)
       }
     }
   }
   return out.vector
 }
 
+/** Warns of each φ that is outside of [0, 1], or NaN. `phis` has the φ of each step. */
 function checkQuantiles(phis: Float64Array, span: Span, annotations: Annotations): void {
   for (const phi of phis) if (!(phi >= 0 && phi <= 1)) annotations.invalidQuantile(phi, span)
 }
@@ -210,7 +239,7 @@ function quantileEvaluation(
   phis: Float64Array,
   span: Span,
   annotations: Annotations,
-  timeOf: (step: number) => number,
+  timeOfStep: (step: number) => number,
   labels: Evaluation['labels'],
   { labelsVary }: Readonly<{ labelsVary: boolean }>,
 ): Evaluation {
@@ -220,52 +249,53 @@ function quantileEvaluation(
     native: (histogram, step, name) => nativeQuantile(phis[step]!, histogram, name, span, annotations),
     classic: (buckets, step, name) => {
       const value = buckets.quantile(phis[step]!)
-      if (buckets.forced)
-        annotations.forcedMonotonicity(name, span, timeOf(step), buckets.minBucket, buckets.maxBucket, buckets.maxDiff)
+      if (buckets.wasCorrected)
+        annotations.forcedMonotonicity(
+          name,
+          span,
+          timeOfStep(step),
+          buckets.minBucket,
+          buckets.maxBucket,
+          buckets.maxDiff,
+        )
       return value
     },
   }
 }
 
-/** @param spans positions of φ and of the vector. */
 export function histogramQuantile(
   phis: Float64Array,
   input: Vector,
-  spans: readonly [Span, Span],
-  timeOf: (step: number) => number,
+  [phiSpan, inputSpan]: readonly [Span, Span],
+  timeOfStep: (step: number) => number,
   annotations: Annotations,
   context: FunctionContext,
 ): Vector {
-  checkQuantiles(phis, spans[0], annotations)
-  const argument = new HistogramArgument(input, spans[1], annotations, context)
-  return evaluate(argument, spans[1], annotations, context, [
-    quantileEvaluation(phis, spans[1], annotations, timeOf, (labels) => labels, { labelsVary: false }),
+  checkQuantiles(phis, phiSpan, annotations)
+  const argument = new HistogramArgument(input, inputSpan, annotations, context)
+  return evaluate(argument, inputSpan, annotations, context, [
+    quantileEvaluation(phis, inputSpan, annotations, timeOfStep, (labels) => labels, { labelsVary: false }),
   ])
 }
 
-/** @param spans positions of the vector, then of each φ. */
+/** Gives a series for each of the `quantiles`, with its φ in the label `label`. */
 export function histogramQuantiles(
   input: Vector,
   label: string,
   quantiles: readonly Float64Array[],
-  spans: readonly Span[],
-  timeOf: (step: number) => number,
+  [inputSpan, ...phiSpans]: readonly [Span, ...Span[]],
+  timeOfStep: (step: number) => number,
   annotations: Annotations,
   context: FunctionContext,
 ): Vector {
-  quantiles.forEach((phis, i) => checkQuantiles(phis, spans[i + 1]!, annotations))
-  const argument = new HistogramArgument(input, spans[0]!, annotations, context)
-  return evaluate(
-    argument,
-    spans[0]!,
-    annotations,
-    context,
-    quantiles.map((phis) => {
-      const varies = phis.some((phi) => !Object.is(phi, phis[0]))
-      const own = (labels: Labels, step: number): Labels => withLabel(labels, label, openMetricsFloat(phis[step]!))
-      return quantileEvaluation(phis, spans[0]!, annotations, timeOf, own, { labelsVary: varies })
-    }),
-  )
+  quantiles.forEach((phis, i) => checkQuantiles(phis, phiSpans[i]!, annotations))
+  const argument = new HistogramArgument(input, inputSpan, annotations, context)
+  const evaluations = quantiles.map((phis) => {
+    const labelsVary = phis.some((phi) => !Object.is(phi, phis[0]))
+    const withPhi = (labels: Labels, step: number): Labels => withLabel(labels, label, openMetricsFloat(phis[step]!))
+    return quantileEvaluation(phis, inputSpan, annotations, timeOfStep, withPhi, { labelsVary })
+  })
+  return evaluate(argument, inputSpan, annotations, context, evaluations)
 }
 
 /** @param span position of the vector in the query, for annotations. */

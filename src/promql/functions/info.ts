@@ -4,7 +4,7 @@
 // A signature is an info series' name with its identifying labels. In the vector of info series, each value is the time
 // of the sample in seconds, so that the newest series wins if several have the same signature.
 // A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
-// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
+// or a histogram. `reserveRow` returns the index of a new row's first cell, and `pushRow` then adds the row.
 import {
   keyPart,
   labelsKey,
@@ -24,15 +24,17 @@ import {
   floatSample,
   histogramSample,
   isMetadataLabel,
-  nextRow,
+  reserveRow,
   pushRow,
-  settleNames,
+  removePendingNames,
   startVector,
   type Vector,
 } from '../vector.ts'
 import type { FunctionContext } from './instant.ts'
 
 const identifying = ['instance', 'job'] as const
+const noRow = -1
+const workPerSample = 8
 
 /**
  * @param base the series that get the labels: info's first argument.
@@ -41,57 +43,57 @@ const identifying = ['instance', 'job'] as const
  */
 export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[], context: FunctionContext): Vector {
   // Completes a pending removal of metric names.
-  settleNames(base)
-  const names = matchers.filter((m) => m.name === '__name__')
-  const data = compileMatchers(matchers.filter((m) => m.name !== '__name__'))
-  const ignored = infoNames(names)
-  const isInfo = base.labels.map((labels) => ignored.every((m) => m.matches(metricName(labels))))
-  const wanted = new InfoSeries(info, base, isInfo)
-  const dataNames = new Set(data.map((m) => m.name))
+  removePendingNames(base)
+
+  const infoNameMatchers = infoNames(matchers.filter(({ name }) => name === '__name__'))
+  const isInfo = base.labels.map((labels) => infoNameMatchers.every((matcher) => matcher.matches(metricName(labels))))
+
+  // Data labels are those that info series add. The other matchers choose them
+  const dataMatchers = compileMatchers(matchers.filter(({ name }) => name !== '__name__'))
+  const dataNames = new Set(dataMatchers.map(({ name }) => name))
   // If a matcher needs a label to exist, series without a matching info series are dropped.
-  const required = data.some((m) => !m.matches(''))
+  const requiresInfo = dataMatchers.some((matcher) => !matcher.matches(''))
+  const infoSeries = new InfoSeries(info, base, isInfo)
+
   const { steps } = base
   const { budget } = context
   const out = startVector(steps, base.length, budget)
   out.distinctWithoutNames = false
-  const rows = new Map<string, number>()
+  const rowsByLabels = new Map<string, number>()
   for (let i = 0; i < base.length; i++) {
     const labels = base.labels[i]!
-    // The result's labels and the info series at the previous step, and the row of those labels; −1 if it must be
-    // looked up.
-    let labelsBefore: Labels | null = null
-    let sourcesBefore = ''
-    let row = -1
+    // The added labels may differ from step to step. So the result's row is looked up again when other info series
+    // apply
+    let row = noRow
+    let previousInfoKey = ''
     for (let k = 0; k < steps; k++) {
       const cell = i * steps + k
       const kind = base.presence[cell]!
       if (kind === absent) continue
-      budget.tick(8)
-      let result: Labels | null = labels
-      // The added labels may differ from step to step. They are built again when other info series apply
+      budget.tick(workPerSample)
+
+      let resultLabels = labels
       if (!isInfo[i]) {
-        const sources = wanted.at(labels, k)
-        const key = sources.join()
-        if (labelsBefore === null || key !== sourcesBefore || row < 0) {
-          result = enriched(labels, sources, info, dataNames)
-          if (sources.length === 0 && required) result = null
-        } else result = labelsBefore
-        sourcesBefore = key
-        if (result !== labelsBefore) row = -1
+        const infoRows = infoSeries.rowsFor(labels, k)
+        const infoKey = infoRows.join()
+        if (infoKey !== previousInfoKey) row = noRow
+        previousInfoKey = infoKey
+        if (infoRows.length === 0 && requiresInfo) continue
+        if (row === noRow) resultLabels = withInfoLabels(labels, infoRows, info, dataNames)
       }
-      labelsBefore = result
-      if (result === null) continue
-      if (row < 0) {
-        const key = labelsKey(result)
-        const known = rows.get(key)
-        if (known === undefined) {
-          const at = nextRow(out, budget)
-          out.presence.fill(absent, at, at + steps)
+
+      if (row === noRow) {
+        const key = labelsKey(resultLabels)
+        row = rowsByLabels.get(key) ?? noRow
+        if (row === noRow) {
+          const rowStart = reserveRow(out, budget)
+          out.presence.fill(absent, rowStart, rowStart + steps)
           row = out.length
-          rows.set(key, row)
-          pushRow(out, result, null, dropsName(base, i))
-        } else row = known
+          rowsByLabels.set(key, row)
+          pushRow(out, resultLabels, null, dropsName(base, i))
+        }
       }
+
       const target = row * steps + k
       if (out.presence[target] !== absent) throw duplicateError(duplicateText)
       out.presence[target] = kind
@@ -104,6 +106,7 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
       }
     }
   }
+
   if (out.histograms !== null) while (out.histograms.length < out.length) out.histograms.push(null)
   return out
 }
@@ -120,63 +123,69 @@ class InfoSeries {
   readonly #info: Vector
   readonly #bySignature = new Map<string, number[]>()
   readonly #names: string[] = []
+
   constructor(info: Vector, base: Vector, isInfo: readonly boolean[]) {
     this.#info = info
     // Ignores info series whose identifying values do not occur, as if the selector had excluded them
-    const wanted = new IdentifyingValues()
+    const baseValues = new IdentifyingValues()
     base.labels.forEach((labels, i) => {
-      if (!isInfo[i]) wanted.add(labels)
+      if (!isInfo[i]) baseValues.add(labels)
     })
+
     const names = new Set<string>()
     for (let i = 0; i < info.length; i++) {
       const labels = info.labels[i]!
-      if (!wanted.include(labels)) continue
+      if (!baseValues.has(labels)) continue
       if (info.histograms !== null && info.histograms[i] !== null)
         throw executionError(`this should be an info metric, with float samples: ${printLabels(labels)}`)
       const name = metricName(labels)
       names.add(name)
       const key = signature(name, labels)
-      const known = this.#bySignature.get(key)
-      if (known === undefined) this.#bySignature.set(key, [i])
-      else known.push(i)
+      const rows = this.#bySignature.get(key)
+      if (rows === undefined) this.#bySignature.set(key, [i])
+      else rows.push(i)
     }
     this.#names = [...names]
     this.#checkClashes()
   }
+
   /** Two info series with the same signature and sample time contradict each other, even if no series needs them. */
   #checkClashes(): void {
     const { steps } = this.#info
     for (const rows of this.#bySignature.values())
       if (rows.length > 1) for (let k = 0; k < steps; k++) this.#newest(rows, k)
   }
-  /** The row with the newest sample at a step; −1 if none of the rows has one. Throws on a tie. */
+
+  /** The row with the newest sample at a step; `noRow` if none of the rows has one. Throws on a tie. */
   #newest(rows: readonly number[], step: number): number {
     const { steps, presence, values, labels } = this.#info
-    let best = -1
+    let best = noRow
     for (const row of rows) {
       if (presence[row * steps + step] !== floatSample) continue
-      if (best < 0) {
+      if (best === noRow) {
         best = row
         continue
       }
-      const own = values[row * steps + step]!
-      const before = values[best * steps + step]!
-      if (own === before)
-        throw duplicateError(
-          `found duplicate series for info metric: existing ${printLabels(labels[best]!)} @ ${before * 1000}, new ${printLabels(labels[row]!)} @ ${own * 1000}`,
-        )
-      if (own > before) best = row
+      const seconds = values[row * steps + step]!
+      const bestSeconds = values[best * steps + step]!
+      if (seconds === bestSeconds) {
+        const existing = `${printLabels(labels[best]!)} @ ${bestSeconds * 1000}`
+        const duplicate = `${printLabels(labels[row]!)} @ ${seconds * 1000}`
+        throw duplicateError(`found duplicate series for info metric: existing ${existing}, new ${duplicate}`)
+      }
+      if (seconds > bestSeconds) best = row
     }
     return best
   }
+
   /** Rows of the info series for these labels at a step. */
-  at(labels: Labels, step: number): number[] {
+  rowsFor(labels: Labels, step: number): number[] {
     const out: number[] = []
     for (const name of this.#names) {
       const rows = this.#bySignature.get(signature(name, labels))
       if (rows === undefined) continue
       const row = this.#newest(rows, step)
-      if (row >= 0) out.push(row)
+      if (row !== noRow) out.push(row)
     }
     return out
   }
@@ -184,21 +193,26 @@ class InfoSeries {
 
 /** Values of identifying labels, separately for series with both labels, with only `instance`, and with only `job`. */
 class IdentifyingValues {
-  readonly #byPresence = new Map<string, readonly Set<string>[]>()
-  static #presence(labels: Labels): string {
-    return identifying.filter((name) => labelValue(labels, name) !== '').join()
-  }
+  /** By the result of `identifyingNames`: a set of values for each entry of `identifying`. */
+  readonly #valuesByNames = new Map<string, readonly Set<string>[]>()
+
   add(labels: Labels): void {
-    const presence = IdentifyingValues.#presence(labels)
-    if (presence === '') return
-    let values = this.#byPresence.get(presence)
-    if (values === undefined) this.#byPresence.set(presence, (values = identifying.map(() => new Set<string>())))
+    const names = identifyingNames(labels)
+    if (names === '') return
+    const values = this.#valuesByNames.get(names) ?? identifying.map(() => new Set<string>())
+    this.#valuesByNames.set(names, values)
     identifying.forEach((name, n) => values[n]!.add(labelValue(labels, name)))
   }
-  include(labels: Labels): boolean {
-    const values = this.#byPresence.get(IdentifyingValues.#presence(labels))
+
+  has(labels: Labels): boolean {
+    const values = this.#valuesByNames.get(identifyingNames(labels))
     return values !== undefined && identifying.every((name, n) => values[n]!.has(labelValue(labels, name)))
   }
+}
+
+/** The names of the identifying labels that a series has, joined by commas. */
+function identifyingNames(labels: Labels): string {
+  return identifying.filter((name) => labelValue(labels, name) !== '').join()
 }
 
 function signature(name: string, labels: Labels): string {
@@ -211,19 +225,26 @@ function signature(name: string, labels: Labels): string {
  * Adds the labels of the info series in the rows `sources`. Existing labels are not overwritten.
  * @param dataNames the only labels to add; if it is empty, all are added.
  */
-function enriched(labels: Labels, sources: readonly number[], info: Vector, dataNames: ReadonlySet<string>): Labels {
+function withInfoLabels(
+  labels: Labels,
+  sources: readonly number[],
+  info: Vector,
+  dataNames: ReadonlySet<string>,
+): Labels {
   const added = new Map<string, string>()
   for (const row of sources) {
-    const own = info.labels[row]!
-    for (let i = 0; i < own.length; i += 2) {
-      const name = own[i]!
-      const value = own[i + 1]!
-      if (isMetadataLabel(name) || (dataNames.size > 0 && !dataNames.has(name))) continue
-      const before = added.get(name)
-      if (before !== undefined && before !== value) throw executionError(`conflicting label: ${name}`)
+    const infoLabels = info.labels[row]!
+    for (let i = 0; i < infoLabels.length; i += 2) {
+      const name = infoLabels[i]!
+      const value = infoLabels[i + 1]!
+      const isWanted = dataNames.size === 0 || dataNames.has(name)
+      if (isMetadataLabel(name) || !isWanted) continue
+      const earlierValue = added.get(name)
+      if (earlierValue !== undefined && earlierValue !== value) throw executionError(`conflicting label: ${name}`)
       if (labelValue(labels, name) === '') added.set(name, value)
     }
   }
+
   let out = labels
   for (const [name, value] of added) out = withLabel(out, name, value)
   return out

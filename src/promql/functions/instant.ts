@@ -1,9 +1,9 @@
 // Functions of instant vectors and scalars. They work on columns, cell by cell. Source: prometheus promql/functions.go.
 // A vector has a row for each series, with a cell for each step, and `presence` says whether a cell is empty, a float
-// or a histogram. `nextRow` returns the index of a new row's first cell, and `pushRow` then adds the row. Metric names
-// are removed lazily: `namesPending` says that this is due, and `settleNames` does it in place. `distinctWithoutNames`
-// says that no two series become equal by it. `budget.tick` counts work, so that the query can be cancelled or time
-// out.
+// or a histogram. `reserveRow` returns the index of a new row's first cell, and `pushRow` then adds the row. Metric
+// names are removed lazily: `namesPending` says that this is due, and `removePendingNames` does it in place.
+// `distinctWithoutNames` says that no two series become equal by it. `budget.tick` counts work, so that the query can
+// be cancelled or time out.
 import { threadCaches } from '../../core/base/memory/thread-caches.ts'
 import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../core/model/labels.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
@@ -19,20 +19,27 @@ import {
   histogramSample,
   isMetadataLabel,
   mergeDuplicates,
-  nextRow,
+  reserveRow,
   pushRow,
-  settleNames,
+  removePendingNames,
   startVector,
   type Vector,
 } from '../vector.ts'
 import type { Histogram } from '../../core/model/histogram.ts'
-import { calendarBeyond, calendarFunctions } from './calendar.ts'
+import { outOfRangeResults, calendarFunctions } from './calendar.ts'
 import { labelSetBytes } from '../../core/base/query-memory/estimate.ts'
 
-/** What all functions need. `delayed`: metric names are only flagged now, and removed at the end of the query. */
-export type FunctionContext = Readonly<{ delayed: boolean; budget: Budget }>
+/** With `delaysNameRemoval`, functions only flag metric names, which are then removed at the end of the query. */
+export type FunctionContext = Readonly<{ delaysNameRemoval: boolean; budget: Budget }>
 
-const simple: Readonly<Record<string, (x: number) => number>> = {
+/** Estimates for `budget.tick`: the work for one float, for one histogram besides its buckets, and for one series. */
+const workPerFloat = 2
+const workPerHistogram = 8
+const workPerSeries = { labelReplace: 64, labelJoin: 32, sortByValue: 16, sortByLabel: 64 }
+/** The initial capacity of a result whose number of rows is unknown. */
+const initialRows = 4
+
+const mathFunctions: Readonly<Record<string, (x: number) => number>> = {
   abs: Math.abs,
   acos: Math.acos,
   acosh: Math.acosh,
@@ -50,7 +57,7 @@ const simple: Readonly<Record<string, (x: number) => number>> = {
   log10: Math.log10,
   log2: Math.log2,
   rad: (x) => x * (Math.PI / 180),
-  sgn: (x) => (x < 0 ? -1 : x > 0 ? 1 : x),
+  sgn: Math.sign,
   sin: Math.sin,
   sinh: Math.sinh,
   sqrt: Math.sqrt,
@@ -60,74 +67,78 @@ const simple: Readonly<Record<string, (x: number) => number>> = {
 
 /** The function with this name that maps one float to another, or undefined. */
 export function floatFunction(name: string): ((x: number) => number) | undefined {
-  const own = simple[name]
-  if (own !== undefined) return own
+  const mathFunction = mathFunctions[name]
+  if (mathFunction !== undefined) return mathFunction
+
   const calendar = calendarFunctions[name]
   if (calendar === undefined) return undefined
-  const beyond = calendarBeyond[name]!
-  return (x) => (x >= -(2 ** 63) && x < 2 ** 63 ? calendar(Math.floor(x)) : beyond)
+  const outOfRangeResult = outOfRangeResults[name]!
+  return (seconds) => {
+    const fitsInt64 = seconds >= -(2 ** 63) && seconds < 2 ** 63
+    return fitsInt64 ? calendar(Math.floor(seconds)) : outOfRangeResult
+  }
 }
 
-/** Maps the floats of a vector, and removes the names. Histograms are left out. `each` gets the value and the step. */
+/** Maps the floats of a vector, and removes the metric names. Histograms are left out. */
 export function mapFloats(
   input: Vector,
   context: FunctionContext,
-  each: (value: number, step: number) => number,
+  transform: (value: number, step: number) => number,
 ): Vector {
   const { steps } = input
-  const { budget, delayed } = context
+  const { budget, delaysNameRemoval } = context
   const out = startVector(steps, input.length, budget)
-  out.namesPending = input.namesPending || !delayed
+  out.namesPending = input.namesPending || !delaysNameRemoval
   out.distinctWithoutNames = input.distinctWithoutNames
   for (let i = 0; i < input.length; i++) {
-    budget.tick(steps * 2)
+    budget.tick(steps * workPerFloat)
     const from = i * steps
-    const base = nextRow(out, budget)
-    let any = false
+    const base = reserveRow(out, budget)
+    let hasSamples = false
     for (let k = 0; k < steps; k++) {
       const isFloat = input.presence[from + k] === floatSample
       out.presence[base + k] = isFloat ? floatSample : absent
       if (!isFloat) continue
-      any = true
-      out.values[base + k] = each(input.values[from + k]!, k)
+      hasSamples = true
+      out.values[base + k] = transform(input.values[from + k]!, k)
     }
-    if (any) pushRow(out, input.labels[i]!, null, delayed || dropsName(input, i), createdAt(input, i))
+    if (hasSamples) pushRow(out, input.labels[i]!, null, delaysNameRemoval || dropsName(input, i), createdAt(input, i))
   }
   return out
 }
 
 /** Makes a vector of floats from the histograms of another. Removes only the metric name, not type and unit. */
-export function mapHistograms(input: Vector, context: FunctionContext, each: (histogram: Histogram) => number): Vector {
+export function mapHistograms(
+  input: Vector,
+  context: FunctionContext,
+  transform: (histogram: Histogram) => number,
+): Vector {
   const { steps } = input
-  const { budget, delayed } = context
+  const { budget, delaysNameRemoval } = context
   if (input.histograms === null) return emptyVector(steps)
-  if (!delayed) settleNames(input)
-  const out = startVector(steps, 4, budget)
+  if (!delaysNameRemoval) removePendingNames(input)
+  const out = startVector(steps, initialRows, budget)
   out.distinctWithoutNames = input.distinctWithoutNames
   for (let i = 0; i < input.length; i++) {
     const row = input.histograms[i]!
     if (row === null) continue
-    const base = nextRow(out, budget)
-    let any = false
+    const base = reserveRow(out, budget)
+    let hasSamples = false
     for (let k = 0; k < steps; k++) {
       const isHistogram = input.presence[i * steps + k] === histogramSample
       out.presence[base + k] = isHistogram ? floatSample : absent
       if (!isHistogram) continue
-      any = true
+      hasSamples = true
       const histogram = row[k]!
-      budget.tick(8 + histogram.positiveBuckets.length)
-      out.values[base + k] = each(histogram)
+      budget.tick(workPerHistogram + histogram.positiveBuckets.length)
+      out.values[base + k] = transform(histogram)
     }
-    if (any)
-      pushRow(
-        out,
-        delayed ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', ''),
-        null,
-        delayed,
-        createdAt(input, i),
-      )
+    if (!hasSamples) continue
+    // An empty value removes the label
+    const labels = delaysNameRemoval ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', '')
+    pushRow(out, labels, null, delaysNameRemoval, createdAt(input, i))
   }
-  return delayed || input.distinctWithoutNames ? out : mergeDuplicates(out, budget)
+  return delaysNameRemoval || input.distinctWithoutNames ? out : mergeDuplicates(out, budget)
 }
 
 /** Like Go's math.Max and math.Min: infinity wins over NaN. */
@@ -146,24 +157,24 @@ export const clamped = (value: number, min: number, max: number): number => goMa
  */
 export function clamp(
   input: Vector,
-  min: Float64Array | null,
-  max: Float64Array | null,
+  { min, max }: Readonly<{ min: Float64Array | null; max: Float64Array | null }>,
   context: FunctionContext,
 ): Vector {
   const out = mapFloats(input, context, (value, k) => clamped(value, min?.[k] ?? -Infinity, max?.[k] ?? Infinity))
   if (min === null || max === null) return out
+
   const { steps } = out
-  let any = false
+  let hasEmptiedSteps = false
   for (let k = 0; k < steps; k++) {
-    if (!(max[k]! < min[k]!)) continue
-    any = true
+    const areBoundsReversed = max[k]! < min[k]!
+    if (!areBoundsReversed) continue
+    hasEmptiedSteps = true
     for (let i = 0; i < out.length; i++) out.presence[i * steps + k] = absent
   }
-  return any ? compactRows(out, context.budget) : out
+  return hasEmptiedSteps ? withoutEmptyRows(out, context.budget) : out
 }
 
-/** Removes rows without samples. */
-function compactRows(input: Vector, budget: Budget): Vector {
+function withoutEmptyRows(input: Vector, budget: Budget): Vector {
   const { steps } = input
   const out = startVector(steps, input.length, budget)
   out.namesPending = input.namesPending
@@ -171,16 +182,11 @@ function compactRows(input: Vector, budget: Budget): Vector {
   for (let i = 0; i < input.length; i++) {
     const row = input.presence.subarray(i * steps, (i + 1) * steps)
     if (!row.some((kind) => kind !== absent)) continue
-    const base = nextRow(out, budget)
+    const base = reserveRow(out, budget)
     out.presence.set(row, base)
     out.values.set(input.values.subarray(i * steps, (i + 1) * steps), base)
-    pushRow(
-      out,
-      input.labels[i]!,
-      input.histograms === null ? null : input.histograms[i]!,
-      dropsName(input, i),
-      createdAt(input, i),
-    )
+    const histograms = input.histograms === null ? null : input.histograms[i]!
+    pushRow(out, input.labels[i]!, histograms, dropsName(input, i), createdAt(input, i))
   }
   return out
 }
@@ -198,12 +204,12 @@ export function rounded(value: number, toNearest: number): number {
 export function toScalar(input: Vector): Float64Array {
   const { steps } = input
   const out = new Float64Array(steps).fill(NaN)
-  const found = new Uint8Array(steps)
+  const hasFloat = new Uint8Array(steps)
   for (let i = 0; i < input.length; i++) {
     for (let k = 0; k < steps; k++) {
       if (input.presence[i * steps + k] !== floatSample) continue
-      out[k] = found[k] === 0 ? input.values[i * steps + k]! : NaN
-      found[k] = 1
+      out[k] = hasFloat[k] === 0 ? input.values[i * steps + k]! : NaN
+      hasFloat[k] = 1
     }
   }
   return out
@@ -213,7 +219,7 @@ export function toScalar(input: Vector): Float64Array {
 export function toVector(scalar: Float64Array, context: FunctionContext): Vector {
   const out = startVector(scalar.length, 1, context.budget)
   if (scalar.length === 0) return out
-  const base = nextRow(out, context.budget)
+  const base = reserveRow(out, context.budget)
   out.values.set(scalar, base)
   out.presence.fill(floatSample, base, base + scalar.length)
   pushRow(out, [], null)
@@ -224,40 +230,44 @@ export function toVector(scalar: Float64Array, context: FunctionContext): Vector
 export function evaluationTimes(input: Vector, startMs: number, stepMs: number, context: FunctionContext): Vector {
   const { steps } = input
   const out = startVector(steps, input.length, context.budget)
-  out.namesPending = input.namesPending || !context.delayed
+  out.namesPending = input.namesPending || !context.delaysNameRemoval
   out.distinctWithoutNames = input.distinctWithoutNames
   for (let i = 0; i < input.length; i++) {
     context.budget.tick(steps)
-    const base = nextRow(out, context.budget)
+    const base = reserveRow(out, context.budget)
     for (let k = 0; k < steps; k++) {
-      const there = input.presence[i * steps + k] !== absent
-      out.presence[base + k] = there ? floatSample : absent
-      if (there) out.values[base + k] = (startMs + k * stepMs) / 1000
+      const hasSample = input.presence[i * steps + k] !== absent
+      out.presence[base + k] = hasSample ? floatSample : absent
+      if (hasSample) out.values[base + k] = (startMs + k * stepMs) / 1000
     }
-    pushRow(out, input.labels[i]!, null, context.delayed || dropsName(input, i))
+    pushRow(out, input.labels[i]!, null, context.delaysNameRemoval || dropsName(input, i))
   }
   return out
 }
 
 /** absent(): 1 at each step without samples, with the labels that the selector demands. */
-export function absentSteps(input: Vector, matchers: readonly Matcher[], budget: Budget): Vector {
+export function absentVector(input: Vector, matchers: readonly Matcher[], budget: Budget): Vector {
   const { steps } = input
   const out = startVector(steps, 1, budget)
   if (steps === 0) return out
-  const base = nextRow(out, budget)
+
+  // Begin with a sample at every step, and remove it where any series has one
+  const base = reserveRow(out, budget)
   const cells = input.length * steps
   out.presence.fill(floatSample, base, base + steps)
   for (let cell = 0, k = 0; cell < cells; cell++) {
     if (input.presence[cell] !== absent) out.presence[base + k] = absent
-    if (++k === steps) k = 0
+    k++
+    if (k === steps) k = 0
   }
-  let any = false
+
+  let hasSamples = false
   for (let k = 0; k < steps; k++) {
     if (out.presence[base + k] === absent) continue
-    any = true
+    hasSamples = true
     out.values[base + k] = 1
   }
-  if (any) pushRow(out, absentLabels(matchers), null)
+  if (hasSamples) pushRow(out, absentLabels(matchers), null)
   return out
 }
 
@@ -268,21 +278,20 @@ export function absentSteps(input: Vector, matchers: readonly Matcher[], budget:
  * Source: prometheus tsdb/querier.go (PostingsForMatchers), promql/functions.go.
  */
 function absentLabels(matchers: readonly Matcher[]): Labels {
-  let labels: Labels = []
-  const has = new Set<string>()
   const compiled = compileMatchers(matchers)
-  const needed = new Set(compiled.filter(({ isEmptyMatch }) => !isEmptyMatch).map(({ name }) => name))
-  const excludes = ({ name, isNegative, isEmptyMatch }: CompiledMatcher): boolean =>
-    !needed.has(name) || (isNegative && isEmptyMatch)
-  for (const { name, kind, value } of [
-    ...compiled.filter((matcher) => !excludes(matcher)),
-    ...compiled.filter(excludes),
-  ]) {
+  const requiredNames = new Set(compiled.filter(({ isEmptyMatch }) => !isEmptyMatch).map(({ name }) => name))
+  const onlyExcludes = ({ name, isNegative, isEmptyMatch }: CompiledMatcher): boolean =>
+    !requiredNames.has(name) || (isNegative && isEmptyMatch)
+  const ordered = [...compiled.filter((matcher) => !onlyExcludes(matcher)), ...compiled.filter(onlyExcludes)]
+
+  let labels: Labels = []
+  const assignedNames = new Set<string>()
+  for (const { name, kind, value } of ordered) {
     if (isMetadataLabel(name)) continue
-    if (kind === '=' && !has.has(name)) {
+    if (kind === '=' && !assignedNames.has(name)) {
       labels = withLabel(labels, name, value)
-      has.add(name)
-    } else labels = withLabel(labels, name, '')
+      assignedNames.add(name)
+    } else labels = withLabel(labels, name, '') // an empty value removes the label
   }
   return labels
 }
@@ -293,36 +302,38 @@ export function labelReplace(
   [dst, replacement, src, pattern]: readonly string[],
   context: FunctionContext,
 ): Vector {
-  const { regex, problem } = compiled(pattern!)
-  if (problem !== null || regex === null)
-    throw executionError(`invalid regular expression in label_replace(): ${pattern}`)
+  const regex = compileOrNull(pattern!)
+  if (regex === null) throw executionError(`invalid regular expression in label_replace(): ${pattern}`)
   if (!isUtf8Name(dst!)) throw executionError(`invalid destination label name in label_replace(): ${dst}`)
-  settleNames(input)
+
+  removePendingNames(input)
   const labels: Labels[] = []
-  const drops = input.dropNames === null ? null : input.dropNames.slice()
-  const known = replacementsOf(pattern!, replacement!)
+  const dropNames = input.dropNames === null ? null : input.dropNames.slice()
+  const cache = replacementCache(pattern!, replacement!)
   let mayBeEqual = false
   for (let i = 0; i < input.length; i++) {
-    context.budget.tick(64)
-    const own = input.labels[i]!
-    const value = labelValue(own, src!)
-    let result = known.get(value)
+    context.budget.tick(workPerSeries.labelReplace)
+    const seriesLabels = input.labels[i]!
+    const value = labelValue(seriesLabels, src!)
+    let result = cache.get(value)
     if (result === undefined) {
       const match = regex.match(value)
       result = match === null ? null : regex.expand(replacement!, match)
       context.budget.reserve(result?.length ?? 0)
-      // Stores the result in `known`, within a memory limit that the thread's caches share.
-      threadCaches.results.keep(known, value, result, result?.length)
+      // Stores the result in `cache`, within a memory limit that the thread's caches share.
+      threadCaches.results.keep(cache, value, result, result?.length)
     }
-    const replaced = result === null ? own : withLabel(own, dst!, result)
+
+    const replaced = result === null ? seriesLabels : withLabel(seriesLabels, dst!, result)
     context.budget.reserve(labelSetBytes(replaced))
     labels.push(replaced)
     // Two series can become equal only if a label is overwritten, so duplicates are searched only then
-    mayBeEqual ||= labelValue(own, dst!) !== ''
+    mayBeEqual ||= labelValue(seriesLabels, dst!) !== ''
     // A name that was set explicitly is no longer removed at the end of the query.
-    if (result !== null && dst === '__name__' && drops !== null) drops[i] = 0
+    if (result !== null && dst === '__name__' && dropNames !== null) dropNames[i] = 0
   }
-  const out: Vector = { ...input, labels, dropNames: drops, distinctWithoutNames: false }
+
+  const out: Vector = { ...input, labels, dropNames, distinctWithoutNames: false }
   return mayBeEqual ? mergeDuplicates(out, context.budget) : out
 }
 
@@ -333,7 +344,7 @@ export function labelReplace(
 const replacements = new Map<string, Map<string, string | null>>()
 const emptyMapBytes = 200
 
-function replacementsOf(pattern: string, replacement: string): Map<string, string | null> {
+function replacementCache(pattern: string, replacement: string): Map<string, string | null> {
   const key = `${pattern.length} ${pattern}${replacement}`
   return (
     replacements.get(key) ??
@@ -341,15 +352,16 @@ function replacementsOf(pattern: string, replacement: string): Map<string, strin
   )
 }
 
-function compiled(pattern: string): { regex: ReturnType<typeof compileRegex> | null; problem: unknown } {
+/** Null if the pattern is invalid. */
+function compileOrNull(pattern: string): ReturnType<typeof compileRegex> | null {
   try {
-    return { regex: compileRegex(pattern, { anchored: true }), problem: null }
-  } catch (problem) {
-    return { regex: null, problem }
+    return compileRegex(pattern, { anchored: true })
+  } catch {
+    return null
   }
 }
 
-/** label_join: dst, separator, source labels. */
+/** label_join: sets the label `dst` to the joined values of the labels `sources`. */
 export function labelJoin(
   input: Vector,
   [dst, separator, ...sources]: readonly string[],
@@ -358,12 +370,14 @@ export function labelJoin(
   for (const source of sources)
     if (!isUtf8Name(source)) throw executionError(`invalid source label name in label_join(): ${source}`)
   if (!isUtf8Name(dst!)) throw executionError(`invalid destination label name in label_join(): ${dst}`)
-  settleNames(input)
-  context.budget.tick(input.length * 32)
-  const labels = input.labels.map((own) => {
-    const values = sources.map((source) => labelValue(own, source))
-    context.budget.reserve(values.reduce((bytes, { length }) => bytes + length + separator!.length, labelSetBytes(own)))
-    return withLabel(own, dst!, values.join(separator))
+
+  removePendingNames(input)
+  context.budget.tick(input.length * workPerSeries.labelJoin)
+  const labels = input.labels.map((seriesLabels) => {
+    const values = sources.map((source) => labelValue(seriesLabels, source))
+    const joinedBytes = values.reduce((bytes, { length }) => bytes + length + separator!.length, 0)
+    context.budget.reserve(labelSetBytes(seriesLabels) + joinedBytes)
+    return withLabel(seriesLabels, dst!, values.join(separator))
   })
   const dropNames = dst === '__name__' ? null : input.dropNames
   return mergeDuplicates({ ...input, labels, dropNames, distinctWithoutNames: false }, context.budget)
@@ -377,28 +391,30 @@ export function sortByValue(input: Vector, descending: boolean, budget: Budget):
   const { steps, values, presence } = input
   const rows: number[] = []
   for (let i = 0; i < input.length; i++) if (steps > 1 || presence[i] === floatSample) rows.push(i)
-  budget.tick(rows.length * 16)
+  budget.tick(rows.length * workPerSeries.sortByValue)
   if (steps === 1)
     rows.sort((a, b) => {
       const x = values[a]!
       const y = values[b]!
-      if (x !== x) return y !== y ? 0 : 1
-      if (y !== y) return -1
-      return descending ? y - x || 0 : x - y || 0
+      if (Number.isNaN(x)) return Number.isNaN(y) ? 0 : 1
+      if (Number.isNaN(y)) return -1
+      // `|| 0` handles two equal infinities, whose difference is NaN
+      return (descending ? y - x : x - y) || 0
     })
+
   const out = takeRows(input, rows, budget)
   if (input.histograms === null) return out
   out.histograms = null
   for (let cell = 0; cell < out.length * steps; cell++)
     if (out.presence[cell] === histogramSample) out.presence[cell] = absent
-  return compactRows(out, budget)
+  return withoutEmptyRows(out, budget)
 }
 
 /** sort_by_label, sort_by_label_desc: sorts by label values in natural order, then by all labels. */
 export function sortByLabel(input: Vector, names: readonly string[], descending: boolean, budget: Budget): Vector {
   if (input.steps !== 1) return input
-  settleNames(input)
-  budget.tick(input.length * 64)
+  removePendingNames(input)
+  budget.tick(input.length * workPerSeries.sortByLabel)
   const rows = Array.from({ length: input.length }, (_, i) => i)
   rows.sort((a, b) => {
     const sign = descending ? -1 : 1
@@ -412,13 +428,14 @@ export function sortByLabel(input: Vector, names: readonly string[], descending:
   return takeRows(input, rows, budget)
 }
 
+/** A copy of the vector with only these rows, in this order. */
 function takeRows(input: Vector, rows: readonly number[], budget: Budget): Vector {
   const { steps } = input
   const out = startVector(steps, rows.length, budget)
   out.namesPending = input.namesPending
   out.distinctWithoutNames = input.distinctWithoutNames
   for (const row of rows) {
-    const base = nextRow(out, budget)
+    const base = reserveRow(out, budget)
     out.values.set(input.values.subarray(row * steps, (row + 1) * steps), base)
     out.presence.set(input.presence.subarray(row * steps, (row + 1) * steps), base)
     pushRow(out, input.labels[row]!, input.histograms === null ? null : input.histograms[row]!, dropsName(input, row))
@@ -430,21 +447,23 @@ function takeRows(input: Vector, rows: readonly number[], budget: Budget): Vecto
  * Natural order: digits are compared as numbers, everything else as text. Source: github.com/facette/natsort Compare.
  */
 function comesBefore(a: string, b: string): boolean {
-  const x = a.match(/\d+|\D+/g) ?? []
-  const y = b.match(/\d+|\D+/g) ?? []
-  for (let i = 0; i < x.length; i++) {
-    if (i >= y.length) return false
-    const p = x[i]!
-    const q = y[i]!
-    const numbers = /^\d/.test(p) && /^\d/.test(q)
-    const order = numbers ? compareDigits(p, q) : compareText(p, q)
+  // A chunk is a run of digits, or a run of other characters
+  const chunksOfA = a.match(/\d+|\D+/g) ?? []
+  const chunksOfB = b.match(/\d+|\D+/g) ?? []
+  for (let i = 0; i < chunksOfA.length; i++) {
+    if (i >= chunksOfB.length) return false
+    const x = chunksOfA[i]!
+    const y = chunksOfB[i]!
+    const areNumbers = /^\d/.test(x) && /^\d/.test(y)
+    const order = areNumbers ? compareDigits(x, y) : compareText(x, y)
     if (order !== 0) return order < 0
-    if (i === x.length - 1) return true
-    if (i === y.length - 1) return false
+    if (i === chunksOfA.length - 1) return true
+    if (i === chunksOfB.length - 1) return false
   }
   return a.length === 0 && b.length > 0
 }
 
+/** Compares two whole numbers of any length. Without leading zeros, the longer one is larger. */
 function compareDigits(a: string, b: string): number {
   const x = a.replace(/^0+/, '')
   const y = b.replace(/^0+/, '')

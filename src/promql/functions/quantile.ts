@@ -10,9 +10,13 @@ import type { Span } from '../ast.ts'
 /** The smallest positive float with full precision. */
 const smallestNormal = 2.2250738585072014e-308
 
+/** A smaller relative difference between the counts of two classic buckets is a rounding error. */
+const countTolerance = 1e-12
+const initialBucketCapacity = 16
+
 /** Whether two numbers differ by less than their sum times epsilon. Source: prometheus util/almost. */
 export function almostEqual(a: number, b: number, epsilon: number): boolean {
-  if (a === b || (a !== a && b !== b)) return true
+  if (a === b || (Number.isNaN(a) && Number.isNaN(b))) return true
   const sum = Math.abs(a) + Math.abs(b)
   const difference = Math.abs(a - b)
   if (a === 0 || b === 0 || sum < smallestNormal) return difference < epsilon * smallestNormal
@@ -22,19 +26,21 @@ export function almostEqual(a: number, b: number, epsilon: number): boolean {
 /** Buckets of a classic histogram: upper bounds with cumulative counts. The object is reused from step to step. */
 export class ClassicBuckets {
   length = 0
-  bounds = new Float64Array(16)
-  counts = new Float64Array(16)
+  bounds = new Float64Array(initialBucketCapacity)
+  counts = new Float64Array(initialBucketCapacity)
   /**
    * For an annotation: whether `quantile` had to correct falling counts. The next three fields have the lowest and
    * highest corrected bound, and the largest correction.
    */
-  forced = false
+  wasCorrected = false
   minBucket = Infinity
   maxBucket = -Infinity
   maxDiff = 0
+
   clear(): void {
     this.length = 0
   }
+
   /** Bounds must be ascending. Counts of equal bounds are added. */
   add(bound: number, count: number): void {
     if (this.length > 0 && this.bounds[this.length - 1] === bound) {
@@ -56,33 +62,39 @@ export class ClassicBuckets {
   /** Interpolates within the bucket of the φ-quantile. Corrects counts that are not monotonic. */
   quantile(phi: number): number {
     const { bounds, counts, length } = this
-    this.forced = false
-    if (phi !== phi) return NaN
+    this.wasCorrected = false
+    if (Number.isNaN(phi)) return NaN
     if (phi < 0) return -Infinity
     if (phi > 1) return Infinity
     if (bounds[length - 1] !== Infinity) return NaN
+
     this.#makeMonotonic()
     if (length < 2) return NaN
     const observations = counts[length - 1]!
     if (observations === 0) return NaN
+
+    // The rank is the number of observations up to the quantile. Find the first bucket that reaches it
     let rank = phi * observations
-    let b = 0
+    let bucket = 0
     // A binary search as in Prometheus, because a linear one finds another bucket if a count is NaN
-    for (let end = length - 1; b < end;) {
-      const middle = (b + end) >>> 1
+    for (let end = length - 1; bucket < end;) {
+      const middle = (bucket + end) >>> 1
       if (counts[middle]! >= rank) end = middle
-      else b = middle + 1
+      else bucket = middle + 1
     }
-    if (b === length - 1) return bounds[length - 2]!
-    if (b === 0 && bounds[0]! <= 0) return bounds[0]!
+
+    // The +Inf bucket cannot be interpolated, nor can a first bucket without a positive bound
+    if (bucket === length - 1) return bounds[length - 2]!
+    if (bucket === 0 && bounds[0]! <= 0) return bounds[0]!
+
     let start = 0
-    let count = counts[b]!
-    if (b > 0) {
-      start = bounds[b - 1]!
-      count -= counts[b - 1]!
-      rank -= counts[b - 1]!
+    let count = counts[bucket]!
+    if (bucket > 0) {
+      start = bounds[bucket - 1]!
+      count -= counts[bucket - 1]!
+      rank -= counts[bucket - 1]!
     }
-    return start + (bounds[b]! - start) * (rank / count)
+    return start + (bounds[bucket]! - start) * (rank / count)
   }
 
   /**
@@ -93,23 +105,23 @@ export class ClassicBuckets {
     this.minBucket = Infinity
     this.maxBucket = -Infinity
     this.maxDiff = 0
-    let before = this.counts[0]!
+    let previousCount = this.counts[0]!
     for (let i = 1; i < this.length; i++) {
       const count = this.counts[i]!
-      if (count === before) continue
-      if (almostEqual(before, count, 1e-12)) {
-        this.counts[i] = before
+      if (count === previousCount) continue
+      if (almostEqual(previousCount, count, countTolerance)) {
+        this.counts[i] = previousCount
         continue
       }
-      if (count < before) {
-        this.counts[i] = before
-        this.forced = true
+      if (count < previousCount) {
+        this.counts[i] = previousCount
+        this.wasCorrected = true
         this.minBucket = Math.min(this.minBucket, this.bounds[i]!)
         this.maxBucket = Math.max(this.maxBucket, this.bounds[i]!)
-        this.maxDiff = Math.max(this.maxDiff, before - count)
+        this.maxDiff = Math.max(this.maxDiff, previousCount - count)
         continue
       }
-      before = count
+      previousCount = count
     }
   }
 
@@ -117,9 +129,10 @@ export class ClassicBuckets {
   fraction(lower: number, upper: number): number {
     const { bounds, counts, length } = this
     if (bounds[length - 1] !== Infinity) return NaN
-    const all = counts[length - 1]!
-    if (all === 0 || lower !== lower || upper !== upper) return NaN
+    const total = counts[length - 1]!
+    if (total === 0 || Number.isNaN(lower) || Number.isNaN(upper)) return NaN
     if (lower >= upper) return 0
+
     // A rank is a number of observations: `rank` is that below the current bucket, and `lowerRank` and `upperRank` are
     // those below the two values, once they are found.
     let rank = 0
@@ -130,19 +143,22 @@ export class ClassicBuckets {
       if (i > 0) start = bounds[i - 1]!
       const end = bounds[i]!
       const count = counts[i]!
-      const at = (v: number): number =>
-        start === -Infinity ? count : rank + ((count - rank) * (v - start)) / (end - start)
+      const interpolateRank = (value: number): number =>
+        start === -Infinity ? count : rank + ((count - rank) * (value - start)) / (end - start)
+
+      // A value is either at or below the bucket's start, or inside the bucket, or left for a later one
       if (lowerRank === null && start >= lower) lowerRank = rank
       if (upperRank === null && start >= upper) upperRank = rank
       if (lowerRank !== null && upperRank !== null) break
-      if (lowerRank === null && start < lower && end > lower) lowerRank = at(lower)
-      if (upperRank === null && start < upper && end > upper) upperRank = at(upper)
+      if (lowerRank === null && start < lower && end > lower) lowerRank = interpolateRank(lower)
+      if (upperRank === null && start < upper && end > upper) upperRank = interpolateRank(upper)
       if (lowerRank !== null && upperRank !== null) break
       rank = count
     }
-    if (lowerRank === null || lowerRank > all) lowerRank = all
-    if (upperRank === null || upperRank > all) upperRank = all
-    return (upperRank - lowerRank) / all
+
+    if (lowerRank === null || lowerRank > total) lowerRank = total
+    if (upperRank === null || upperRank > total) upperRank = total
+    return (upperRank - lowerRank) / total
   }
 }
 
@@ -162,51 +178,59 @@ export function nativeQuantile(
 ): number {
   if (phi < 0) return -Infinity
   if (phi > 1) return Infinity
-  if (histogram.count === 0 || phi !== phi) return NaN
+  if (histogram.count === 0 || Number.isNaN(phi)) return NaN
   buckets.fill(histogram)
-  const custom = usesCustomBuckets(histogram)
+  const isCustom = usesCustomBuckets(histogram)
   const hasNaN = Number.isNaN(histogram.sum) // observations of NaN are in the count but in no bucket
-  // Find the bucket `at` that has the quantile. For high quantiles, the search begins at the last bucket
-  const forward = hasNaN || phi < 0.5
-  let rank = (forward ? phi : 1 - phi) * histogram.count
+
+  // Find the bucket that has the quantile. For high quantiles, the search begins at the last bucket. `rank` is the
+  // number of observations that the search must pass, and `count` the number that it has passed
+  const isAscending = hasNaN || phi < 0.5
+  let rank = (isAscending ? phi : 1 - phi) * histogram.count
   let count = 0
-  let at = -1
-  const end = forward ? buckets.length : -1
-  let i = forward ? 0 : buckets.length - 1
-  for (; i !== end; i += forward ? 1 : -1) {
-    at = i
-    if (buckets.counts[i] === 0) continue
-    count += buckets.counts[i]!
+  let bucket = -1
+  for (let visited = 0; visited < buckets.length; visited++) {
+    bucket = isAscending ? visited : buckets.length - 1 - visited
+    if (buckets.counts[bucket] === 0) continue
+    count += buckets.counts[bucket]!
     if (count >= rank) break
   }
-  let lower = at < 0 ? 0 : buckets.lower[at]!
-  let upper = at < 0 ? 0 : buckets.upper[at]!
-  const bucketCount = at < 0 ? 0 : buckets.counts[at]!
+
+  const hasBuckets = buckets.length > 0
+  let lower = hasBuckets ? buckets.lower[bucket]! : 0
+  let upper = hasBuckets ? buckets.upper[bucket]! : 0
+  const bucketCount = hasBuckets ? buckets.counts[bucket]! : 0
   const negatives = histogram.negativeBuckets.length
   const positives = histogram.positiveBuckets.length
   // Narrow the zero bucket if all other buckets have one sign, and avoid interpolating towards an infinite bound
-  if (!custom && lower < 0 && upper > 0) {
+  if (!isCustom && lower < 0 && upper > 0) {
     if (negatives === 0 && positives > 0) lower = 0
     else if (positives === 0 && negatives > 0) upper = 0
-  } else if (custom) {
+  } else if (isCustom) {
     if (lower === -Infinity) {
       if (upper <= 0) return upper
       lower = 0
     } else if (upper === Infinity) return lower
   }
+
   if (count > histogram.count) count = histogram.count
+  // The buckets do not reach the rank, because of rounding errors or observations of NaN
   if (count < rank) {
     if (!hasNaN) return upper
     annotations.quantileNaNResult(name, span)
     return NaN
   }
-  rank = forward ? rank - (count - bucketCount) : count - rank
+
+  // From here on, the rank counts from the bucket's lower bound
+  rank = isAscending ? rank - (count - bucketCount) : count - rank
   if (hasNaN) {
-    for (let j = at + 1; j < buckets.length; j++) count += buckets.counts[j]!
+    for (let j = bucket + 1; j < buckets.length; j++) count += buckets.counts[j]!
     if (count < histogram.count) annotations.quantileNaNSkew(name, span)
   }
+
   const fraction = rank / bucketCount
-  if (custom || (lower <= 0 && upper >= 0)) return lower + (upper - lower) * fraction
+  const isZeroBucket = lower <= 0 && upper >= 0
+  if (isCustom || isZeroBucket) return lower + (upper - lower) * fraction
   const logLower = Math.log2(Math.abs(lower))
   const logUpper = Math.log2(Math.abs(upper))
   if (lower > 0) return 2 ** (logLower + (logUpper - logLower) * fraction)
@@ -222,68 +246,79 @@ export function nativeFraction(
   span: Span,
   annotations: Annotations,
 ): number {
-  if (histogram.count === 0 || lower !== lower || upper !== upper) return NaN
+  if (histogram.count === 0 || Number.isNaN(lower) || Number.isNaN(upper)) return NaN
   if (lower >= upper) return 0
   buckets.fill(histogram)
-  const custom = usesCustomBuckets(histogram)
+  const isCustom = usesCustomBuckets(histogram)
+
+  // A rank is a number of observations: `rank` is that below the current bucket, and `lowerRank` and `upperRank` are
+  // those below the two values, once they are found. `count` includes the current bucket.
   let count = 0
   let rank = 0
   let lowerRank = 0
   let upperRank = 0
-  let lowerSet = false
-  let upperSet = false
+  let hasLowerRank = false
+  let hasUpperRank = false
   let i = 0
   for (; i < buckets.length; i++) {
     const bucketCount = buckets.counts[i]!
     count += bucketCount
+
+    // As for quantiles, narrow the zero bucket and a first custom bucket
     let from = buckets.lower[i]!
     let to = buckets.upper[i]!
-    const isZero = !custom && from <= 0 && to >= 0
-    if (custom) {
+    const isZeroBucket = !isCustom && from <= 0 && to >= 0
+    if (isCustom) {
       if (from === -Infinity && to > 0) from = 0
-    } else if (isZero) {
+    } else if (isZeroBucket) {
       if (histogram.negativeBuckets.length === 0 && histogram.positiveBuckets.length > 0) from = 0
       else if (histogram.positiveBuckets.length === 0 && histogram.negativeBuckets.length > 0) to = 0
     }
-    const at = (v: number): number => {
-      if (!custom && !isZero) return rank + bucketCount * fractionBelow(from, to, v, 'exponential')
-      return from === -Infinity ? bucketCount : rank + bucketCount * fractionBelow(from, to, v, 'linear')
+
+    const interpolateRank = (value: number): number => {
+      if (!isCustom && !isZeroBucket) return rank + bucketCount * fractionBelow(from, to, value, 'exponential')
+      return from === -Infinity ? bucketCount : rank + bucketCount * fractionBelow(from, to, value, 'linear')
     }
-    if (!lowerSet && from >= lower) {
+
+    if (!hasLowerRank && from >= lower) {
       lowerRank = rank
-      lowerSet = true
+      hasLowerRank = true
     }
-    if (!upperSet && from >= upper) {
+    if (!hasUpperRank && from >= upper) {
       upperRank = rank
-      upperSet = true
+      hasUpperRank = true
     }
-    if (lowerSet && upperSet) break
-    if (!lowerSet && from < lower && to > lower) {
-      lowerRank = at(lower)
-      lowerSet = true
+    if (hasLowerRank && hasUpperRank) break
+
+    if (!hasLowerRank && from < lower && to > lower) {
+      lowerRank = interpolateRank(lower)
+      hasLowerRank = true
     }
-    if (!upperSet && from < upper && to > upper) {
-      upperRank = at(upper)
-      upperSet = true
+    if (!hasUpperRank && from < upper && to > upper) {
+      upperRank = interpolateRank(upper)
+      hasUpperRank = true
     }
-    if (lowerSet && upperSet) break
+    if (hasLowerRank && hasUpperRank) break
     rank += bucketCount
   }
+
+  // Observations of NaN are in the histogram's count but in no bucket, so the remaining buckets must be counted
   if (Number.isNaN(histogram.sum)) {
-    for (i++; i < buckets.length; i++) count += buckets.counts[i]!
+    for (let j = i + 1; j < buckets.length; j++) count += buckets.counts[j]!
     if (count < histogram.count) annotations.fractionNaN(name, span)
   } else count = histogram.count
-  if (!lowerSet || lowerRank > count) lowerRank = count
-  if (!upperSet || upperRank > count) upperRank = count
+  if (!hasLowerRank || lowerRank > count) lowerRank = count
+  if (!hasUpperRank || upperRank > count) upperRank = count
   return (upperRank - lowerRank) / histogram.count
 }
 
+/** A Kahan sum, reused for all histograms. Its value is `sum + rest`. */
 const variance = new Compensated()
 
 /** Estimates the variance of a native histogram's observations, as if each were in the middle of its bucket. */
 export function nativeVariance(histogram: Histogram): number {
   buckets.fill(histogram)
-  const custom = usesCustomBuckets(histogram)
+  const isCustom = usesCustomBuckets(histogram)
   const mean = histogram.sum / histogram.count
   variance.set(0, 0)
   for (let i = 0; i < buckets.length; i++) {
@@ -292,7 +327,7 @@ export function nativeVariance(histogram: Histogram): number {
     const lower = buckets.lower[i]!
     const upper = buckets.upper[i]!
     let middle: number
-    if (custom) middle = (upper + lower) / 2
+    if (isCustom) middle = (upper + lower) / 2
     else if (lower <= 0 && upper >= 0) middle = 0
     else {
       middle = Math.sqrt(upper * lower)
@@ -306,9 +341,9 @@ export function nativeVariance(histogram: Histogram): number {
 
 /** The functions that map a native histogram to a float. */
 export const histogramFunctions: ReadonlyMap<string, (histogram: Histogram) => number> = new Map([
-  ['histogram_count', (h: Histogram) => h.count],
-  ['histogram_sum', (h) => h.sum],
-  ['histogram_avg', (h) => h.sum / h.count],
+  ['histogram_count', (histogram: Histogram) => histogram.count],
+  ['histogram_sum', (histogram) => histogram.sum],
+  ['histogram_avg', (histogram) => histogram.sum / histogram.count],
   ['histogram_stdvar', nativeVariance],
-  ['histogram_stddev', (h) => Math.sqrt(nativeVariance(h))],
+  ['histogram_stddev', (histogram) => Math.sqrt(nativeVariance(histogram))],
 ])

@@ -1,13 +1,15 @@
-// Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once.
-// A series with histograms has its floats computed in the same way, and then each window with histograms by itself.
+// Range functions, which make one row of the result from one series. The samples that one step reads are its window.
+// Kernels are the loops that compute the floats of all windows of a series at once. If a series has histograms, each
+// window with histograms is computed by itself, and the kernel handles the other windows.
 //
 // A row has a value for each step k, at the index base + k. The window of step k has the floats [lo[k], hi[k]) of the
-// `WindowFrame`, and the histograms [histogramLo[k], histogramHi[k]). `a` and `b` are the bounds of one window. With
-// the modifiers `anchored` and `smoothed`, windows also include the lookback before the range, or on both sides.
+// `WindowFrame`, and the histograms [histogramLo[k], histogramHi[k]). With the modifiers `anchored` and `smoothed`,
+// windows also include the lookback before the range, or on both sides.
 //
 // The query's Budget counts work (`tick`), memory (`reserve`), and the samples in use (`take`, then `give`).
 import { weightedOverTime, type WeightedResult } from '../kernels/weighted.ts'
-import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth } from '../kernels/counter.ts'
+import { countEvents, extrapolatedGrowth, growthWithStarts, instantGrowth } from '../kernels/counter.ts'
+import { extendedGrowth } from '../kernels/extended-growth.ts'
 import {
   countOverTime,
   edgeOverTime,
@@ -35,7 +37,7 @@ import {
   histogramGrowth,
   histogramSum,
   type HistogramSeries,
-  type Noting,
+  type AnnotationContext,
 } from './range-histograms.ts'
 import { mixedEvents, mixedInstantGrowth } from './range-mixed.ts'
 import { removeStale, splitHistograms } from './sample-kinds.ts'
@@ -71,7 +73,9 @@ export type WindowTimes = Readonly<{
 }>
 
 /** Number of samples handled between two pauses. Sorting so many takes a few milliseconds. */
-const partWork = 1 << 16
+const samplesPerPart = 1 << 16
+/** A histogram counts as this much work, and a float as 1. */
+const workPerHistogram = 16
 
 /** Computes the steps [from, to), and writes them to `frame.out` and `frame.present`. */
 type Kernel = (frame: WindowFrame, from: number, to: number) => void
@@ -81,7 +85,7 @@ type Kernel = (frame: WindowFrame, from: number, to: number) => void
  * the samples in the window (rate, resets, changes and others) are in RangeRunner.#kernel.
  */
 const kernels: Readonly<Record<string, Kernel>> = {
-  // The evaluator inverts this once it has the rows of all series
+  // evaluate-call.ts inverts this once it has the rows of all series
   absent_over_time: presentOverTime,
   avg_over_time: (frame, from, to) => sumOverTime(frame, from, to, 'mean'),
   count_over_time: countOverTime,
@@ -113,10 +117,10 @@ const weightedResults: Readonly<Record<string, WeightedResult>> = {
   sum_over_time: 'sum',
 }
 
+/** Lists the functions that accept a modifier, for an error message. */
 function functionsWith(modifier: 'anchored' | 'smoothed'): string {
-  return [...functionSignatures.values()]
-    .flatMap((signature) => (signature[modifier] === true ? [signature.name] : []))
-    .join(', ')
+  const accepting = [...functionSignatures.values()].filter((signature) => signature[modifier] === true)
+  return accepting.map(({ name }) => name).join(', ')
 }
 
 /** Evaluates a range function for many series. Reuses its memory from series to series. */
@@ -132,20 +136,28 @@ export class RangeRunner {
   readonly #isCounter: boolean
   readonly #perSecond: boolean
   /** Whether the kernel reads each window anew, which may take so long that it needs pauses. */
-  readonly #readsAgain: boolean
+  readonly #readsWindowsAgain: boolean
   readonly #floatsOnly: boolean
   #histogramLo = new Uint32Array(0)
   #histogramHi = new Uint32Array(0)
   /** Prefix sums of the sizes of the series' histograms. */
-  #sizes = new Float64Array(0)
+  #sizePrefixSums = new Float64Array(0)
+  /** The two columns that `stats` returns. */
   readonly #samples: Float64Array
   readonly #read: Float64Array
+  /** Lets a series reuse the windows of the previous one, if both have the same times. */
   readonly #sharing: WindowSharing
-  /** The number of floats in the largest of the current windows. `#touched` is their sum over all these windows. */
+  /** The number of floats in the largest of the current windows, and in all of them together. */
   #largestWindow = 0
-  #touched = 0
+  #samplesInWindows = 0
   /** The number of series that have reused the current windows (window-sharing.ts), and are not in the statistics. */
   #uncountedSeries = 0
+  /** Whether `#warnOfInvalidParams` may have something to warn of. */
+  #hasInvalidParams = false
+  /** For a series whose points are means of several samples, the number of samples in each; otherwise null. */
+  #weights: Float64Array | null = null
+  /** The last metric name that `#noteNonCounter` need not check again. */
+  #checkedName: string | null = null
 
   constructor(
     call: RangeCall,
@@ -169,10 +181,11 @@ export class RangeRunner {
     this.#hasTypeLabels = options.typeAndUnitLabels
     this.#isCounter = func !== 'delta'
     this.#perSecond = func === 'rate'
-    this.#readsAgain = traits.readsWindowsAgain === true
+    this.#readsWindowsAgain = traits.readsWindowsAgain === true
     this.#floatsOnly = traits.floatsOnly === true
+
     const frame = this.#frame
-    // The bounds and factors of the windows
+    // The memory of the frame's `lo`, `hi` and `factors`
     budget.reserve(times.steps * (2 * Uint32Array.BYTES_PER_ELEMENT + Float64Array.BYTES_PER_ELEMENT))
     frame.setSteps(times.steps)
     frame.firstEndMs = times.firstEndMs
@@ -184,15 +197,11 @@ export class RangeRunner {
     this.#samples = budget.stepColumn(times.steps)
     this.#read = budget.stepColumn(times.steps)
     this.#sharing = new WindowSharing(times.steps)
-    if (func === 'quantile_over_time') this.#hasInvalidParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
-    else if (func === 'integral' && call.params.length > 0)
-      this.#hasInvalidParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
-  }
 
-  /** Whether `#noteParams` may have something to warn of. */
-  #hasInvalidParams = false
-  /** For a series whose points are means of several samples, the number of samples in each; otherwise null. */
-  #weights: Float64Array | null = null
+    if (func === 'quantile_over_time') this.#hasInvalidParams = !call.params[0]!.every(isValidQuantile)
+    else if (func === 'integral' && call.params.length > 0)
+      this.#hasInvalidParams = !call.params[0]!.every(isIntegralRule)
+  }
 
   /**
    * Evaluates one series, and writes values[base …] and presence[base …]. Changes `columns`, from which it removes
@@ -217,6 +226,7 @@ export class RangeRunner {
     frame.startTimes = this.#usesStartTimes ? columns.startTimes : null
     frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
+
     // Histograms and anchored ranges change the windows while they are evaluated, and start times need another kernel
     const mayShare = histograms === null && !this.#call.anchored && frame.startTimes === null && columns.omitted === 0
     frame.repeatsWindows = mayShare && this.#sharing.fits(frame.times, length)
@@ -225,7 +235,7 @@ export class RangeRunner {
       this.#countRepeats()
       frame.omitted = columns.omitted
       this.#findWindows(frame.times, length, frame.lo, frame.hi)
-      if (histograms === null) this.#countFloats(1)
+      if (histograms === null) this.#countFloats()
       if (mayShare) this.#sharing.remember(frame.times, length)
       else this.#sharing.forget()
     }
@@ -245,6 +255,7 @@ export class RangeRunner {
     return { samples: this.#samples, read: this.#read }
   }
 
+  /** Adds the series that have reused the current windows to the statistics. */
   #countRepeats(): void {
     if (this.#uncountedSeries > 0) this.#countFloats(this.#uncountedSeries)
     this.#uncountedSeries = 0
@@ -254,71 +265,73 @@ export class RangeRunner {
   #findWindows(times: Float64Array, length: number, lo: Uint32Array, hi: Uint32Array): void {
     const { anchored, smoothed, lookbackMs, rangeMs } = this.#call
     const { firstEndMs, stepMs, steps } = this.#times
-    const after = smoothed ? lookbackMs : 0
-    const before = anchored || smoothed ? lookbackMs : 0
-    if (stepMs > 0 || steps === 1)
-      windowBounds(times, length, firstEndMs + after, stepMs, rangeMs + before + after, steps, lo, hi)
-    else {
-      windowBounds(times, length, firstEndMs + after, 0, rangeMs + before + after, 1, lo, hi)
-      lo.fill(lo[0]!, 0, steps)
-      hi.fill(hi[0]!, 0, steps)
-    }
+    const afterMs = smoothed ? lookbackMs : 0
+    const beforeMs = anchored || smoothed ? lookbackMs : 0
+    const firstWindowEndMs = firstEndMs + afterMs
+    const widthMs = rangeMs + beforeMs + afterMs
+    if (stepMs > 0 || steps === 1) return windowBounds(times, length, firstWindowEndMs, stepMs, widthMs, steps, lo, hi)
+
+    // With `@`, all steps have the same window, so it is searched only once
+    const searchedSteps = 1
+    windowBounds(times, length, firstWindowEndMs, stepMs, widthMs, searchedSteps, lo, hi)
+    lo.fill(lo[0]!, 0, steps)
+    hi.fill(hi[0]!, 0, steps)
   }
 
   /** Measures the current windows, and adds their samples to the statistics for this number of series. */
-  #countFloats(series: number): void {
-    // `end` is the end of the previous window, and `omitted` the number of samples that the storage has only counted
-    // instead of returning them.
+  #countFloats(seriesCount = 1): void {
+    // `omitted` is the number of samples that the storage has only counted instead of returning them.
     const { steps, lo, hi, omitted } = this.#frame
     const samples = this.#samples
     const read = this.#read
     let largestWindow = 0
-    let touched = 0
-    let end = 0
+    let samplesInWindows = 0
+    let previousEnd = 0
     for (let k = 0; k < steps; k++) {
-      const a = lo[k]!
-      const b = hi[k]!
-      const count = b - a + omitted
-      samples[k]! += count * series
-      read[k]! += (b - Math.max(a, end) + omitted) * series
-      end = b
-      touched += count
+      const begin = lo[k]!
+      const end = hi[k]!
+      const count = end - begin + omitted
+      samples[k]! += count * seriesCount
+      read[k]! += (end - Math.max(begin, previousEnd) + omitted) * seriesCount
+      previousEnd = end
+      samplesInWindows += count
       if (count > largestWindow) largestWindow = count
     }
     this.#largestWindow = largestWindow
-    this.#touched = touched
+    this.#samplesInWindows = samplesInWindows
   }
 
-  /** Evaluates a series that has only floats. */
+  /** Evaluates a series that has only floats. Returns null, because its row has no histograms. */
   #runFloats(labels: Labels): null {
     const { lo, hi } = this.#frame
     const largestWindow = this.#largestWindow
     if (largestWindow === 0) return null
-    if (this.#call.func === 'double_exponential_smoothing') checkFactors(this.#call.params, (k) => hi[k]! > lo[k]!)
+    if (this.#call.func === 'double_exponential_smoothing')
+      checkSmoothingFactors(this.#call.params, (k) => hi[k]! > lo[k]!)
     this.#budget.take(largestWindow)
-    this.#runKernels(this.#touched, labels)
+    this.#runKernels(this.#samplesInWindows, labels)
     this.#budget.give(largestWindow)
     return null
   }
 
   /**
    * Runs the kernel for all steps. Long work is divided into parts, so that the budget is checked in between.
-   * @param touched the sum of the numbers of samples in all windows.
+   * @param samplesInWindows the sum of the numbers of samples in all windows.
    */
-  #runKernels(touched: number, labels: Labels): void {
+  #runKernels(samplesInWindows: number, labels: Labels): void {
     const { steps } = this.#frame
-    if (this.#hasInvalidParams) this.#noteParams()
-    if (!this.#readsAgain || touched < partWork) {
+    if (this.#hasInvalidParams) this.#warnOfInvalidParams()
+    if (!this.#readsWindowsAgain || samplesInWindows < samplesPerPart) {
       this.#kernel(0, steps, labels)
-      this.#budget.tick(touched)
+      this.#budget.tick(samplesInWindows)
       return
     }
 
-    const parts = Math.ceil(touched / partWork)
+    const parts = Math.ceil(samplesInWindows / samplesPerPart)
     const stepsPerPart = Math.max(1, Math.floor(steps / parts))
     for (let from = 0; from < steps; from += stepsPerPart) {
       this.#kernel(from, Math.min(steps, from + stepsPerPart), labels)
-      this.#budget.tick(partWork)
+      this.#budget.tick(samplesPerPart)
     }
   }
 
@@ -341,19 +354,19 @@ export class RangeRunner {
             this.#call.lookbackMs,
           )
         } else if (frame.startTimes !== null && this.#isCounter) {
-          // The kernel returns the number of windows in which a start time precedes the previous sample
-          for (let n = growthWithStarts(frame, from, to, this.#perSecond); n > 0; n--)
-            this.#annotations.startOverlap(metricName(labels), this.#call.span)
+          // An overlap is a window in which a start time precedes the previous sample. The warning counts them
+          const overlaps = growthWithStarts(frame, from, to, this.#perSecond)
+          for (let i = 0; i < overlaps; i++) this.#annotations.startOverlap(metricName(labels), this.#call.span)
         } else extrapolatedGrowth(frame, from, to, this.#isCounter, this.#perSecond)
         return
       case 'resets':
       case 'changes':
-        if (anchored) this.#anchor(from, to)
+        if (anchored) this.#anchorWindows(from, to)
         return countEvents(frame, from, to, func === 'resets')
       case 'quantile_over_time':
         // The cost depends on how much consecutive windows differ, so this kernel divides its work itself
         for (let next = from; next < to;) {
-          next = quantileOverTime(frame, next, to, partWork)
+          next = quantileOverTime(frame, next, to, samplesPerPart)
           if (next < to) this.#budget.poll()
         }
         return
@@ -366,22 +379,22 @@ export class RangeRunner {
   }
 
   /**
-   * resets and changes of an anchored range begin with the last sample at or before its start.
-   * A range without samples of its own has no result.
+   * For resets and changes of an anchored range: makes each window begin with the last sample at or before the range's
+   * start. A range without samples of its own has no result, so its window is emptied.
    */
-  #anchor(from: number, to: number): void {
+  #anchorWindows(from: number, to: number): void {
     const { times, lo, hi } = this.#frame
     const { rangeMs } = this.#call
     for (let k = from; k < to; k++) {
-      const start = this.#times.firstEndMs + k * this.#times.stepMs - rangeMs
-      const inside = firstAfter(times, lo[k]!, hi[k]!, start)
-      if (inside === hi[k]) lo[k] = hi[k]!
-      else lo[k] = Math.max(lo[k]!, inside - 1)
+      const startMs = this.#times.firstEndMs + k * this.#times.stepMs - rangeMs
+      const firstInRange = firstAfter(times, lo[k]!, hi[k]!, startMs)
+      if (firstInRange === hi[k]) lo[k] = hi[k]!
+      else lo[k] = Math.max(lo[k]!, firstInRange - 1)
     }
   }
 
   /** Warns of quantiles and integration rules that are out of range, at steps with samples. */
-  #noteParams(): void {
+  #warnOfInvalidParams(): void {
     const { lo, hi, steps } = this.#frame
     const { func, params, paramSpan } = this.#call
     for (let k = 0; k < steps; k++) {
@@ -389,7 +402,7 @@ export class RangeRunner {
       const param = params[0]![k]!
       if (func === 'integral') {
         if (!isIntegralRule(param)) this.#annotations.invalidIntegralRule(param, paramSpan)
-      } else if (!(param >= 0 && param <= 1)) this.#annotations.invalidQuantile(param, paramSpan)
+      } else if (!isValidQuantile(param)) this.#annotations.invalidQuantile(param, paramSpan)
     }
   }
 
@@ -411,63 +424,67 @@ export class RangeRunner {
     this.#findWindows(series.times, series.length, histogramLo, histogramHi)
     this.#countMixed(series)
     if (func === 'double_exponential_smoothing')
-      checkFactors(this.#call.params, (k) => hi[k]! > lo[k]! || histogramHi[k]! > histogramLo[k]!)
+      checkSmoothingFactors(this.#call.params, (k) => hi[k]! > lo[k]! || histogramHi[k]! > histogramLo[k]!)
 
-    const noting: Noting = { annotations: this.#annotations, name: metricName(labels), span }
+    const context: AnnotationContext = { annotations: this.#annotations, name: metricName(labels), span }
     let row: HistogramRow | null = null
     const ignoresHistograms = this.#floatsOnly
     for (let k = 0; k < steps; k++) {
-      const a = histogramLo[k]!
-      const b = histogramHi[k]!
-      if (a === b) continue
-      const floats = hi[k]! - lo[k]!
-      this.#budget.tick((b - a) * 16 + floats)
+      const begin = histogramLo[k]!
+      const end = histogramHi[k]!
+      if (begin === end) continue
+      const floatCount = hi[k]! - lo[k]!
+      this.#budget.tick((end - begin) * workPerHistogram + floatCount)
       if (ignoresHistograms) {
-        if (floats > 0) this.#annotations.ignoredInMixedRange(noting.name, span)
+        if (floatCount > 0) this.#annotations.ignoredInMixedRange(context.name, span)
         continue
       }
 
-      const end = firstEndMs + k * stepMs
+      const endMs = firstEndMs + k * stepMs
       let result: Histogram | null = null
       switch (func) {
         case 'rate':
         case 'increase':
         case 'delta':
-          if (floats > 0) this.#annotations.mixedFloatsHistograms(noting.name, span)
+          if (floatCount > 0) this.#annotations.mixedFloatsHistograms(context.name, span)
           else if (anchored || smoothed)
             result = extendedHistogramGrowth(
               series,
-              a,
-              b,
-              end - rangeMs,
+              begin,
               end,
+              endMs - rangeMs,
+              endMs,
               smoothed,
               this.#isCounter,
               this.#perSecond,
-              noting,
+              context,
             )
-          else result = histogramGrowth(series, a, b, end, rangeMs, this.#isCounter, this.#perSecond, noting)
+          else result = histogramGrowth(series, begin, end, endMs, rangeMs, this.#isCounter, this.#perSecond, context)
           break
         case 'sum_over_time':
         case 'avg_over_time':
-          if (floats > 0) this.#annotations.mixedFloatsHistograms(noting.name, span)
-          else result = histogramSum(series, a, b, func === 'avg_over_time', noting)
+          if (floatCount > 0) this.#annotations.mixedFloatsHistograms(context.name, span)
+          else result = histogramSum(series, begin, end, func === 'avg_over_time', context)
           break
         case 'irate':
         case 'idelta':
-          result = mixedInstantGrowth({ frame, series, a, b, k }, func === 'irate', noting)
+          result = mixedInstantGrowth(
+            { frame, step: k, series, histogramBegin: begin, histogramEnd: end },
+            func === 'irate',
+            context,
+          )
           break
         case 'first_over_time':
           // If the wanted sample is a float, the window is left to the kernel
-          if (floats > 0 && frame.times[lo[k]!]! < series.times[a]!) continue
-          result = series.histograms[a]!
+          if (floatCount > 0 && frame.times[lo[k]!]! < series.times[begin]!) continue
+          result = series.histograms[begin]!
           break
         case 'last_over_time':
-          if (floats > 0 && frame.times[hi[k]! - 1]! > series.times[b - 1]!) continue
-          result = series.histograms[b - 1]!
+          if (floatCount > 0 && frame.times[hi[k]! - 1]! > series.times[end - 1]!) continue
+          result = series.histograms[end - 1]!
           break
         default:
-          this.#mixedFloatResult(series, a, b, k)
+          this.#writeMixedFloatResult(series, begin, end, k)
       }
       lo[k] = hi[k]! // this window has its result, so it is empty for the kernel
       if (result === null) continue
@@ -477,30 +494,30 @@ export class RangeRunner {
       out[base + k] = 0
     }
 
-    let touched = 0
-    for (let k = 0; k < steps; k++) touched += hi[k]! - lo[k]!
-    this.#runKernels(touched, labels)
+    let samplesInWindows = 0
+    for (let k = 0; k < steps; k++) samplesInWindows += hi[k]! - lo[k]!
+    this.#runKernels(samplesInWindows, labels)
     return row
   }
 
-  /** Functions that give a float for a window with histograms. */
-  #mixedFloatResult(series: HistogramSeries, a: number, b: number, k: number): void {
+  /** Writes the result of a function that gives a float for window `k`, which has the histograms [begin, end). */
+  #writeMixedFloatResult(series: HistogramSeries, begin: number, end: number, k: number): void {
     const { func } = this.#call
     const { lo, hi, out, present, base, times } = this.#frame
     const cell = base + k
-    const floats = hi[k]! - lo[k]!
+    const floatCount = hi[k]! - lo[k]!
     present[cell] = floatSample
-    if (func === 'count_over_time') out[cell] = floats + b - a
+    if (func === 'count_over_time') out[cell] = floatCount + end - begin
     else if (func === 'present_over_time' || func === 'absent_over_time') out[cell] = 1
     else if (func === 'ts_of_first_over_time')
-      out[cell] = Math.min(series.times[a]!, floats > 0 ? times[lo[k]!]! : Infinity) / 1000
+      out[cell] = Math.min(series.times[begin]!, floatCount > 0 ? times[lo[k]!]! : Infinity) / 1000
     else if (func === 'ts_of_last_over_time')
-      out[cell] = Math.max(series.times[b - 1]!, floats > 0 ? times[hi[k]! - 1]! : -Infinity) / 1000
+      out[cell] = Math.max(series.times[end - 1]!, floatCount > 0 ? times[hi[k]! - 1]! : -Infinity) / 1000
     else if (func === 'resets' || func === 'changes') {
       const anchorMs = this.#call.anchored ? this.#times.firstEndMs + k * this.#times.stepMs - this.#call.rangeMs : null
-      const count = mixedEvents({ frame: this.#frame, series, a, b, k }, func === 'resets', anchorMs)
-      // Negative: an anchored range has no samples of its own
-      if (count < 0) present[cell] = absent
+      const window = { frame: this.#frame, step: k, series, histogramBegin: begin, histogramEnd: end }
+      const count = mixedEvents(window, func === 'resets', anchorMs)
+      if (count === null) present[cell] = absent
       else out[cell] = count
     } else throw new Error(`BUG: no function ${func} for ranges with histograms`)
   }
@@ -508,24 +525,28 @@ export class RangeRunner {
   /** Adds a series with histograms to the statistics, and checks its largest window against the limit of samples. */
   #countMixed(series: HistogramSeries): void {
     const { lo, hi, steps } = this.#frame
-    if (this.#sizes.length <= series.length) this.#sizes = new Float64Array(series.length * 2 + 2)
-    const sizes = this.#sizes
+    if (this.#sizePrefixSums.length <= series.length) this.#sizePrefixSums = new Float64Array(series.length * 2 + 2)
+    const sizes = this.#sizePrefixSums
     for (let i = 0; i < series.length; i++) sizes[i + 1] = sizes[i]! + histogramSize(series.histograms[i]!)
+
     let largestWindow = 0
-    let floatEnd = 0
-    let histogramEnd = 0
+    let previousFloatEnd = 0
+    let previousHistogramEnd = 0
     for (let k = 0; k < steps; k++) {
-      const count = hi[k]! - lo[k]! + sizes[this.#histogramHi[k]!]! - sizes[this.#histogramLo[k]!]!
+      const histogramBegin = this.#histogramLo[k]!
+      const histogramEnd = this.#histogramHi[k]!
+      const count = hi[k]! - lo[k]! + sizes[histogramEnd]! - sizes[histogramBegin]!
       this.#samples[k]! += count
-      this.#read[k]! +=
-        hi[k]! -
-        Math.max(lo[k]!, floatEnd) +
-        sizes[this.#histogramHi[k]!]! -
-        sizes[Math.max(this.#histogramLo[k]!, histogramEnd)]!
-      floatEnd = hi[k]!
-      histogramEnd = this.#histogramHi[k]!
       if (count > largestWindow) largestWindow = count
+
+      // Only samples that the previous window did not have count as read
+      const newFloats = hi[k]! - Math.max(lo[k]!, previousFloatEnd)
+      const firstNewHistogram = Math.max(histogramBegin, previousHistogramEnd)
+      this.#read[k]! += newFloats + sizes[histogramEnd]! - sizes[firstNewHistogram]!
+      previousFloatEnd = hi[k]!
+      previousHistogramEnd = histogramEnd
     }
+
     this.#budget.take(largestWindow)
     this.#budget.give(largestWindow)
   }
@@ -536,6 +557,7 @@ export class RangeRunner {
     if (func !== 'rate' && func !== 'increase') return
     const name = metricName(labels)
     if (name === this.#checkedName || name === '') return
+
     if (this.#hasTypeLabels) {
       const type = labelValue(labels, '__type__')
       if (type === 'counter' || type === 'histogram' || !hasFloat(presence, base, this.#times.steps)) return
@@ -546,9 +568,10 @@ export class RangeRunner {
       this.#checkedName = name // one info for each name is enough
     }
   }
+}
 
-  /** The last metric name that `#noteNonCounter` need not check again. */
-  #checkedName = ''
+function isValidQuantile(phi: number): boolean {
+  return phi >= 0 && phi <= 1
 }
 
 /** Whether `rate` and `increase` take a metric for a counter by its name. */
@@ -561,16 +584,22 @@ function hasFloat(presence: Uint8Array, base: number, steps: number): boolean {
   return false
 }
 
-/** Checks the factors of steps that have samples to smooth, even if these are histograms, which are ignored. */
-function checkFactors(params: readonly Float64Array[], hasSamples: (step: number) => boolean): void {
-  const names = ['smoothing', 'trend']
-  const letters = ['sf', 'tf']
+/** The scalar arguments of double_exponential_smoothing, in their order, as error messages name them. */
+const smoothingFactors = [
+  { name: 'smoothing', symbol: 'sf' },
+  { name: 'trend', symbol: 'tf' },
+]
+
+/** Checks these factors at the steps that have samples, even if those are histograms, which the function ignores. */
+function checkSmoothingFactors(params: readonly Float64Array[], hasSamples: (step: number) => boolean): void {
   for (let k = 0; k < params[0]!.length; k++) {
     if (!hasSamples(k)) continue
-    for (let i = 0; i < 2; i++) {
+    for (let i = 0; i < smoothingFactors.length; i++) {
       const factor = params[i]![k]!
-      if (factor <= 0 || factor >= 1)
-        throw executionError(`invalid ${names[i]} factor. Expected: 0 < ${letters[i]} < 1, got: ${factor.toFixed(6)}`)
+      if (factor <= 0 || factor >= 1) {
+        const { name, symbol } = smoothingFactors[i]!
+        throw executionError(`invalid ${name} factor. Expected: 0 < ${symbol} < 1, got: ${factor.toFixed(6)}`)
+      }
     }
   }
 }

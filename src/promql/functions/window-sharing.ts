@@ -10,38 +10,40 @@ const samplesPerStepMax = 16
 const samplesMax = 1 << 16
 
 /**
- * The remembered times. All range functions of a thread share this array, so that a small query allocates none. If
- * another one has overwritten it during a pause, `owner` differs, and the next windows are computed again.
+ * The remembered times. All instances in a thread share this array, so that a small query allocates none. While one
+ * query pauses, another may overwrite the times. `ownerId` then differs, and the first query finds its windows again.
  */
-const known = { owner: 0, times: new Float64Array(0) }
-let owners = 0
+const remembered = { ownerId: 0, times: new Float64Array(0) }
+let lastId = 0
 
 /** Remembers the times of the series for which the current windows were found. */
 export class WindowSharing {
-  readonly #id = ++owners
-  /** The most samples of a series whose times are remembered; −1 turns sharing off. */
+  readonly #id = ++lastId
+  readonly #isEnabled: boolean
+  /** The most samples of a series whose times are remembered. */
   readonly #lengthMax: number
   /** The number of remembered times; null if the current windows must not be used again. */
   #length: number | null = null
 
   constructor(steps: number) {
-    this.#lengthMax = steps < stepsMin ? -1 : Math.min(steps * samplesPerStepMax, samplesMax)
+    this.#isEnabled = steps >= stepsMin
+    this.#lengthMax = Math.min(steps * samplesPerStepMax, samplesMax)
   }
 
   /** Whether the current windows are also those of a series with these times. */
   fits(times: Float64Array, length: number): boolean {
-    if (length !== this.#length || known.owner !== this.#id) return false
-    const knownTimes = known.times
-    for (let i = 0; i < length; i++) if (times[i] !== knownTimes[i]) return false
+    if (length !== this.#length || remembered.ownerId !== this.#id) return false
+    const rememberedTimes = remembered.times
+    for (let i = 0; i < length; i++) if (times[i] !== rememberedTimes[i]) return false
     return true
   }
 
   /** Notes that the windows have been found for these times. */
   remember(times: Float64Array, length: number): void {
-    if (length > this.#lengthMax) return this.forget()
-    if (length > known.times.length) known.times = new Float64Array(Math.min(2 * length, samplesMax))
-    known.times.set(times.subarray(0, length))
-    known.owner = this.#id
+    if (!this.#isEnabled || length > this.#lengthMax) return this.forget()
+    if (length > remembered.times.length) remembered.times = new Float64Array(Math.min(2 * length, samplesMax))
+    remembered.times.set(times.subarray(0, length))
+    remembered.ownerId = this.#id
     this.#length = length
   }
 

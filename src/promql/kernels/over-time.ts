@@ -3,9 +3,9 @@
 // numbers with prefix sums (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew
 // for each window, unless windows overlap so much that sums of blocks are faster.
 //
-// A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b), with a =
-// lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. `x !== x`
-// tests for NaN. `rest` is the compensation of a Kahan–Neumaier sum: the rounding error so far.
+// A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples from lo[k] to before
+// hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. `x !== x` tests for NaN.
+// `rest` is the compensation of a Kahan–Neumaier sum: the rounding error so far.
 //
 // `frame.indexes` and `frame.numbers` are scratch memory. `frame.omitted` is the number of samples that the storage has
 // counted instead of returning them.
@@ -34,22 +34,24 @@ export function presentOverTime(frame: WindowFrame, from: number, to: number): v
 
 /** The first or last value of every window. */
 export function edgeOverTime(frame: WindowFrame, from: number, to: number, edge: 'first' | 'last'): void {
-  const last = edge === 'last'
+  const isLast = edge === 'last'
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     if (hi[k] === lo[k]) continue
-    out[base + k] = values[last ? hi[k]! - 1 : lo[k]!]!
+    const index = isLast ? hi[k]! - 1 : lo[k]!
+    out[base + k] = values[index]!
     present[base + k] = 1
   }
 }
 
 /** Seconds of the first or last sample of every window. */
 export function edgeTime(frame: WindowFrame, from: number, to: number, edge: 'first' | 'last'): void {
-  const last = edge === 'last'
+  const isLast = edge === 'last'
   const { times, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     if (hi[k] === lo[k]) continue
-    out[base + k] = times[last ? hi[k]! - 1 : lo[k]!]! / 1000
+    const index = isLast ? hi[k]! - 1 : lo[k]!
+    out[base + k] = times[index]! / 1000
     present[base + k] = 1
   }
 }
@@ -72,27 +74,30 @@ export function extremeOverTime(
   const { times, values, lo, hi, out, present, base, indexes: queue } = frame
   if (frame.steps === 1 || frame.rangeMs <= frame.stepMs) return separateExtremes(frame, from, to, sign, asTime)
 
-  let head = 0 // queue[head, tail): candidates, best first
+  // queue[head, tail) has the indexes of the samples that may yet become the extreme, the best first
+  let head = 0
   let tail = 0
-  let added = from < to ? lo[from]! : 0
+  let nextSample = from < to ? lo[from]! : 0
   for (let k = from; k < to; k++) {
-    const a = lo[k]!
-    const b = hi[k]!
-    if (added < a) added = a
+    const begin = lo[k]!
+    const end = hi[k]!
+    if (nextSample < begin) nextSample = begin
     // Enqueue the new samples. Each displaces the worse ones before it, which cannot be the extreme of a later window.
-    for (; added < b; added++) {
-      const value = values[added]! * sign
+    for (; nextSample < end; nextSample++) {
+      const value = values[nextSample]! * sign
       if (value !== value) continue
       while (tail > head && replaces(value, values[queue[tail - 1]!]! * sign, asTime)) tail--
-      queue[tail++] = added
+      queue[tail++] = nextSample
     }
 
     // Drop the candidates that have left the window. If none remains, the window is empty or has only NaN.
-    while (head < tail && queue[head]! < a) head++
+    while (head < tail && queue[head]! < begin) head++
     if (head === tail) head = tail = 0
-    if (a === b) continue
-    if (asTime) out[base + k] = times[head < tail ? queue[head]! : b - 1]! / 1000
-    else out[base + k] = head < tail ? values[queue[head]!]! : NaN
+    if (begin === end) continue
+    const hasNumber = head < tail
+    const bestIndex = hasNumber ? queue[head]! : end - 1
+    if (asTime) out[base + k] = times[bestIndex]! / 1000
+    else out[base + k] = hasNumber ? values[bestIndex]! : NaN
     present[base + k] = 1
   }
 }
@@ -109,18 +114,20 @@ function replaces(newer: number, older: number, asTime: boolean): boolean {
 function separateExtremes(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
   const { times, values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
-    let at = lo[k]!
-    const b = hi[k]!
-    if (at === b) continue
-    while (at < b - 1 && values[at] !== values[at]) at++
-    let best = values[at]! * sign
-    for (let i = at + 1; i < b; i++) {
+    let bestIndex = lo[k]!
+    const end = hi[k]!
+    if (bestIndex === end) continue
+    // Skip leading NaN, but not the last sample
+    while (bestIndex < end - 1 && values[bestIndex] !== values[bestIndex]) bestIndex++
+    let best = values[bestIndex]! * sign
+    for (let i = bestIndex + 1; i < end; i++) {
       const value = values[i]! * sign
       if (!replaces(value, best, asTime)) continue
       best = value
-      at = i
+      bestIndex = i
     }
-    out[base + k] = asTime ? times[at]! / 1000 : best === best ? values[at]! : NaN
+    if (asTime) out[base + k] = times[bestIndex]! / 1000
+    else out[base + k] = best !== best ? NaN : values[bestIndex]!
     present[base + k] = 1
   }
 }
@@ -129,18 +136,18 @@ function separateExtremes(frame: WindowFrame, from: number, to: number, sign: 1 
  * Writes prefix sums of whole numbers into `into[0 … length]`. Returns false if a value is not whole, or if a sum is
  * too large to be exact.
  */
-function wholePrefixSums(values: Float64Array, length: number, into: Float64Array): boolean {
+function writeWholePrefixSums(values: Float64Array, length: number, into: Float64Array): boolean {
   let sum = 0
-  let size = 0
+  let absoluteSum = 0
   into[0] = 0
   for (let i = 0; i < length; i++) {
     const value = values[i]!
     if (Math.floor(value) !== value || Object.is(value, -0)) return false
     sum += value
-    size += Math.abs(value)
+    absoluteSum += Math.abs(value)
     into[i + 1] = sum
   }
-  return size < 9007199254740992 // 2⁵³
+  return absoluteSum <= Number.MAX_SAFE_INTEGER
 }
 
 /** A block here is this many consecutive samples, whose sum is computed once for all windows. */
@@ -153,15 +160,15 @@ export const overlapMax = 64
  * or computed incrementally if the sum would overflow.
  */
 export function sumOverTime(frame: WindowFrame, from: number, to: number, result: 'sum' | 'mean'): void {
-  const mean = result === 'mean'
+  const isMean = result === 'mean'
   const { values, lo, hi, out, present, base, length, numbers } = frame
-  if (wholePrefixSums(values, length, numbers)) {
+  if (writeWholePrefixSums(values, length, numbers)) {
     for (let k = from; k < to; k++) {
-      const a = lo[k]!
-      const b = hi[k]!
-      if (a === b) continue
-      const sum = numbers[b]! - numbers[a]!
-      out[base + k] = mean ? sum / (b - a) : sum
+      const begin = lo[k]!
+      const end = hi[k]!
+      if (begin === end) continue
+      const sum = numbers[end]! - numbers[begin]!
+      out[base + k] = isMean ? sum / (end - begin) : sum
       present[base + k] = 1
     }
     return
@@ -169,22 +176,22 @@ export function sumOverTime(frame: WindowFrame, from: number, to: number, result
 
   let samplesInWindows = 0
   for (let k = from; k < to; k++) samplesInWindows += hi[k]! - lo[k]!
-  const blocks =
-    samplesInWindows > overlapMax * length && hasFiniteSums(values, length) ? blockSums(values, length) : null
+  const usesBlocks = samplesInWindows > overlapMax * length && hasFiniteSums(values, length)
+  const blocks = usesBlocks ? blockSums(values, length) : null
   for (let k = from; k < to; k++) {
-    const a = lo[k]!
-    const b = hi[k]!
-    if (a === b) continue
+    const begin = lo[k]!
+    const end = hi[k]!
+    if (begin === end) continue
     present[base + k] = 1
-    if (blocks !== null && b - a > 2 * blockLength) out[base + k] = blockedSum(values, blocks, a, b, mean)
-    else out[base + k] = mean ? meanOf(values, a, b) : sumOf(values, a, b)
+    if (blocks !== null && end - begin > 2 * blockLength) out[base + k] = blockedSum(values, blocks, begin, end, isMean)
+    else out[base + k] = isMean ? meanOf(values, begin, end) : sumOf(values, begin, end)
   }
 }
 
-function sumOf(values: Float64Array, a: number, b: number): number {
+function sumOf(values: Float64Array, begin: number, end: number): number {
   let sum = 0
   let rest = 0
-  for (let i = a; i < b; i++) {
+  for (let i = begin; i < end; i++) {
     const value = values[i]!
     const next = sum + value
     if (next === Infinity || next === -Infinity) rest = 0
@@ -195,15 +202,15 @@ function sumOf(values: Float64Array, a: number, b: number): number {
   return sum === Infinity || sum === -Infinity ? sum : sum + rest
 }
 
-function meanOf(values: Float64Array, a: number, b: number): number {
-  let sum = values[a]!
+function meanOf(values: Float64Array, begin: number, end: number): number {
+  let sum = values[begin]!
   let rest = 0
   let mean = 0
-  let incremental = false
-  for (let i = a + 1; i < b; i++) {
+  let isIncremental = false
+  for (let i = begin + 1; i < end; i++) {
     const value = values[i]!
-    const count = i - a + 1
-    if (!incremental) {
+    const count = i - begin + 1
+    if (!isIncremental) {
       const next = sum + value
       if (next !== Infinity && next !== -Infinity) {
         if (Math.abs(sum) >= Math.abs(value)) rest += sum - next + value
@@ -212,30 +219,31 @@ function meanOf(values: Float64Array, a: number, b: number): number {
         continue
       }
       // The sum would overflow, so continue with a running mean
-      incremental = true
+      isIncremental = true
       mean = sum / (count - 1)
       rest /= count - 1
     }
-    const share = (count - 1) / count
-    const part = value / count
-    mean *= share
-    rest *= share
-    const next = mean + part
+
+    const earlierShare = (count - 1) / count
+    const addend = value / count
+    mean *= earlierShare
+    rest *= earlierShare
+    const next = mean + addend
     if (next === Infinity || next === -Infinity) rest = 0
-    else if (Math.abs(mean) >= Math.abs(part)) rest += mean - next + part
-    else rest += part - next + mean
+    else if (Math.abs(mean) >= Math.abs(addend)) rest += mean - next + addend
+    else rest += addend - next + mean
     mean = next
   }
-  return incremental ? mean + rest : sum / (b - a) + rest / (b - a)
+  return isIncremental ? mean + rest : sum / (end - begin) + rest / (end - begin)
 }
 
 function hasFiniteSums(values: Float64Array, length: number): boolean {
-  let size = 0
-  for (let i = 0; i < length; i++) size += Math.abs(values[i]!)
-  return size < Infinity // false for NaN too, and if sums could overflow
+  let absoluteSum = 0
+  for (let i = 0; i < length; i++) absoluteSum += Math.abs(values[i]!)
+  return absoluteSum < Infinity // false for NaN too, and if sums could overflow
 }
 
-/** Sum and compensation of each complete block of values. */
+/** Two numbers for each complete block of values: its sum, and that sum's compensation. */
 function blockSums(values: Float64Array, length: number): Float64Array {
   const count = Math.floor(length / blockLength)
   const out = new Float64Array(count * 2)
@@ -254,13 +262,15 @@ function blockSums(values: Float64Array, length: number): Float64Array {
   return out
 }
 
-/** The sum or mean of values[a, b), from the sums of the whole blocks within it and the single values at its ends. */
-function blockedSum(values: Float64Array, blocks: Float64Array, a: number, b: number, mean: boolean): number {
+/**
+ * The sum or mean of values[begin, end), from the sums of the whole blocks within it and the single values at its ends.
+ */
+function blockedSum(values: Float64Array, blocks: Float64Array, begin: number, end: number, isMean: boolean): number {
   let sum = 0
   let rest = 0
-  for (let i = a; i < b;) {
+  for (let i = begin; i < end;) {
     let value = values[i]!
-    if (i % blockLength === 0 && i + blockLength <= b) {
+    if (i % blockLength === 0 && i + blockLength <= end) {
       const block = i / blockLength
       value = blocks[block * 2]!
       rest += blocks[block * 2 + 1]!
@@ -270,40 +280,40 @@ function blockedSum(values: Float64Array, blocks: Float64Array, a: number, b: nu
     rest += Math.abs(sum) >= Math.abs(value) ? sum - next + value : value - next + sum
     sum = next
   }
-  return mean ? sum / (b - a) + rest / (b - a) : sum + rest
+  return isMean ? sum / (end - begin) + rest / (end - begin) : sum + rest
 }
 
 /** Population variance of each window (Welford, compensated), or its square root. */
 export function varianceOverTime(frame: WindowFrame, from: number, to: number, result: 'variance' | 'deviation'): void {
-  const root = result === 'deviation'
+  const takesRoot = result === 'deviation'
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
-    const a = lo[k]!
-    const b = hi[k]!
-    if (a === b) continue
+    const begin = lo[k]!
+    const end = hi[k]!
+    if (begin === end) continue
     let mean = 0
     let meanRest = 0
     let squares = 0
     let squaresRest = 0
-    for (let i = a; i < b; i++) {
+    for (let i = begin; i < end; i++) {
       const value = values[i]!
       const delta = value - (mean + meanRest)
-      let part = delta / (i - a + 1)
-      let next = mean + part
+      let addend = delta / (i - begin + 1)
+      let next = mean + addend
       if (next === Infinity || next === -Infinity) meanRest = 0
-      else if (Math.abs(mean) >= Math.abs(part)) meanRest += mean - next + part
-      else meanRest += part - next + mean
+      else if (Math.abs(mean) >= Math.abs(addend)) meanRest += mean - next + addend
+      else meanRest += addend - next + mean
       mean = next
 
-      part = delta * (value - (mean + meanRest))
-      next = squares + part
+      addend = delta * (value - (mean + meanRest))
+      next = squares + addend
       if (next === Infinity || next === -Infinity) squaresRest = 0
-      else if (Math.abs(squares) >= Math.abs(part)) squaresRest += squares - next + part
-      else squaresRest += part - next + squares
+      else if (Math.abs(squares) >= Math.abs(addend)) squaresRest += squares - next + addend
+      else squaresRest += addend - next + squares
       squares = next
     }
-    const variance = (squares + squaresRest) / (b - a)
-    out[base + k] = root ? Math.sqrt(variance) : variance
+    const variance = (squares + squaresRest) / (end - begin)
+    out[base + k] = takesRoot ? Math.sqrt(variance) : variance
     present[base + k] = 1
   }
 }
@@ -312,6 +322,10 @@ export function varianceOverTime(frame: WindowFrame, from: number, to: number, r
 const sortedChangesMax = 512
 /** Each call begins with a sort. To make that worthwhile, it does the work of at least this many sorts. */
 const sortsPerCallMin = 16
+/** Up to these sizes, a plain loop is faster than a call of the native `sort` or `copyWithin`. */
+const insertionSortMax = 40
+const loopedMovesMax = 64
+const medianPhi = 0.5
 
 /**
  * φ-quantile of each window with φ = params[0][k]. NaN counts as the smallest value.
@@ -320,55 +334,62 @@ const sortsPerCallMin = 16
  */
 export function quantileOverTime(frame: WindowFrame, from: number, to: number, workMax = Infinity): number {
   const { values, lo, hi, out, present, base, params } = frame
-  const sorted = frame.numbers // numbers[0, size): the window's values in order, NaN left out
+  const phis = params[0]!
+  // sorted[0, size) has the window's values in order, except for NaN, which `nanCount` counts
+  const sorted = frame.numbers
   let size = 0
-  let nans = 0
-  let a = 0 // [a, b): the previous window
-  let b = 0
+  let nanCount = 0
+  let previousBegin = 0
+  let previousEnd = 0
   let work = 0
 
   if (to - from === 1 && hi[from]! > lo[from]!) {
     // A single window needs no sorted values
     for (let i = lo[from]!; i < hi[from]!; i++) if (values[i]! === values[i]!) sorted[size++] = values[i]!
-    out[base + from] = quantileOfAny(params[0]![from]!, sorted, 0, size, hi[from]! - lo[from]! - size)
+    nanCount = hi[from]! - lo[from]! - size
+    out[base + from] = quantileOfAny(phis[from]!, sorted, 0, size, nanCount)
     present[base + from] = 1
     return to
   }
+
   for (let k = from; k < to; k++) {
-    const start = lo[k]!
+    const begin = lo[k]!
     const end = hi[k]!
-    if (start === end) continue
+    if (begin === end) continue
     if (work > workMax && work > sortsPerCallMin * size) return k
 
     // Sort anew if much has changed since the previous window. Otherwise, remove the old samples and insert the new.
-    const kept = start < b ? b - start : 0
-    const changes = start - a + (end - b)
-    if (kept * 2 < end - start || start - a > kept || changes > sortedChangesMax) {
+    const shared = begin < previousEnd ? previousEnd - begin : 0
+    const removed = begin - previousBegin
+    const changes = removed + (end - previousEnd)
+    const isMostlyNew = shared * 2 < end - begin
+    if (isMostlyNew || removed > shared || changes > sortedChangesMax) {
       size = 0
-      nans = 0
-      for (let i = start; i < end; i++) {
+      nanCount = 0
+      for (let i = begin; i < end; i++) {
         const value = values[i]!
         if (value === value) sorted[size++] = value
-        else nans++
+        else nanCount++
       }
       sortRange(sorted, size)
-      work += end - start
+      work += end - begin
     } else {
-      for (let i = a; i < start; i++) {
+      for (let i = previousBegin; i < begin; i++) {
         const value = values[i]!
         if (value === value) size = removeSorted(sorted, size, value)
-        else nans--
+        else nanCount--
       }
-      for (let i = b; i < end; i++) {
+      for (let i = previousEnd; i < end; i++) {
         const value = values[i]!
         if (value === value) size = insertSorted(sorted, size, value)
-        else nans++
+        else nanCount++
       }
       work += (size * changes) / sortedChangesMax
     }
-    a = start
-    b = end
-    out[base + k] = quantileOf(params[0]![k]!, sorted, size, nans)
+
+    previousBegin = begin
+    previousEnd = end
+    out[base + k] = quantileOf(phis[k]!, sorted, size, nanCount)
     present[base + k] = 1
   }
   return to
@@ -378,12 +399,12 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number, w
 export function madOverTime(frame: WindowFrame, from: number, to: number): void {
   const { values, lo, hi, out, present, base, numbers } = frame
   for (let k = from; k < to; k++) {
-    const a = lo[k]!
-    const count = hi[k]! - a
+    const begin = lo[k]!
+    const count = hi[k]! - begin
     if (count === 0) continue
     let hasNaN = false
     for (let i = 0; i < count; i++) {
-      const value = values[a + i]!
+      const value = values[begin + i]!
       hasNaN ||= value !== value
       numbers[i] = value
     }
@@ -392,37 +413,40 @@ export function madOverTime(frame: WindowFrame, from: number, to: number): void 
       out[base + k] = NaN
       continue
     }
+
     sortRange(numbers, count)
-    const median = quantileOf(0.5, numbers, count, 0)
+    const noNaNs = 0
+    const median = quantileOf(medianPhi, numbers, count, noNaNs)
     let distanceCount = 0
     for (let i = 0; i < count; i++) {
       const distance = Math.abs(numbers[i]! - median)
       if (distance === distance) numbers[distanceCount++] = distance // Inf − Inf is NaN
     }
     sortRange(numbers, distanceCount)
-    out[base + k] = quantileOf(0.5, numbers, distanceCount, count - distanceCount)
+    out[base + k] = quantileOf(medianPhi, numbers, distanceCount, count - distanceCount)
   }
 }
 
 /**
- * The φ-quantile of numbers[from, to) and `nans` further NaN values. The numbers may be in any order, which is changed.
+ * The φ-quantile of numbers[from, to) and `nanCount` further NaN values. The numbers may be in any order, which is
+ * changed.
  */
-export function quantileOfAny(phi: number, numbers: Float64Array, from: number, to: number, nans: number): number {
+export function quantileOfAny(phi: number, numbers: Float64Array, from: number, to: number, nanCount: number): number {
   // `quantileOf` reads only the two values around the rank, so only these are moved to their sorted positions
-  const lower = Math.floor(phi * (to - from + nans - 1)) - nans
+  const lower = Math.floor(phi * (to - from + nanCount - 1)) - nanCount
   if (phi >= 0 && phi <= 1 && lower >= 0) {
     selectNth(numbers, from, to, from + lower)
     smallestFirst(numbers, from + lower + 1, to)
   }
-  return quantileOf(phi, numbers, to - from, nans, from)
+  return quantileOf(phi, numbers, to - from, nanCount, from)
 }
 
 /**
- * The φ-quantile of sorted values, with `nans` NaN values before them. Interpolates between two values.
+ * The φ-quantile of sorted values, with `nanCount` NaN values before them. Interpolates between two values.
  * Returns NaN if φ is NaN or if there are no values, −Inf for φ below 0, and +Inf for φ above 1.
  */
-export function quantileOf(phi: number, sorted: Float64Array, size: number, nans: number, from = 0): number {
-  const count = size + nans
+export function quantileOf(phi: number, sorted: Float64Array, size: number, nanCount: number, from = 0): number {
+  const count = size + nanCount
   if (count === 0 || phi !== phi) return NaN
   if (phi < 0) return -Infinity
   if (phi > 1) return Infinity
@@ -431,8 +455,8 @@ export function quantileOf(phi: number, sorted: Float64Array, size: number, nans
   const lower = Math.max(0, floor)
   const upper = Math.min(count - 1, lower + 1)
   const weight = rank - floor
-  const low = lower < nans ? NaN : sorted[from + lower - nans]!
-  const high = upper < nans ? NaN : sorted[from + upper - nans]!
+  const low = lower < nanCount ? NaN : sorted[from + lower - nanCount]!
+  const high = upper < nanCount ? NaN : sorted[from + upper - nanCount]!
   // An exact rank needs no interpolation, in which an infinite neighbour times 0 would give NaN.
   // Equal values must not be changed by rounding
   if (weight === 0 || Object.is(low, high)) return low
@@ -441,7 +465,7 @@ export function quantileOf(phi: number, sorted: Float64Array, size: number, nans
 
 /** Sorts numbers[0, size), none of them NaN. Few numbers are sorted by insertion, which avoids a native call. */
 function sortRange(numbers: Float64Array, size: number): void {
-  if (size > 40) {
+  if (size > insertionSortMax) {
     numbers.subarray(0, size).sort()
     return
   }
@@ -457,16 +481,16 @@ function sortRange(numbers: Float64Array, size: number): void {
 }
 
 function insertSorted(sorted: Float64Array, size: number, value: number): number {
-  const at = firstAtOrBeyond(sorted, 0, size, value)
-  if (size - at > 64) sorted.copyWithin(at + 1, at, size)
-  else for (let i = size; i > at; i--) sorted[i] = sorted[i - 1]!
-  sorted[at] = value
+  const position = firstAtOrBeyond(sorted, 0, size, value)
+  if (size - position > loopedMovesMax) sorted.copyWithin(position + 1, position, size)
+  else for (let i = size; i > position; i--) sorted[i] = sorted[i - 1]!
+  sorted[position] = value
   return size + 1
 }
 
 function removeSorted(sorted: Float64Array, size: number, value: number): number {
-  const at = firstAtOrBeyond(sorted, 0, size, value)
-  if (size - at > 64) sorted.copyWithin(at, at + 1, size)
-  else for (let i = at + 1; i < size; i++) sorted[i - 1] = sorted[i]!
+  const position = firstAtOrBeyond(sorted, 0, size, value)
+  if (size - position > loopedMovesMax) sorted.copyWithin(position, position + 1, size)
+  else for (let i = position + 1; i < size; i++) sorted[i - 1] = sorted[i]!
   return size - 1
 }

@@ -1,7 +1,7 @@
-// Finds the n-th smallest number without sorting all numbers.
+// Finds the n-th smallest number without sorting all numbers, by quickselect.
 
 /** Up to this many numbers are simply sorted. */
-const fewMax = 24
+const insertionSortMax = 24
 
 /**
  * Rearranges numbers in [from, to) so that the one at `nth` is the same as after sorting, with no larger number before
@@ -10,14 +10,19 @@ const fewMax = 24
 export function selectNth(numbers: Float64Array, from: number, to: number, nth: number): void {
   let left = from
   let right = to - 1
-  // In an unfavourable order, each round excludes only a few numbers. After this many rounds, the rest is sorted
-  let rounds = 2 * (32 - Math.clz32(to - from))
-  while (right - left >= fewMax) {
-    if (rounds-- === 0) {
+  // In an unfavourable order, each round excludes only a few numbers. So after about 2 · log₂(count) rounds, the rest
+  // is sorted
+  const countBits = 32 - Math.clz32(to - from)
+  let roundsLeft = 2 * countBits
+  while (right - left >= insertionSortMax) {
+    if (roundsLeft === 0) {
       numbers.subarray(left, right + 1).sort()
       return
     }
-    const pivot = middleOf(numbers[left]!, numbers[(left + right) >>> 1]!, numbers[right]!)
+    roundsLeft--
+
+    // Partition: afterwards no number up to `j` is above the pivot, and none from `i` on is below it
+    const pivot = medianOfThree(numbers[left]!, numbers[(left + right) >>> 1]!, numbers[right]!)
     let i = left
     let j = right
     while (i <= j) {
@@ -28,10 +33,12 @@ export function selectNth(numbers: Float64Array, from: number, to: number, nth: 
       numbers[i++] = numbers[j]!
       numbers[j--] = number
     }
+
     if (nth <= j) right = j
     else if (nth >= i) left = i
     else return
   }
+
   // An insertion sort finishes the few numbers that are left.
   for (let i = left + 1; i <= right; i++) {
     const number = numbers[i]!
@@ -41,17 +48,21 @@ export function selectNth(numbers: Float64Array, from: number, to: number, nth: 
   }
 }
 
-/** The median of three numbers. */
-function middleOf(a: number, b: number, c: number): number {
-  return a < b ? (b < c ? b : a < c ? c : a) : a < c ? a : b < c ? c : b
+function medianOfThree(a: number, b: number, c: number): number {
+  if (a < b) {
+    if (b < c) return b
+    return a < c ? c : a
+  }
+  if (a < c) return a
+  return b < c ? c : b
 }
 
 /** Moves the smallest of numbers[from, to) to the beginning. */
 export function smallestFirst(numbers: Float64Array, from: number, to: number): void {
-  let at = from
-  for (let i = from + 1; i < to; i++) if (numbers[i]! < numbers[at]!) at = i
-  if (at === from) return
-  const least = numbers[at]!
-  numbers[at] = numbers[from]!
-  numbers[from] = least
+  let smallestIndex = from
+  for (let i = from + 1; i < to; i++) if (numbers[i]! < numbers[smallestIndex]!) smallestIndex = i
+  if (smallestIndex === from) return
+  const smallest = numbers[smallestIndex]!
+  numbers[smallestIndex] = numbers[from]!
+  numbers[from] = smallest
 }

@@ -19,17 +19,19 @@ export function weightedOverTime(
 ): void {
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
-    const a = lo[k]!
-    const b = hi[k]!
-    if (a === b) continue
+    const begin = lo[k]!
+    const end = hi[k]!
+    if (begin === end) continue
     let count = 0
     let sum = 0
-    for (let i = a; i < b; i++) {
+    for (let i = begin; i < end; i++) {
       const weight = weights[i]!
       count += weight
       sum += weight * values[i]!
     }
-    out[base + k] = wanted === 'count' ? count : wanted === 'sum' ? sum : sum / count
+    if (wanted === 'count') out[base + k] = count
+    else if (wanted === 'sum') out[base + k] = sum
+    else out[base + k] = sum / count
     present[base + k] = 1
   }
 }

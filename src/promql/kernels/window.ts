@@ -1,8 +1,9 @@
 // Finds which samples of a series belong to each step of a query: the step's window. Kernels, the loops that compute
 // range functions such as `rate`, get their input and output in a `WindowFrame`.
 
+const sharedLength = 1 << 14
 /** Scratch memory of all frames, unless a series is too long for it. A kernel never pauses, and keeps nothing in it. */
-const shared = { indexes: new Uint32Array(1 << 14), numbers: new Float64Array(1 << 14) }
+const shared = { indexes: new Uint32Array(sharedLength), numbers: new Float64Array(sharedLength) }
 
 /**
  * Windows over one series, for all window kernels. One object is used for all series.
@@ -46,9 +47,9 @@ export class WindowFrame {
   evalStepMs = 0
   /** Whether the previous series had the same times and windows, and went through the same kernel. */
   repeatsWindows = false
-  /** A number for each step, which a kernel may keep for series with `repeatsWindows`. */
+  /** The extrapolation factor of each step. `rate` stores it, and reuses it for series with `repeatsWindows`. */
   factors = new Float64Array(0)
-  /** Memory for kernels, with at least `length + 1` entries. */
+  /** Scratch memory for kernels, with at least `length + 1` entries. */
   indexes = shared.indexes
   numbers = shared.numbers
 
@@ -73,8 +74,9 @@ export class WindowFrame {
 }
 
 /**
- * Window bounds: lo[k] = first sample with time > end_k − rangeMs, hi[k] = first sample with time > end_k, end_k =
- * firstEndMs + k · stepMs. O(steps) for a regular series, otherwise O(steps · log samples).
+ * Finds the windows of all steps. Window k ends at firstEndMs + k · stepMs. `lo[k]` gets the index of the first sample
+ * after the window's start, and `hi[k]` that of the first sample after its end.
+ * O(steps) for a regular series, otherwise O(steps · log samples).
  */
 export function windowBounds(
   times: Float64Array,
@@ -86,17 +88,19 @@ export function windowBounds(
   lo: Uint32Array,
   hi: Uint32Array,
 ): void {
-  let a = 0
-  let b = 0
+  let begin = 0
+  let end = 0
   // How far each bound has moved in the last step, which is the guess for the next.
-  let strideOfA = 0
-  let strideOfB = 0
+  let beginStride = 0
+  let endStride = 0
   for (let k = 0; k < steps; k++) {
-    const end = firstEndMs + k * stepMs
-    strideOfA = firstAfterNear(times, a, length, end - rangeMs, a + strideOfA) - a
-    strideOfB = firstAfterNear(times, b, length, end, b + strideOfB) - b
-    lo[k] = a += strideOfA
-    hi[k] = b += strideOfB
+    const endMs = firstEndMs + k * stepMs
+    beginStride = firstAfterNear(times, begin, length, endMs - rangeMs, begin + beginStride) - begin
+    endStride = firstAfterNear(times, end, length, endMs, end + endStride) - end
+    begin += beginStride
+    end += endStride
+    lo[k] = begin
+    hi[k] = end
   }
 }
 
@@ -127,9 +131,12 @@ export function firstAfter(times: Float64Array, from: number, to: number, limit:
   return from
 }
 
+/** Stands in `newestSamples` for a step that has no sample within its lookback. */
+export const noSample = -1
+
 /**
- * The newest sample of every step within the lookback: at[k] = index of the last time in (t − lookbackMs, t] with t =
- * firstMs + k · stepMs, or −1. Costs as much as `windowBounds`.
+ * For each step k, at the time firstMs + k · stepMs, writes the index of the newest sample within the lookback to
+ * `indexes[k]`. Costs as much as `windowBounds`.
  */
 export function newestSamples(
   times: Float64Array,
@@ -138,14 +145,15 @@ export function newestSamples(
   stepMs: number,
   lookbackMs: number,
   steps: number,
-  at: Int32Array,
+  indexes: Int32Array,
 ): void {
   let next = 0
   let stride = 0
   for (let k = 0; k < steps; k++) {
-    const t = firstMs + k * stepMs
-    stride = firstAfterNear(times, next, length, t, next + stride) - next
+    const timeMs = firstMs + k * stepMs
+    stride = firstAfterNear(times, next, length, timeMs, next + stride) - next
     next += stride
-    at[k] = next > 0 && times[next - 1]! > t - lookbackMs ? next - 1 : -1
+    const isWithinLookback = next > 0 && times[next - 1]! > timeMs - lookbackMs
+    indexes[k] = isWithinLookback ? next - 1 : noSample
   }
 }

@@ -15,24 +15,30 @@ export type LeafEstimate = Readonly<{ rows: number; bytes: number; sparsity: num
 
 /** Fewer series are read without an estimate. */
 const seriesMin = 256
-/** One in 16 series is probed, up to this number. */
+/** One of this many series is probed, up to `probesMax`. */
+const seriesPerProbe = 16
 export const probesMax = 128
 /**
  * If fewer probes give a row, the estimate would be too uncertain to refuse a query by it: the result starts small and
  * grows.
  */
 const hitsMin = 8
+/** The estimate is raised by this factor, because a vector that turns out too small has to be copied. */
+const safetyFactor = 1.125
+const goldenRatioFraction = 0.6180339887498949
 
-/** Runs the leaf on other series, and keeps their rows. */
+/** Runs the leaf on the probes instead of all its series, and returns their rows without aggregating them. */
 export type ProbeRunner = (probes: SeriesSet) => Steps<LeafResult>
 
 /** Some series from all over a set, in its order. */
 export function probesOf(set: SeriesSet, length: number): SeriesSet {
   // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal
   // distances can
-  const indexes = Uint32Array.from({ length }, (_, probe) =>
-    Math.floor(((probe * 0.6180339887498949) % 1) * set.length),
-  ).sort()
+  const indexOfProbe = (probe: number): number => {
+    const fraction = (probe * goldenRatioFraction) % 1
+    return Math.floor(fraction * set.length)
+  }
+  const indexes = Uint32Array.from({ length }, (_, probe) => indexOfProbe(probe)).sort()
   return {
     length,
     labels: (probe) => set.labels(indexes[probe]!),
@@ -44,8 +50,8 @@ export function probesOf(set: SeriesSet, length: number): SeriesSet {
 export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEstimate | null> {
   if (set.length < seriesMin) return null
 
-  const length = Math.min(probesMax, set.length >> 4)
-  const result = yield* run(probesOf(set, length))
+  const probeCount = Math.min(probesMax, Math.floor(set.length / seriesPerProbe))
+  const result = yield* run(probesOf(set, probeCount))
   // `sparsity` is set if the leaf has stopped early, because the probes' rows are mostly empty.
   if (result.sparsity !== undefined) return { rows: 0, bytes: 0, sparsity: result.sparsity }
 
@@ -55,9 +61,9 @@ export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEsti
   const memory = new LiveMemory()
   const { vector } = result
   // Measures only the filled rows, and not the vector's spare room.
-  memory.addLeaf({ ...result, vector: vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) } })
+  const filledVector = vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) }
+  memory.addLeaf({ ...result, vector: filledVector })
 
-  // A margin, because a vector that turns out too small has to be copied
-  const rows = Math.min(set.length, Math.ceil((set.length * hits * 1.125) / length))
+  const rows = Math.min(set.length, Math.ceil((set.length * hits * safetyFactor) / probeCount))
   return { rows, bytes: (memory.bytes * rows) / hits, sparsity: vector && sparsityOf(vector) }
 }

@@ -27,7 +27,7 @@ export type LeafStats = {
   series: number
 }
 
-/** The cells of all rows, and those between the first and the last sample of each. */
+/** `all` counts the cells of all rows. `used` counts only the cells from each row's first sample to its last. */
 export type CellCounts = Readonly<{ all: number; used: number }>
 
 export type LeafResult = {
@@ -40,13 +40,16 @@ export type LeafResult = {
   /** The samples themselves, if the leaf is a range selector without a function. */
   raw: RawSeries[] | null
   /**
-   * In place of `raw` if the leaf has a `comparison`: an entry for each source. A profile is the level of a series at
-   * each step, for "what changed".
+   * Replaces `raw` if the leaf serves the feature "what changed". There is an entry for each shard or other source. A
+   * profile is the average or rate of a series at each step.
    */
   profiles?: readonly Profiles[]
   annotations: readonly Annotation[]
   stats: LeafStats
-  /** Set if the leaf has stopped because its rows are mostly empty (sparsity.ts). The result then has no series. */
+  /**
+   * Set if the leaf has stopped because its rows are mostly empty (sparsity.ts). The result then has no series. The
+   * number is the ratio of all cells to the used ones.
+   */
   sparsity?: number
   /** Set if the leaf was run only to estimate its size (survey.ts). Nodes before 0.7 omit it. */
   cells?: CellCounts
@@ -55,12 +58,15 @@ export type LeafResult = {
    * restrict a selector to the series that a join can match.
    */
   isNarrowable?: boolean
-  /** For each step, how far the samples cover its window (windows.ts). */
+  /** For each step, flags that say whether the time that it reads has gaps without samples (windows.ts). */
   coverage?: Uint8Array
-  /**
-   * Set if the shard has also applied operations above the leaf (pushdown.ts). `fingerprints` has hashes for each
-   * operation at which series of different shards may get equal labels. `annotations` has a list for the leaf and for
-   * each operation, except that those of the last operation are in the result's own `annotations`.
-   */
-  pushdown?: Readonly<{ fingerprints: readonly Float64Array[]; annotations: readonly (readonly Annotation[])[] }>
+  /** Set if the shard has also applied operations that follow the leaf in the query, such as joins (pushdown.ts). */
+  pushdown?: Readonly<{
+    /** For each operation at which series of different shards may get equal labels: hashes of the series' labels. */
+    fingerprints: readonly Float64Array[]
+    /**
+     * A list for the leaf and for each operation. The last operation's list is in the result's `annotations` instead.
+     */
+    annotations: readonly (readonly Annotation[])[]
+  }>
 }

@@ -16,45 +16,52 @@ export function overlaid(
   steps: Uint8Array,
   others: readonly LeafResult[],
 ): LeafResult[] {
-  const all = [...results, ...others]
-  if (!steps.includes(1)) return all
+  const combined = [...results, ...others]
+  if (!steps.includes(1)) return combined
+
   for (const result of results) clearSteps(result, steps)
-  joinRows(all.flatMap(({ vector }) => vector ?? []))
-  for (const i of all[0]!.kept.keys()) joinRows(all.flatMap(({ kept }) => kept[i] ?? []))
-  return all
+  joinRows(combined.flatMap(({ vector }) => vector ?? []))
+  const aggregateCount = combined[0]!.kept.length
+  for (let i = 0; i < aggregateCount; i++) joinRows(combined.flatMap(({ kept }) => kept[i] ?? []))
+  return combined
 }
 
 /** Removes the steps that are marked with 1 from a result. */
 export function clearSteps(result: LeafResult, marked: Uint8Array): void {
   const steps = marked.length
-  const clear = (cells: Uint8Array | Float64Array, rows: number): void => {
+  const clear = (cells: Uint8Array | Float64Array, rows = 1): void => {
     for (let base = 0; base < rows * steps; base += steps)
       for (let k = 0; k < steps; k++) if (marked[k] === 1) cells[base + k] = 0
   }
-  clear(result.stats.samples, 1)
-  clear(result.stats.read, 1)
-  // Raw samples and profiles come from instant queries, which have only step 0.
-  if (result.raw !== null && marked[0] === 1) result.raw = []
-  if (result.profiles !== undefined && marked[0] === 1) result.profiles = []
+  clear(result.stats.samples)
+  clear(result.stats.read)
+
+  // Raw samples, and the profiles of "what changed", come from instant queries, which have only one step.
+  const isFirstStepMarked = marked[0] === 1
+  if (result.raw !== null && isFirstStepMarked) result.raw = []
+  if (result.profiles !== undefined && isFirstStepMarked) result.profiles = []
+
   for (const part of result.parts) if (part !== null) clear(part.state, part.labels.length)
   for (const vector of [result.vector, ...result.kept]) {
     if (vector === null) continue
     clear(vector.presence, vector.length)
-    for (const row of vector.histograms ?? [])
-      if (row !== null) for (let k = 0; k < row.length; k++) if (marked[k] === 1) row[k] = undefined
+    for (const histograms of vector.histograms ?? []) {
+      if (histograms === null) continue
+      for (let k = 0; k < histograms.length; k++) if (marked[k] === 1) histograms[k] = undefined
+    }
     removeEmptyRows(vector)
   }
 }
 
 /** Moves the samples of each series to its first row in any of the vectors. */
 function joinRows(vectors: readonly Vector[]): void {
-  const firsts = new Map<string, readonly [Vector, number]>()
+  const firstRows = new Map<string, Readonly<{ vector: Vector; row: number }>>()
   for (const vector of vectors) {
     for (let row = 0; row < vector.length; row++) {
       const key = labelsKey(vector.labels[row]!)
-      const first = firsts.get(key)
-      if (first === undefined) firsts.set(key, [vector, row])
-      else moveRow(vector, row, ...first)
+      const first = firstRows.get(key)
+      if (first === undefined) firstRows.set(key, { vector, row })
+      else moveRow(vector, row, first.vector, first.row)
     }
   }
   for (const vector of vectors) removeEmptyRows(vector)
@@ -69,28 +76,31 @@ function moveRow(from: Vector, fromRow: number, to: Vector, toRow: number): void
     to.values[target] = from.values[source]!
     to.presence[target] = from.presence[source]!
     from.presence[source] = absent
+
     const histogram = from.histograms?.[fromRow]?.[k]
     if (histogram === undefined) continue
     to.histograms ??= Array.from({ length: to.length }, () => null)
-    ;(to.histograms[toRow] ??= [])[k] = histogram
+    to.histograms[toRow] ??= []
+    to.histograms[toRow][k] = histogram
   }
 }
 
 function removeEmptyRows(vector: Vector): void {
   const { steps, values, presence, dropNames } = vector
-  const rows = Array.from({ length: vector.length }, (_, row) => row).filter((row) =>
-    rowHasSamples(presence, row * steps, steps),
-  )
+  const allRows = Array.from({ length: vector.length }, (_, row) => row)
+  const rows = allRows.filter((row) => rowHasSamples(presence, row * steps, steps))
   if (rows.length === vector.length) return
+
   rows.forEach((row, i) => {
     values.copyWithin(i * steps, row * steps, (row + 1) * steps)
     presence.copyWithin(i * steps, row * steps, (row + 1) * steps)
     if (dropNames !== null) dropNames[i] = dropNames[row]!
   })
   presence.fill(absent, rows.length * steps)
-  const kept = <T>(list: readonly T[]): T[] => rows.map((row) => list[row]!)
+
+  const pickRows = <T>(list: readonly T[]): T[] => rows.map((row) => list[row]!)
   vector.length = rows.length
-  vector.labels = kept(vector.labels)
-  vector.createdUs &&= kept(vector.createdUs)
-  vector.histograms &&= kept(vector.histograms)
+  vector.labels = pickRows(vector.labels)
+  vector.createdUs &&= pickRows(vector.createdUs)
+  vector.histograms &&= pickRows(vector.histograms)
 }

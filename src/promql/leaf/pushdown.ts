@@ -9,7 +9,7 @@
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Labels } from '../../core/model/labels.ts'
 import { packLabels, unpackLabels, type PackedLabels } from '../../core/model/packed-labels.ts'
-import { accumulated } from '../aggregate-result.ts'
+import { accumulateVector } from '../aggregate-result.ts'
 import { Annotations, type Annotation } from '../annotations.ts'
 import type { Budget } from '../budget.ts'
 import { LiveMemory } from '../memory.ts'
@@ -22,8 +22,9 @@ import type { LeafResult } from './leaf-result.ts'
 import type { Leaf, LeafAggregate } from './leaf.ts'
 
 /**
- * A leaf with further work on the series of its result. `checksNarrowing` asks for `isNarrowable` in the result; nodes
- * before 0.9 ignore it, and the selector then stays as it is.
+ * A leaf with further work on the series of its result. `checksNarrowing` asks the shard whether the selector may be
+ * restricted to the series that a join can match (../narrowing.ts). Nodes before 0.9 ignore it, and the selector then
+ * stays as it is.
  */
 export type ExtendedLeaf = Leaf & Readonly<{ pushdown?: Pushdown; checksNarrowing?: boolean }>
 type Pushdown = Readonly<{ operations: readonly PushedOperation[]; aggregate: LeafAggregate | null }>
@@ -48,14 +49,16 @@ export function packOperand(vector: Vector, labels: readonly Labels[]): PackedOp
  * Continues from the result of a leaf. Returns that result unchanged if an operation fails: only the coordinator, with
  * all series, can tell which error Prometheus would report. Throws the errors of the budget.
  */
-export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Budget): Steps<LeafResult> {
-  // `sparsity` is set if the leaf has stopped early, and so has no series.
-  if (leaf.pushdown === undefined || plain.sparsity !== undefined || hasUnexpectedTypes(leaf, plain.vector!))
-    return plain
+export function* pushdownSteps(leaf: ExtendedLeaf, leafResult: LeafResult, budget: Budget): Steps<LeafResult> {
+  if (leaf.pushdown === undefined) return leafResult
+  // A leaf that stops at mostly empty rows returns only their `sparsity`, and no series
+  const hasStoppedEarly = leafResult.sparsity !== undefined
+  if (hasStoppedEarly || hasUnexpectedTypes(leaf, leafResult.vector!)) return leafResult
+
   try {
-    return yield* operationSteps(leaf.pushdown, leaf.features.delayedNameRemoval, plain, budget)
+    return yield* operationSteps(leaf.pushdown, leaf.features.delayedNameRemoval, leafResult, budget)
   } catch (thrown) {
-    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION') return plain
+    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_EXECUTION') return leafResult
     throw thrown
   }
 }
@@ -71,23 +74,23 @@ function hasUnexpectedTypes({ sameName, features }: Leaf, vector: Vector): boole
 function* operationSteps(
   { operations, aggregate }: Pushdown,
   delayedNameRemoval: boolean,
-  plain: LeafResult,
+  leafResult: LeafResult,
   budget: Budget,
 ): Steps<LeafResult> {
-  const annotationLists: (readonly Annotation[])[] = [plain.annotations]
+  const annotationLists: (readonly Annotation[])[] = [leafResult.annotations]
   const fingerprints: Float64Array[] = []
-  // Copy the labels: operations remove metric names in place, and `plain` must stay intact in case one fails
-  let vector = { ...plain.vector!, labels: plain.vector!.labels.slice() }
+  // Copy the labels: operations remove metric names in place, and `leafResult` must stay intact in case one fails
+  let vector = { ...leafResult.vector!, labels: leafResult.vector!.labels.slice() }
   const columnsToRelease = new Set([vector.values])
 
   for (const { operation, operands, isChecked } of operations) {
     if (budget.takePause()) yield
     const annotations = new Annotations()
     const inputs = operands.map((operand) => (operand === null ? vector : unpackOperand(operand, budget)))
-    // Two matches with equal labels are an error even if a comparison then drops them
+    // A join is checked by the labels of all its matches: two equal ones are an error even if a comparison drops them
     const matches: Labels[] = []
     vector = applyOperation(operation, inputs, {
-      delayed: delayedNameRemoval,
+      delaysNameRemoval: delayedNameRemoval,
       annotations,
       budget,
       onMatch: (labels) => matches.push(labels),
@@ -98,7 +101,7 @@ function* operationSteps(
   }
 
   const result: LeafResult = {
-    ...plain,
+    ...leafResult,
     vector: null,
     parts: [],
     kept: [],
@@ -113,9 +116,13 @@ function* operationSteps(
     const annotations = new Annotations()
     const { op, grouping, without, exprSpan, k } = aggregate
     // topk and bottomk return their candidate series in `kept`, and other aggregations a partial result in `parts`
-    const isRanking = op === 'topk' || op === 'bottomk'
-    result.parts.push(isRanking ? null : accumulated(op, vector, grouping, without, exprSpan, annotations, budget))
-    result.kept.push(isRanking ? keepExtremes(vector, aggregate, k, annotations, budget, null) : null)
+    if (op === 'topk' || op === 'bottomk') {
+      result.parts.push(null)
+      result.kept.push(keepExtremes(vector, aggregate, k, annotations, budget))
+    } else {
+      result.parts.push(accumulateVector(op, vector, grouping, without, exprSpan, annotations, budget))
+      result.kept.push(null)
+    }
     result.annotations = annotations.entries
   }
 

@@ -34,24 +34,27 @@ export function removesName(operation: RowOperation): boolean {
   return operation.kind !== 'operator' || operation.returnBool || changesMetric(operation.op)
 }
 
+/** Whether a function maps each sample by itself, so that a leaf can apply it. */
 export function isRowFunction(func: string): boolean {
-  return histogramFunctions.has(func) || floatChangeOf(func, []) !== undefined
+  return histogramFunctions.has(func) || floatChangeOf(func) !== undefined
 }
 
 export function rowChangeOf(operation: RowOperation, annotations: Annotations): RowChange {
   if (operation.kind === 'negate') return negate
   if (operation.kind === 'operator') {
     const operate = scalarRowOperation(operation.scalar, operation.isSwapped, { ...operation, annotations })
+    // The input row is also the output row
     return (vector, base, histograms) => operate(vector, base, histograms, vector, base)
   }
+
   // A function takes either histograms or floats. Samples of the other kind are dropped.
-  const ofHistogram = histogramFunctions.get(operation.func)
-  const ofFloat = floatChangeOf(operation.func, operation.params)
+  const mapHistogram = histogramFunctions.get(operation.func)
+  const mapFloat = floatChangeOf(operation.func, operation.params)
   return ({ values, presence, steps }, base, histograms) => {
     for (let k = 0; k < steps; k++) {
       const kind = presence[base + k]
       if (kind === absent) continue
-      const result = kind === floatSample ? ofFloat?.(values[base + k]!, k) : ofHistogram?.(histograms![k]!)
+      const result = kind === floatSample ? mapFloat?.(values[base + k]!, k) : mapHistogram?.(histograms![k]!)
       presence[base + k] = typeof result === 'number' ? floatSample : absent
       values[base + k] = result ?? 0
     }
@@ -59,12 +62,28 @@ export function rowChangeOf(operation: RowOperation, annotations: Annotations): 
   }
 }
 
-function floatChangeOf(func: string, [first, second]: readonly Float64Array[]): FloatChange | undefined {
-  if (func === 'round') return (value, k) => rounded(value, first?.[k] ?? 1)
-  if (func === 'clamp_min') return (value, k) => clamped(value, first![k]!, Infinity)
-  if (func === 'clamp_max') return (value, k) => clamped(value, -Infinity, first![k]!)
-  if (func === 'clamp') return (value, k) => (second![k]! < first![k]! ? null : clamped(value, first![k]!, second![k]!))
-  return floatFunction(func)
+/** Undefined if the function does not map floats. `params` are its scalar arguments. */
+function floatChangeOf(func: string, params: readonly Float64Array[] = []): FloatChange | undefined {
+  switch (func) {
+    case 'round': {
+      const [toNearest] = params
+      return (value, k) => rounded(value, toNearest?.[k] ?? 1)
+    }
+    case 'clamp_min': {
+      const [min] = params
+      return (value, k) => clamped(value, min![k]!, Infinity)
+    }
+    case 'clamp_max': {
+      const [max] = params
+      return (value, k) => clamped(value, -Infinity, max![k]!)
+    }
+    case 'clamp': {
+      const [min, max] = params
+      return (value, k) => (max![k]! < min![k]! ? null : clamped(value, min![k]!, max![k]!))
+    }
+    default:
+      return floatFunction(func)
+  }
 }
 
 function negate(

@@ -12,7 +12,7 @@ const sparseCellsMin = 1 << 19
 /** Rows of cells, of which the empty ones have a presence of 0. */
 export type Rows = Readonly<{ length: number; steps: number; presence: Uint8Array }>
 
-/** The cells from the first sample of a row to its last. */
+/** The number of cells from the first sample of a row to its last. */
 export function usedCellsOf({ steps, presence }: Rows, row: number): number {
   let first = row * steps
   let end = first + steps
@@ -33,8 +33,8 @@ export function sparsityOf(rows: Rows): number | null {
 export class SparsityCheck {
   #nextCells = sparseCellsMin
 
-  /** The sparsity; null if the rows are not sparse, or if no measurement is due. */
-  of(rows: Rows): number | null {
+  /** The sparsity; null if the rows are not sparse, or have not grown enough to be measured. */
+  measureIfGrown(rows: Rows): number | null {
     const cells = rows.length * rows.steps
     if (cells < this.#nextCells) return null
     this.#nextCells = 2 * cells

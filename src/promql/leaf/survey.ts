@@ -20,6 +20,8 @@ type ResultShape = Readonly<{ steps: number; aggregates: readonly Groups[] | nul
 
 /** Limits the memory of the probes, because a subquery may have very many steps. */
 const probedCellsMax = 1 << 19
+/** The work of finding the group of a series, in the units of `budget.tick`. */
+const workPerSeries = 32
 
 /** Estimates `all` cells of the result, and the `used` ones: those from a row's first sample to its last. */
 export function* surveySteps(
@@ -28,22 +30,26 @@ export function* surveySteps(
   run: ProbeRunner,
   budget: Budget,
 ): Steps<CellCounts> {
-  const probes = probesOf(set, Math.min(probesMax, set.length, Math.ceil(probedCellsMax / steps)))
-  // Without aggregations, each series is a whole row.
-  const shares = aggregates?.map((groups) => shareOfGroup(set, probes, groups, budget)) ?? [() => 1]
-  const vector = (yield* run(probes)).vector!
+  const probeCount = Math.min(probesMax, set.length, Math.ceil(probedCellsMax / steps))
+  const probes = probesOf(set, probeCount)
 
-  let all = 0
-  let used = 0
+  // For each aggregation, the share of a row that a series makes up. Without aggregations, it is a whole row.
+  const wholeRow = (): number => 1
+  const shares = aggregates?.map((groups) => shareOfGroup(set, probes, groups, budget)) ?? [wholeRow]
+  const probeResult = yield* run(probes)
+  const vector = probeResult.vector!
+
+  let allCells = 0
+  let usedCells = 0
   for (let row = 0; row < vector.length; row++) {
     for (const shareOf of shares) {
       // The number of rows in the whole result that this probe represents
       const rows = (shareOf(vector.labels[row]!) * set.length) / probes.length
-      all += rows * steps
-      used += rows * usedCellsOf(vector, row)
+      allCells += rows * steps
+      usedCells += rows * usedCellsOf(vector, row)
     }
   }
-  return { all, used }
+  return { all: allCells, used: usedCells }
 }
 
 /** The series of a group share one row. Returns a function that gives a probe's share: 1 / the size of its group. */
@@ -57,10 +63,11 @@ function shareOfGroup(
   const keyOf = (labels: Labels): string =>
     without ? labelsKey(withoutLabels(labels, ignored)) : valuesKey(labels, grouping)
 
+  // Count the series only of those groups that have a probe
   const sizes = new Map<string, number>()
   for (let probe = 0; probe < probes.length; probe++) sizes.set(keyOf(probes.labels(probe)), 0)
   for (let series = 0; series < set.length; series++) {
-    budget.tick(32)
+    budget.tick(workPerSeries)
     const key = keyOf(set.labels(series))
     const size = sizes.get(key)
     if (size !== undefined) sizes.set(key, size + 1)

@@ -11,7 +11,8 @@ import type { Leaf } from './leaf.ts'
 /** The steps [from, to) whose windows overlap a closed range of time. */
 export function stepsReading(leaf: Leaf, startMs: number, endMs: number): [from: number, to: number] {
   const { steps, stepMs } = leaf.grid
-  if (startMs > endMs || startMs > leaf.endMs || endMs < leaf.startMs) return [0, 0]
+  const overlapsNoWindow = startMs > endMs || startMs > leaf.endMs || endMs < leaf.startMs
+  if (overlapsNoWindow) return [0, 0]
   if (leaf.fixedMs !== null || steps === 1) return [0, steps]
 
   // Count back from the last window to the first that reaches the range, and forward from the first window to the last
@@ -33,7 +34,7 @@ const spanned = 1
 const interrupted = 2
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
-/** Assumed for a series with one or two samples. */
+/** The scrape interval that is assumed for a series with one or two samples. */
 const intervalMsDefault = 60_000
 
 /** Returns a source that notes the flags of each step in `coverage`, while a leaf reads it. */
@@ -65,17 +66,23 @@ export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8
  * @param coverages those of all sources that hold a part of the series.
  */
 export function incompleteSteps(coverages: readonly Uint8Array[], steps: number): Uint8Array {
-  return new Uint8Array(steps).map((_, k) =>
-    Number(coverages.reduce((flags, coverage) => flags | coverage[k]!, 0) !== spanned),
-  )
+  const incomplete = new Uint8Array(steps)
+  for (let k = 0; k < steps; k++) {
+    let flags = 0
+    for (const coverage of coverages) flags |= coverage[k]!
+    if (flags !== spanned) incomplete[k] = 1
+  }
+  return incomplete
 }
 
+/** Sets the flags that one series contributes. */
 function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns, coverage: Uint8Array): void {
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
   /**
-   * The time between sample `i` and the one before it. Beyond the ends: Infinity, or the default for a short series.
+   * The time between sample `i` and the one before it. If one of them does not exist, this is Infinity, so that only
+   * the other neighbour counts. A short series may have no other neighbour, and gets the default interval instead.
    */
   const distanceAt = (i: number): number => {
     if (i > 0 && i < length) return times[i]! - times[i - 1]!
@@ -83,25 +90,40 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   }
 
   // A gap lies where staleness markers were skipped, or where a distance is much longer than one of its neighbours.
-  let last = -1
+  // `last` is the latest sample so far that is no marker. Only a NaN (`x !== x`) can be one.
+  let last: number | null = null
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue
-    if (last >= 0 && (last < i - 1 || distanceAt(i) > Math.min(distanceAt(i - 1), distanceAt(i + 1)) * gapIntervals))
-      mark(interrupted, ...stepsReading(leaf, times[last]! + 1, times[i]! - 1))
+    if (last !== null) {
+      const followsMarker = last < i - 1
+      const isGap = followsMarker || distanceAt(i) > Math.min(distanceAt(i - 1), distanceAt(i + 1)) * gapIntervals
+      if (isGap) mark(interrupted, ...stepsReading(leaf, times[last]! + 1, times[i]! - 1))
+    }
     last = i
   }
-  if (last < 0) return
+  if (last === null) return
 
   // The series spans the windows between its first and its last sample, with a margin unless it has ended as stale.
-  const marginMs = gapIntervals * (length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1)))
-  const { steps } = leaf.grid
-  // A range needs samples from its start on. An instant selector needs only the newest sample of its window
-  const from =
-    leaf.work.kind === 'lookback'
-      ? stepsReading(leaf, times[0]!, Infinity)[0]
-      : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
+  const intervalMs = length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1))
+  const marginMs = gapIntervals * intervalMs
+  const from = firstSpannedStep(leaf, times[0]!, marginMs)
+
   const hasEndedStale = last < length - 1
-  // The steps [late, end) read beyond the end of the series
-  const [late, end] = stepsReading(leaf, times[last]! + (hasEndedStale ? 1 : marginMs), Infinity)
-  mark(spanned, from, late < end ? late : steps)
+  const afterSeriesMs = times[last]! + (hasEndedStale ? 1 : marginMs)
+  const [lateFrom, lateTo] = stepsReading(leaf, afterSeriesMs, Infinity)
+  const hasLateSteps = lateFrom < lateTo
+  mark(spanned, from, hasLateSteps ? lateFrom : leaf.grid.steps)
+}
+
+/** The first step for which a series that begins at `firstMs` has begun early enough. */
+function firstSpannedStep(leaf: Leaf, firstMs: number, marginMs: number): number {
+  // An instant selector needs only the newest sample of its window
+  if (leaf.work.kind === 'lookback') {
+    const [firstReadingStep] = stepsReading(leaf, firstMs, Infinity)
+    return firstReadingStep
+  }
+
+  // A range needs samples from its start on
+  const [, endOfEarlySteps] = stepsReading(leaf, -Infinity, firstMs - marginMs)
+  return endOfEarlySteps
 }

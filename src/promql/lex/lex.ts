@@ -6,7 +6,13 @@ import { quote } from '../../core/model/labels.ts'
 import { describeCodePoint, quoteChar } from './string.ts'
 import { keywords, type Token, type TokenKind } from './token.ts'
 
-type Where = 'outside' | 'braces' | 'duration'
+type Mode = 'outside' | 'braces' | 'duration'
+
+/** The number of hexadecimal digits after `\x`, `\u` and `\U`. */
+const hexDigitsByEscape: Readonly<Record<string, number>> = { x: 2, u: 4, U: 8 }
+const octalEscapeDigits = 3
+const codePointMax = 0x10ffff
+const byteMax = 255
 
 /**
  * Reads one token at a time. An `error` or `end` token is repeated for ever.
@@ -14,13 +20,12 @@ type Where = 'outside' | 'braces' | 'duration'
  */
 export class Lexer {
   readonly text: string
-  #at = 0
-  /** The offset at which the current token begins. `#at` is that of the next character. */
-  #start = 0
-  #where: Where = 'outside'
-  /** The number of open parentheses. */
-  #parens = 0
-  /** Stays true until `]`, although `#where` returns to `outside` after the first number in the brackets. */
+  /** The offset of the next character. */
+  #offset = 0
+  #tokenStart = 0
+  #mode: Mode = 'outside'
+  #openParens = 0
+  /** Stays true until `]`, although `#mode` returns to `outside` after the first number in the brackets. */
   #inBrackets = false
   #sawColon = false
   /**
@@ -29,61 +34,63 @@ export class Lexer {
    */
   #sawDuration = false
   /** The `end` or `error` token, once it has been read. */
-  #last: Token | null = null
+  #finalToken: Token | null = null
 
   constructor(text: string) {
     this.text = text
   }
 
   next(): Token {
-    if (this.#last !== null) return this.#last
+    if (this.#finalToken !== null) return this.#finalToken
     const token = this.#read()
-    if (token.kind === 'end' || token.kind === 'error') this.#last = token
+    if (token.kind === 'end' || token.kind === 'error') this.#finalToken = token
     return token
   }
 
   #read(): Token {
     const text = this.text
+    // Skip spaces, and comments from `#` to the end of the line
     for (;;) {
-      while (this.#at < text.length && isSpace(text.charCodeAt(this.#at))) this.#at++
-      this.#start = this.#at
-      if (text[this.#at] !== '#' || this.#where === 'duration') break
-      while (this.#at < text.length && text[this.#at] !== '\n' && text[this.#at] !== '\r') this.#at++
+      while (this.#offset < text.length && isSpace(text.charCodeAt(this.#offset))) this.#offset++
+      this.#tokenStart = this.#offset
+      if (text[this.#offset] !== '#' || this.#mode === 'duration') break
+      while (this.#offset < text.length && text[this.#offset] !== '\n' && text[this.#offset] !== '\r') this.#offset++
     }
-    const char = this.#pop()
-    if (this.#where === 'braces') return this.#inBraces(char)
-    if (this.#where === 'duration') return this.#inDuration(char)
-    return this.#outside(char)
+
+    const char = this.#takeChar()
+    if (this.#mode === 'braces') return this.#readInBraces(char)
+    if (this.#mode === 'duration') return this.#readInDuration(char)
+    return this.#readOutside(char)
   }
 
   /** Takes the next character (code point), or returns null at the end. */
-  #pop(): string | null {
-    if (this.#at >= this.text.length) return null
-    const char = String.fromCodePoint(this.text.codePointAt(this.#at)!)
-    this.#at += char.length
+  #takeChar(): string | null {
+    if (this.#offset >= this.text.length) return null
+    const char = String.fromCodePoint(this.text.codePointAt(this.#offset)!)
+    this.#offset += char.length
     return char
   }
 
   /** Takes the next character if it is the wanted one. */
   #accept(wanted: string): boolean {
-    if (this.text[this.#at] !== wanted) return false
-    this.#at++
+    if (this.text[this.#offset] !== wanted) return false
+    this.#offset++
     return true
   }
 
   #token(kind: TokenKind): Token {
-    return { kind, from: this.#start, to: this.#at, text: this.text.slice(this.#start, this.#at) }
+    return { kind, from: this.#tokenStart, to: this.#offset, text: this.text.slice(this.#tokenStart, this.#offset) }
   }
 
   /** An error token that begins at `from`. It is the last token. */
-  #error(message: string, from = this.#start): Token {
+  #error(message: string, from = this.#tokenStart): Token {
     return { kind: 'error', from, to: this.text.length, text: message }
   }
 
-  #outside(char: string | null): Token {
+  #readOutside(char: string | null): Token {
     switch (char) {
       case null:
-        if (this.#parens !== 0) return this.#error('unclosed left parenthesis')
+        if (this.#openParens !== 0) return this.#error('unclosed left parenthesis')
         return this.#inBrackets ? this.#error('unclosed left bracket') : this.#token('end')
       case ',':
       case '*':
@@ -96,24 +103,25 @@ export class Lexer {
         return this.#token(char)
       case '=':
         if (this.#accept('=')) return this.#token('==')
-        if (this.text[this.#at] === '~') return this.#error(`unexpected character after '=': '~'`)
+        if (this.text[this.#offset] === '~') return this.#error(`unexpected character after '=': '~'`)
         return this.#token('=')
       case '!': {
         if (this.#accept('=')) return this.#token('!=')
-        return this.#error(`unexpected character after '!': ${quoteChar(this.#pop())}`)
+        return this.#error(`unexpected character after '!': ${quoteChar(this.#takeChar())}`)
       }
       case '<':
-        return this.#token(this.#accept('=') ? '<=' : this.#accept('/') ? '</' : '<')
+        if (this.#accept('=')) return this.#token('<=')
+        return this.#token(this.#accept('/') ? '</' : '<')
       case '>':
-        return this.#token(this.#accept('=') ? '>=' : this.#accept('/') ? '>/' : '>')
+        if (this.#accept('=')) return this.#token('>=')
+        return this.#token(this.#accept('/') ? '>/' : '>')
       case '(':
-        this.#parens++
+        this.#openParens++
         return this.#token('(')
       case ')':
-        if (--this.#parens < 0) return this.#error(`unexpected right parenthesis ')'`, this.#at)
-        return this.#token(')')
+        return this.#closeParen()
       case '{':
-        this.#where = 'braces'
+        this.#mode = 'braces'
         return this.#token('{')
       case '[':
         return this.#openBracket()
@@ -124,20 +132,30 @@ export class Lexer {
       case '"':
       case "'":
       case '`':
-        return this.#string(char)
+        return this.#readString(char)
       default:
         break
     }
-    if (isDigit(char) || (char === '.' && isDigit(this.text[this.#at]))) return this.#numberOrDuration()
-    if (char === ':' || isNameStart(char)) return this.#inBrackets ? this.#wordInBrackets(char) : this.#word()
+    if (this.#startsNumber(char)) return this.#numberOrDuration()
+    if (char === ':' || isNameStart(char)) return this.#inBrackets ? this.#wordInBrackets(char) : this.#readWord()
     return this.#error(`unexpected character: ${quoteChar(char)}`)
+  }
+
+  /** Whether the character that was just taken begins a number. */
+  #startsNumber(char: string): boolean {
+    return isDigit(char) || (char === '.' && isDigit(this.text[this.#offset]))
+  }
+
+  #closeParen(): Token {
+    this.#openParens--
+    return this.#openParens < 0 ? this.#error(`unexpected right parenthesis ')'`, this.#offset) : this.#token(')')
   }
 
   #openBracket(): Token {
     if (this.#inBrackets) return this.#error(`unexpected left bracket '['`)
     this.#inBrackets = true
     this.#sawColon = false
-    this.#where = 'duration'
+    this.#mode = 'duration'
     return this.#token('[')
   }
 
@@ -151,26 +169,26 @@ export class Lexer {
     return this.#durationWord(char) ?? this.#error(`unexpected character: ${quoteChar(char)}, expected ':'`)
   }
 
-  #inDuration(char: string | null): Token {
+  #readInDuration(char: string | null): Token {
     switch (char) {
       case null:
         return this.#error('unexpected end of input in duration expression')
       case ']':
         this.#inBrackets = false
         this.#sawColon = false
-        this.#where = 'outside'
+        this.#mode = 'outside'
         return this.#token(']')
       case ':':
-        if (!this.#sawDuration) return this.#error('unexpected colon before duration in duration expression', this.#at)
-        if (this.#sawColon) return this.#error('unexpected repeated colon in duration expression', this.#at)
+        if (!this.#sawDuration)
+          return this.#error('unexpected colon before duration in duration expression', this.#offset)
+        if (this.#sawColon) return this.#error('unexpected repeated colon in duration expression', this.#offset)
         this.#sawColon = true
         return this.#token(':')
       case '(':
-        this.#parens++
+        this.#openParens++
         return this.#token('(')
       case ')':
-        if (--this.#parens < 0) return this.#error(`unexpected right parenthesis ')'`, this.#at)
-        return this.#token(')')
+        return this.#closeParen()
       case '+':
       case '-':
       case '*':
@@ -182,9 +200,9 @@ export class Lexer {
       default:
         break
     }
-    if (isDigit(char) || (char === '.' && isDigit(this.text[this.#at]))) {
+    if (this.#startsNumber(char)) {
       this.#sawDuration = true
-      this.#where = 'outside' // after the first duration, only words are special in brackets
+      this.#mode = 'outside' // after the first duration, only words are special in brackets
       return this.#numberOrDuration()
     }
     const word = this.#durationWord(char)
@@ -196,15 +214,15 @@ export class Lexer {
   /** `step`, `range`, `max_of` or `min_of`; null for any other word. */
   #durationWord(char: string): Token | null {
     if (!isAlpha(char)) return null
-    const from = this.#at
-    while (isAlpha(this.text[this.#at])) this.#at++
-    const kind = keywords.get(this.text.slice(this.#start, this.#at).toLowerCase())
+    const from = this.#offset
+    while (isAlpha(this.text[this.#offset])) this.#offset++
+    const kind = keywords.get(this.text.slice(this.#tokenStart, this.#offset).toLowerCase())
     if (kind === 'step()' || kind === 'range()' || kind === 'max_of()' || kind === 'min_of()') return this.#token(kind)
-    this.#at = from
+    this.#offset = from
     return null
   }
 
-  #inBraces(char: string | null): Token {
+  #readInBraces(char: string | null): Token {
     switch (char) {
       case null:
         return this.#error('unexpected end of input inside braces')
@@ -213,18 +231,18 @@ export class Lexer {
       case '"':
       case "'":
       case '`':
-        return this.#string(char)
+        return this.#readString(char)
       case '=':
         return this.#token(this.#accept('~') ? '=~' : '=')
       case '!': {
         if (this.#accept('~')) return this.#token('!~')
         if (this.#accept('=')) return this.#token('!=')
-        return this.#error(`unexpected character after '!' inside braces: ${quoteChar(this.#pop())}`)
+        return this.#error(`unexpected character after '!' inside braces: ${quoteChar(this.#takeChar())}`)
       }
       case '{':
         return this.#error(`unexpected left brace '{'`)
       case '}':
-        this.#where = 'outside'
+        this.#mode = 'outside'
         return this.#token('}')
       default:
         break
@@ -234,47 +252,53 @@ export class Lexer {
     return this.#token('identifier')
   }
 
-  #string(open: string): Token {
+  #readString(quoteMark: string): Token {
     for (;;) {
-      const char = this.#pop()
-      if (char === open) return this.#token('string')
-      if (char === null) return this.#error(open === '`' ? 'unterminated raw string' : 'unterminated quoted string')
-      if (char === '\n' && open !== '`') return this.#error('unterminated quoted string')
+      const char = this.#takeChar()
+      if (char === quoteMark) return this.#token('string')
+      if (char === null)
+        return this.#error(quoteMark === '`' ? 'unterminated raw string' : 'unterminated quoted string')
+      if (char === '\n' && quoteMark !== '`') return this.#error('unterminated quoted string')
       if (char === '\ufffd' || !char.isWellFormed()) return this.#error('invalid UTF-8 rune')
-      if (char === '\\' && open !== '`') {
-        const problem = this.#escape(open)
+      if (char === '\\' && quoteMark !== '`') {
+        const problem = this.#readEscape(quoteMark)
         if (problem !== null) return this.#error(problem)
       }
     }
   }
 
   /** Reads the escape after a backslash. @returns an error message, or null. */
-  #escape(open: string): string | null {
-    const kind = this.#pop()
+  #readEscape(quoteMark: string): string | null {
+    const kind = this.#takeChar()
     if (kind === null) return 'escape sequence not terminated'
-    if (kind === open || 'abfnrtv\\'.includes(kind)) return null
+    if (kind === quoteMark || 'abfnrtv\\'.includes(kind)) return null
+
     const isOctal = kind >= '0' && kind <= '7'
-    const count = isOctal ? 3 : { x: 2, u: 4, U: 8 }[kind]
-    if (count === undefined) return `unknown escape sequence ${describeCodePoint(kind)}`
-    let value = isOctal ? Number(kind) : 0
-    for (let i = isOctal ? 1 : 0; i < count; i++) {
-      const digit = this.#pop()
+    const digitCount = isOctal ? octalEscapeDigits : hexDigitsByEscape[kind]
+    if (digitCount === undefined) return `unknown escape sequence ${describeCodePoint(kind)}`
+    const radix = isOctal ? 8 : 16
+    const validDigit = isOctal ? /^[0-7]$/ : /^[0-9a-fA-F]$/
+
+    // In an octal escape, `kind` is already the first digit
+    let digits = isOctal ? kind : ''
+    while (digits.length < digitCount) {
+      const digit = this.#takeChar()
       if (digit === null) return 'escape sequence not terminated'
-      if (!(isOctal ? /^[0-7]$/ : /^[0-9a-fA-F]$/).test(digit))
-        return `illegal character ${describeCodePoint(digit)} in escape sequence`
-      value = value * (isOctal ? 8 : 16) + parseInt(digit, 16)
+      if (!validDigit.test(digit)) return `illegal character ${describeCodePoint(digit)} in escape sequence`
+      digits += digit
     }
-    const most = kind === 'u' || kind === 'U' ? 0x10ffff : 255
-    return value > most || (value >= 0xd800 && value < 0xe000)
-      ? 'escape sequence is an invalid Unicode code point'
-      : null
+
+    const value = parseInt(digits, radix)
+    const valueMax = kind === 'u' || kind === 'U' ? codePointMax : byteMax
+    const isSurrogate = value >= 0xd800 && value < 0xe000
+    return value > valueMax || isSurrogate ? 'escape sequence is an invalid Unicode code point' : null
   }
 
   #numberOrDuration(): Token {
-    this.#at = this.#start
+    this.#offset = this.#tokenStart
     if (this.#scanNumber()) return this.#token('number')
     if (this.#scanDuration()) return this.#token('duration')
-    return this.#error(`bad number or duration syntax: ${quote(this.text.slice(this.#start, this.#at))}`)
+    return this.#error(`bad number or duration syntax: ${quote(this.text.slice(this.#tokenStart, this.#offset))}`)
   }
 
   /**
@@ -283,39 +307,38 @@ export class Lexer {
    */
   #scanNumber(): boolean {
     const text = this.text
-    const from = this.#at
-    let isDigitHere = isDigit
-    if (this.#accept('0') && (this.#accept('x') || this.#accept('X'))) {
-      this.#accept('_')
-      isDigitHere = isHexDigit
-    }
+    const from = this.#offset
+    const isHex = this.#accept('0') && (this.#accept('x') || this.#accept('X'))
+    if (isHex) this.#accept('_')
+    const isValidDigit = isHex ? isHexDigit : isDigit
+
     let sawDot = false
     let sawExponent = false
     // As in Prometheus, a dot at the start does not count, and the first hexadecimal digit is never an exponent
     this.#accept('.')
-    if (isDigitHere(text[this.#at])) this.#at++
+    if (isValidDigit(text[this.#offset])) this.#offset++
     for (;;) {
-      const c = text[this.#at]
-      if (c === '.') {
-        this.#at++
+      const char = text[this.#offset]
+      if (char === '.') {
+        this.#offset++
         if (sawDot) return false
         sawDot = true
         if (this.#accept('_') || this.#accept('.')) return false
-        if (isDigitHere === isHexDigit) return false // no fractions in hexadecimal
-      } else if (c === 'e' || c === 'E') {
-        this.#at++
+        if (isHex) return false // no fractions in hexadecimal
+      } else if (char === 'e' || char === 'E') {
+        this.#offset++
         if (sawExponent) return false
         sawExponent = true
-        if (text[this.#at] === '+' || text[this.#at] === '-') this.#at++
+        if (text[this.#offset] === '+' || text[this.#offset] === '-') this.#offset++
         if (!this.#digitMayFollow()) return false
-      } else if (c === '_') {
-        this.#at++
+      } else if (char === '_') {
+        this.#offset++
         if (!this.#digitMayFollow()) return false
-      } else if (isDigitHere(c)) {
-        while (isDigitHere(text[this.#at])) this.#at++
+      } else if (isValidDigit(char)) {
+        while (isValidDigit(text[this.#offset])) this.#offset++
       } else break
     }
-    return this.#at > from && !isAlphaNumeric(text[this.#at])
+    return this.#offset > from && !isAlphaNumeric(text[this.#offset])
   }
 
   /**
@@ -323,36 +346,37 @@ export class Lexer {
    * A wrong character is consumed, so that the error message includes it.
    */
   #digitMayFollow(): boolean {
-    const c = this.text[this.#at]
-    if (c === undefined || !'._eE'.includes(c)) return c !== undefined
-    this.#at++
+    const char = this.text[this.#offset]
+    if (char === undefined) return false
+    if (!'._eE'.includes(char)) return true
+    this.#offset++
     return false
   }
 
   /** Reads the unit after the first number of a duration, and further numbers with units. */
   #scanDuration(): boolean {
     if (!this.#acceptUnit('smhdwy')) return false
-    while (isDigit(this.text[this.#at])) {
-      while (isDigit(this.text[this.#at])) this.#at++
+    while (isDigit(this.text[this.#offset])) {
+      while (isDigit(this.text[this.#offset])) this.#offset++
       if (!this.#acceptUnit('smhdw')) return false // only the first unit can be y
     }
-    if (!isAlphaNumeric(this.text[this.#at])) return true
-    this.#at++ // the message includes the wrong character
+    if (!isAlphaNumeric(this.text[this.#offset])) return true
+    this.#offset++ // the message includes the wrong character
     return false
   }
 
   #acceptUnit(units: string): boolean {
-    const c = this.text[this.#at]
-    if (c === undefined || !units.includes(c)) return false
-    this.#at++
+    const char = this.text[this.#offset]
+    if (char === undefined || !units.includes(char)) return false
+    this.#offset++
     this.#accept('s') // for ms; wrong units such as hs are found when the duration is parsed
     return true
   }
 
-  #word(): Token {
+  #readWord(): Token {
     do this.#skipName()
     while (this.#accept(':'))
-    const word = this.text.slice(this.#start, this.#at)
+    const word = this.text.slice(this.#tokenStart, this.#offset)
     const lower = word.toLowerCase()
     if (lower === 'inf' || lower === 'nan') return this.#token('number')
     const keyword = keywords.get(lower)
@@ -366,45 +390,52 @@ export class Lexer {
   #skipName(): void {
     const { text } = this
     for (;;) {
-      const char = text[this.#at]
-      if (isAlphaNumeric(char) || char === '.') this.#at++
-      else if (char === undefined || char < '\x80') return
+      const char = text[this.#offset]
+      if (isAlphaNumeric(char) || char === '.') this.#offset++
+      else if (char === undefined || isAscii(char)) return
       else {
-        const letter = String.fromCodePoint(text.codePointAt(this.#at)!)
+        const letter = String.fromCodePoint(text.codePointAt(this.#offset)!)
         if (!isNameStart(letter)) return
-        this.#at += letter.length
+        this.#offset += letter.length
       }
     }
   }
 
   #parenthesisFollows(): boolean {
-    let at = this.#at
-    while (at < this.text.length && isSpace(this.text.charCodeAt(at))) at++
-    return this.text[at] === '('
+    let offset = this.#offset
+    while (offset < this.text.length && isSpace(this.text.charCodeAt(offset))) offset++
+    return this.text[offset] === '('
   }
 }
 
 function isSpace(code: number): boolean {
+  // Space, tab, line feed and carriage return
   return code === 0x20 || code === 0x09 || code === 0x0a || code === 0x0d
 }
 
-function isDigit(c: string | undefined): boolean {
-  return c !== undefined && c >= '0' && c <= '9' && c.length === 1
+function isAscii(char: string): boolean {
+  return char < '\x80'
 }
 
-function isHexDigit(c: string | undefined): boolean {
-  return isDigit(c) || (c !== undefined && c.length === 1 && ((c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F')))
+function isDigit(char: string | undefined): boolean {
+  return char !== undefined && char >= '0' && char <= '9' && char.length === 1
 }
 
-function isAlpha(c: string | undefined): boolean {
-  return c !== undefined && c.length === 1 && (c === '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'))
+function isHexDigit(char: string | undefined): boolean {
+  if (char === undefined || char.length !== 1) return false
+  return isDigit(char) || (char >= 'a' && char <= 'f') || (char >= 'A' && char <= 'F')
+}
+
+function isAlpha(char: string | undefined): boolean {
+  if (char === undefined || char.length !== 1) return false
+  return char === '_' || (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z')
 }
 
 /** Whether a name that begins with this character needs no quotes: an underscore or a letter of any script. */
 export function isNameStart(char: string): boolean {
-  return isAlpha(char) || (char >= '\x80' && /^\p{L}$/u.test(char))
+  return isAlpha(char) || (!isAscii(char) && /^\p{L}$/u.test(char))
 }
 
-function isAlphaNumeric(c: string | undefined): boolean {
-  return isAlpha(c) || isDigit(c)
+function isAlphaNumeric(char: string | undefined): boolean {
+  return isAlpha(char) || isDigit(char)
 }

@@ -69,7 +69,7 @@ export const keywords: ReadonlyMap<string, Keyword> = new Map<string, Keyword>([
   ...preprocessorWords.map((word) => [word, `${word}()`] as const),
 ])
 
-const signs: ReadonlySet<string> = new Set('(){}[],:=')
+const punctuation: ReadonlySet<string> = new Set('(){}[],:=')
 const operators: ReadonlySet<string> = new Set([
   ...operatorWords,
   '+',
@@ -124,7 +124,7 @@ function isKeyword(kind: TokenKind): kind is Keyword {
  */
 export function describeToken({ kind, text }: Token): string {
   if (kind === 'end') return 'end of input'
-  if (signs.has(kind) || preprocessors.has(kind)) return abridged(text)
+  if (punctuation.has(kind) || preprocessors.has(kind)) return abridged(text)
   if (modifiers.has(kind)) return `<${text}>`
   if (operators.has(kind)) return `<op:${text}>`
   if (aggregates.has(kind)) return `<aggr:${text}>`
@@ -132,9 +132,12 @@ export function describeToken({ kind, text }: Token): string {
   return `${kind} ${abridged(text)}`
 }
 
-/** Cuts long texts after ten characters. */
+const shownLengthMax = 10
+
+/** Quotes a text, and cuts it if it is long. Like Prometheus, this measures bytes, but cuts by characters. */
 function abridged(text: string): string {
-  return new TextEncoder().encode(text).length > 10
-    ? `${quote(Array.from(text).slice(0, 10).join(''))}...`
-    : quote(text)
+  const byteLength = new TextEncoder().encode(text).length
+  if (byteLength <= shownLengthMax) return quote(text)
+  const beginning = Array.from(text).slice(0, shownLengthMax).join('')
+  return `${quote(beginning)}...`
 }

@@ -7,6 +7,15 @@ import type { Token } from '../lex/token.ts'
 import type { TokenStream } from './tokens.ts'
 
 type Constant = Extract<DurationExpr, { kind: 'constant' }>
+type Operator = '+' | '-' | '*' | '/' | '%' | '^'
+
+const precedences: Readonly<Record<string, number>> = { '+': 1, '-': 1, '*': 2, '/': 2, '%': 2, '^': 3 }
+const belowAllOperators = 0
+/** A sign applies to a power as a whole, but only to the first factor of a product. */
+const signPrecedence = 2
+
+/** The limit of Go's time.Duration, which counts nanoseconds in 64 bits. */
+const durationSecondsMax = 2 ** 63 / 1e9
 
 /** Converts a NUMBER or DURATION token to a literal, and records a problem if there is one. */
 export function numberLiteral(tokens: TokenStream, token: Token): NumberLiteral {
@@ -23,7 +32,7 @@ export function numberLiteral(tokens: TokenStream, token: Token): NumberLiteral 
 
 /** Parses the duration in brackets. A constant must be above zero. */
 export function parsePositiveDuration(tokens: TokenStream): DurationExpr {
-  const duration = parseSum(tokens, 0)
+  const duration = parseExpression(tokens)
   if (duration.kind === 'constant' && !(duration.seconds > 0)) {
     tokens.problem(duration.span, 'duration must be greater than 0')
     return { ...duration, seconds: 0, ms: 0 }
@@ -42,7 +51,7 @@ export function parseOffsetDuration(tokens: TokenStream): DurationExpr {
   switch (first.kind) {
     case 'number':
     case 'duration':
-      return literal(tokens)
+      return parseLiteral(tokens)
     case 'step()':
     case 'range()':
     case 'min_of()':
@@ -52,41 +61,37 @@ export function parseOffsetDuration(tokens: TokenStream): DurationExpr {
     case '-': {
       tokens.take()
       const next = tokens.peek()
-      if (next.kind === '(') return signed(tokens, first, parseParen(tokens))
-      if (next.kind === 'number' || next.kind === 'duration') return signedLiteral(tokens, first)
+      if (next.kind === '(') return applySign(tokens, first, parseParen(tokens))
+      if (next.kind === 'number' || next.kind === 'duration') return parseSignedLiteral(tokens, first)
       if (isCall(next)) {
         const operand = parseCall(tokens)
         return { kind: 'unary', span: { from: first.from, to: operand.span.to }, op: first.kind, operand }
       }
-      return continueSum(tokens, signed(tokens, first, parseFactor(tokens)), 0)
+      return continueExpression(tokens, applySign(tokens, first, parseFactor(tokens)))
     }
     case '(':
-      return parseSum(tokens, 0)
+      return parseExpression(tokens)
     default:
-      return giveUp(tokens)
+      return failUnexpected(tokens)
   }
 }
 
-/** The precedence of each operator. */
-const levels: Readonly<Record<string, number>> = { '+': 1, '-': 1, '*': 2, '/': 2, '%': 2, '^': 3 }
-type Operator = '+' | '-' | '*' | '/' | '%' | '^'
-
-/** Parses an expression whose operators have a higher precedence (`levels`) than `above`. 0 allows all operators. */
-function parseSum(tokens: TokenStream, above: number): DurationExpr {
-  return continueSum(tokens, parseFactor(tokens), above)
+/** Parses an expression whose operators have a higher precedence than `above`. */
+function parseExpression(tokens: TokenStream, above = belowAllOperators): DurationExpr {
+  return continueExpression(tokens, parseFactor(tokens), above)
 }
 
-/** Continues an expression with the following operators whose precedence (`levels`) is higher than `above`. */
-function continueSum(tokens: TokenStream, first: DurationExpr, above: number): DurationExpr {
+/** Continues an expression with the following operators whose precedence is higher than `above`. */
+function continueExpression(tokens: TokenStream, first: DurationExpr, above = belowAllOperators): DurationExpr {
   let left = first
   for (let height = 1; ; height++) {
     tokens.checkHeight(height, left.span)
     const sign = tokens.peek()
-    const level = levels[sign.kind]
-    if (level === undefined || level <= above) return left
+    const precedence = precedences[sign.kind]
+    if (precedence === undefined || precedence <= above) return left
     tokens.take()
     // ^ is right-associative
-    const right = tokens.nested(() => parseSum(tokens, sign.kind === '^' ? level - 1 : level))
+    const right = tokens.nested(() => parseExpression(tokens, sign.kind === '^' ? precedence - 1 : precedence))
     left = combine(tokens, sign, left, right)
   }
 }
@@ -104,21 +109,18 @@ function parseFactor(tokens: TokenStream): DurationExpr {
   const first = tokens.peek()
   if (first.kind === '+' || first.kind === '-') {
     tokens.take()
-    return signed(
-      tokens,
-      first,
-      tokens.nested(() => parseSum(tokens, 2)),
-    )
+    const operand = tokens.nested(() => parseExpression(tokens, signPrecedence))
+    return applySign(tokens, first, operand)
   }
   if (first.kind === '(') return parseParen(tokens)
-  if (first.kind === 'number' || first.kind === 'duration') return literal(tokens)
-  return isCall(first) ? parseCall(tokens) : giveUp(tokens)
+  if (first.kind === 'number' || first.kind === 'duration') return parseLiteral(tokens)
+  return isCall(first) ? parseCall(tokens) : failUnexpected(tokens)
 }
 
 function parseParen(tokens: TokenStream): DurationExpr {
   const open = tokens.expect('(')
-  const inner = tokens.nested(() => parseSum(tokens, 0))
-  const close = tokens.takeIf(')') ?? giveUp(tokens)
+  const inner = tokens.nested(() => parseExpression(tokens))
+  const close = tokens.takeIf(')') ?? failUnexpected(tokens)
   const span = { from: open.from, to: close.to }
   return inner.kind === 'paren' ? { ...inner, span } : { kind: 'paren', span, inner }
 }
@@ -129,62 +131,80 @@ function isCall({ kind }: Token): boolean {
 
 function parseCall(tokens: TokenStream): DurationExpr {
   const name = tokens.take()
-  if (tokens.takeIf('(') === null) giveUp(tokens)
-  const end = (): Span => ({ from: name.from, to: (tokens.takeIf(')') ?? giveUp(tokens)).to })
-  if (name.kind === 'step()') return { kind: 'step', span: end() }
-  if (name.kind === 'range()') return { kind: 'range', span: end() }
-  const left = tokens.nested(() => parseSum(tokens, 0))
-  if (tokens.takeIf(',') === null) giveUp(tokens)
-  const right = tokens.nested(() => parseSum(tokens, 0))
-  return { kind: name.kind === 'min_of()' ? 'minOf' : 'maxOf', span: end(), left, right }
+  if (tokens.takeIf('(') === null) failUnexpected(tokens)
+  /** Takes the closing parenthesis, and returns the position of the whole call. */
+  const finishCall = (): Span => {
+    const close = tokens.takeIf(')') ?? failUnexpected(tokens)
+    return { from: name.from, to: close.to }
+  }
+  if (name.kind === 'step()') return { kind: 'step', span: finishCall() }
+  if (name.kind === 'range()') return { kind: 'range', span: finishCall() }
+
+  const left = tokens.nested(() => parseExpression(tokens))
+  if (tokens.takeIf(',') === null) failUnexpected(tokens)
+  const right = tokens.nested(() => parseExpression(tokens))
+  return { kind: name.kind === 'min_of()' ? 'minOf' : 'maxOf', span: finishCall(), left, right }
 }
 
-function literal(tokens: TokenStream): Constant {
+function parseLiteral(tokens: TokenStream): Constant {
   const number = numberLiteral(tokens, tokens.take())
-  return constant(tokens, number.span, number.span, number.value, number.isDuration)
+  return checkedConstant(tokens, number.span, number.span, number.value, number.isDuration)
 }
 
 /** A literal with a sign in front. If the number is out of range, the problem has the position of the sign. */
-function signedLiteral(tokens: TokenStream, sign: Token): Constant {
+function parseSignedLiteral(tokens: TokenStream, sign: Token): Constant {
   const { span, value, isDuration } = numberLiteral(tokens, tokens.take())
   const seconds = sign.kind === '-' ? -value : value
-  return constant(tokens, { from: sign.from, to: span.to }, { from: sign.from, to: sign.to }, seconds, isDuration)
+  return checkedConstant(
+    tokens,
+    { from: sign.from, to: span.to },
+    { from: sign.from, to: sign.to },
+    seconds,
+    isDuration,
+  )
 }
 
-/** A constant. If it exceeds what Go's time.Duration can hold, records a problem at the position `blamed`. */
-function constant(tokens: TokenStream, span: Span, blamed: Span, seconds: number, isDuration: boolean): Constant {
+/** A constant. If it exceeds what Go's time.Duration can hold, records a problem at `problemSpan`. */
+function checkedConstant(
+  tokens: TokenStream,
+  span: Span,
+  problemSpan: Span,
+  seconds: number,
+  isDuration: boolean,
+): Constant {
   if (Math.abs(seconds) > durationSecondsMax) {
-    tokens.problem(blamed, 'duration out of range')
+    tokens.problem(problemSpan, 'duration out of range')
     return { kind: 'constant', span, ms: 0, seconds: 0, isDuration: false }
   }
   return { kind: 'constant', span, ms: wholeMs(seconds), seconds, isDuration }
 }
-
-const durationSecondsMax = 2 ** 63 / 1e9
 
 /**
  * Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding
  * errors. NaN gives 0.
  */
 function wholeMs(seconds: number): number {
-  const size = Math.abs(seconds)
-  const nearest = Math.round(size * 1000)
-  const ms = nearest / 1000 === size ? nearest : Math.trunc(Math.round(size * 1e9) / 1e6)
-  return ms > 0 ? (seconds < 0 ? -ms : ms) : 0
+  const magnitude = Math.abs(seconds)
+  const nearestMs = Math.round(magnitude * 1000)
+  const isWholeMs = nearestMs / 1000 === magnitude
+  const nanoseconds = Math.round(magnitude * 1e9)
+  const ms = isWholeMs ? nearestMs : Math.trunc(nanoseconds / 1e6)
+  if (ms === 0 || Number.isNaN(ms)) return 0
+  return seconds < 0 ? -ms : ms
 }
 
 /** Applies a sign to an operand. A constant stays a constant. */
-function signed(tokens: TokenStream, sign: Token, operand: DurationExpr): DurationExpr {
+function applySign(tokens: TokenStream, sign: Token, operand: DurationExpr): DurationExpr {
   const span = { from: sign.from, to: operand.span.to }
   if (operand.kind === 'constant') {
     const seconds = sign.kind === '-' ? -operand.seconds : operand.seconds
-    return constant(tokens, span, { from: sign.from, to: sign.to }, seconds, operand.isDuration)
+    return checkedConstant(tokens, span, { from: sign.from, to: sign.to }, seconds, operand.isDuration)
   }
   return sign.kind === '-' ? { kind: 'unary', span, op: '-', operand } : operand
 }
 
 /** Ends the parsing. The caller has set the context for the message: in brackets or behind an offset. */
-function giveUp(tokens: TokenStream): never {
-  const [context, expected] = tokens.durationContext
+function failUnexpected(tokens: TokenStream): never {
+  const { context, expected } = tokens.durationContext
   return tokens.unexpected(context, expected)
 }

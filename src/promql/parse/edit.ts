@@ -7,10 +7,10 @@ import type { Expr, VectorSelector } from '../ast.ts'
 /** Sets a matcher in all selectors. It replaces matchers for the same label. */
 export function setMatcher(expr: Expr, matcher: Matcher): Expr {
   return mapSelectors(expr, (selector) => {
-    const had = selector.matchers.some(({ name }) => name === matcher.name)
-    const matchers = had
-      ? selector.matchers.map((m) => (m.name === matcher.name ? matcher : m))
-      : [...selector.matchers, matcher]
+    const hasLabel = selector.matchers.some(({ name }) => name === matcher.name)
+    if (!hasLabel) return { ...selector, matchers: [...selector.matchers, matcher] }
+
+    const matchers = selector.matchers.map((existing) => (existing.name === matcher.name ? matcher : existing))
     return { ...selector, matchers }
   })
 }

@@ -20,39 +20,49 @@ import { parseAt, parseBrackets, parseExtension, parseOffset } from './modifier.
 import { parseGrouping, parseSelector } from './selector.ts'
 import type { TokenStream } from './tokens.ts'
 
-const levels: ReadonlyMap<TokenKind, number> = new Map<TokenKind, number>([
+const precedences: ReadonlyMap<TokenKind, number> = new Map<TokenKind, number>([
   ['or', 1], ['and', 2], ['unless', 2],
   ['==', 3], ['!=', 3], ['<', 3], ['<=', 3], ['>', 3], ['>=', 3], ['</', 3], ['>/', 3],
   ['+', 4], ['-', 4], ['*', 5], ['/', 5], ['%', 5], ['atan2', 5], ['bitand', 5], ['bitor', 5], ['bitxor', 5], ['^', 6],
 ]) // prettier-ignore
+const belowAllOperators = 0
 /** The precedence of a sign, the same as that of `*`. */
-const signLevel = 5
+const signPrecedence = 5
 
-const withParam: ReadonlySet<string> = new Set(['topk', 'bottomk', 'count_values', 'quantile', 'limitk', 'limit_ratio'])
+const aggregatesWithParam: ReadonlySet<string> = new Set([
+  'topk',
+  'bottomk',
+  'count_values',
+  'quantile',
+  'limitk',
+  'limit_ratio',
+])
 const experimentalAggregates: ReadonlySet<string> = new Set(['limitk', 'limit_ratio'])
 
 export class ExprParser {
   readonly #tokens: TokenStream
   readonly #features: PromqlFeatures
   /** Number of aggregations around the current position. Inside one, error messages say "in aggregation". */
-  #aggregations = 0
+  #aggregationDepth = 0
 
   constructor(tokens: TokenStream, features: PromqlFeatures) {
     this.#tokens = tokens
     this.#features = features
   }
 
-  /** Parses an expression whose operators have a higher precedence (`levels`) than `above`. 0 allows all operators. */
-  parse(above = 0): Expr {
+  /** Parses an expression whose operators have a higher precedence than `above`. */
+  parse(above = belowAllOperators): Expr {
     let left = this.#operand()
     for (let height = 1; ; height++) {
       this.#tokens.checkHeight(height, left.span)
       const operator = this.#tokens.peek()
-      const level = levels.get(operator.kind)
-      if (level === undefined || level <= above) return left
+      const precedence = precedences.get(operator.kind)
+      if (precedence === undefined || precedence <= above) return left
       this.#tokens.take()
       const { returnBool, matching } = this.#modifiers()
-      const right = this.#tokens.nested(() => this.parse(operator.kind === '^' ? level - 1 : level))
+      // ^ is right-associative, so its right side may have further ^
+      const rightAbove = operator.kind === '^' ? precedence - 1 : precedence
+      const right = this.#tokens.nested(() => this.parse(rightAbove))
       left = this.#binary(operator, left, right, returnBool, matching)
     }
   }
@@ -117,17 +127,20 @@ export class ExprParser {
     const tokens = this.#tokens
     const sign = tokens.takeIf('-') ?? tokens.takeIf('+')
     if (sign !== null) {
-      const expr = tokens.nested(() => this.parse(signLevel))
+      const expr = tokens.nested(() => this.parse(signPrecedence))
       const span = { from: sign.from, to: expr.span.to }
       if (expr.kind === 'number') return { ...expr, span, value: sign.kind === '-' ? -expr.value : expr.value }
       return { kind: 'unary', span, op: sign.kind as '-' | '+', expr }
     }
+
     let expr = this.#primary()
-    for (let height = 1; ;) {
+    let height = 1
+    for (;;) {
       switch (tokens.peek().kind) {
         case '[':
           expr = parseBrackets(tokens, expr)
-          tokens.checkHeight(++height, expr.span)
+          height++
+          tokens.checkHeight(height, expr.span)
           break
         case 'offset':
           expr = parseOffset(tokens, expr)
@@ -166,12 +179,15 @@ export class ExprParser {
       default:
         break
     }
+
     if (!canBeMetricName(first.kind)) return this.#unexpected()
     tokens.take()
     const next = tokens.peek().kind
-    if (isAggregate(first.kind) && (next === '(' || next === 'by' || next === 'without')) return this.#aggregate(first)
+    const continuesAggregate = next === '(' || next === 'by' || next === 'without'
+    if (isAggregate(first.kind) && continuesAggregate) return this.#aggregate(first)
     // Keywords such as `start` and `step` have kinds that end in `()`, and are functions too.
-    if (next === '(' && (first.kind === 'identifier' || first.kind.endsWith('()'))) return this.#call(first)
+    const mayBeFunction = first.kind === 'identifier' || first.kind.endsWith('()')
+    if (mayBeFunction && next === '(') return this.#call(first)
     return parseSelector(tokens, first)
   }
 
@@ -191,8 +207,8 @@ export class ExprParser {
     const tokens = this.#tokens
     this.#expect('(')
     const args: Expr[] = []
-    const empty = tokens.takeIf(')')
-    if (empty !== null) return { args, to: empty.to }
+    const immediateClose = tokens.takeIf(')')
+    if (immediateClose !== null) return { args, to: immediateClose.to }
     args.push(tokens.nested(() => this.parse()))
     for (;;) {
       const comma = tokens.takeIf(',')
@@ -205,31 +221,34 @@ export class ExprParser {
   /** Parses `sum by (a) (x)`, `sum(x) by (a)` or `topk(5, x)`. */
   #aggregate(name: Token): Expr {
     const tokens = this.#tokens
-    this.#aggregations++
+    this.#aggregationDepth++
     let grouping = this.#grouping()
     const { args, to } = this.#arguments()
-    this.#aggregations--
+    this.#aggregationDepth--
     let end = to
     if (grouping === null) {
       grouping = this.#grouping()
       end = grouping?.to ?? to
     }
+
     const span = { from: name.from, to: end }
     const op = name.kind as AggregateOp
-    const wanted = withParam.has(op) ? 2 : 1
+    const hasParam = aggregatesWithParam.has(op)
+    const expectedArgCount = hasParam ? 2 : 1
     if (args.length === 0) tokens.problem(span, 'no arguments for aggregate expression provided')
     else if (experimentalAggregates.has(op) && !this.#features.experimentalFunctions) {
       tokens.problem(
         span,
         `${op}() is experimental and must be enabled with --enable-feature=promql-experimental-functions`,
       )
-    } else if (args.length !== wanted) {
-      const counts = `expected ${wanted}, got ${args.length}`
+    } else if (args.length !== expectedArgCount) {
+      const counts = `expected ${expectedArgCount}, got ${args.length}`
       tokens.problem(span, `wrong number of arguments for aggregate expression provided, ${counts}`)
     }
+
     // If the argument is missing, a problem has been recorded above, and any placeholder will do
-    const expr = args[wanted - 1] ?? { kind: 'number', span, value: NaN, isDuration: false }
-    const param = wanted === 2 ? (args[0] ?? expr) : null
+    const expr = args[expectedArgCount - 1] ?? { kind: 'number', span, value: NaN, isDuration: false }
+    const param = hasParam ? (args[0] ?? expr) : null
     const node: Aggregate = {
       kind: 'aggregate',
       span,
@@ -255,7 +274,7 @@ export class ExprParser {
   }
 
   #unexpected(): never {
-    return this.#tokens.unexpected(this.#aggregations > 0 ? 'aggregation' : '')
+    return this.#aggregationDepth > 0 ? this.#tokens.unexpected('aggregation') : this.#tokens.unexpected()
   }
 }
 

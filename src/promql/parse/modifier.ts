@@ -1,17 +1,19 @@
 // Parses what follows a selector or subquery: `offset`, `@`, `anchored`, `smoothed`, and the brackets of a range or
 // subquery.
+//
+// `tokens.expect(kind, context, expected)` takes a token of that kind. Otherwise it ends the parsing with the message
+// "unexpected … in <context>, expected <expected>".
 
 import type { AtModifier, DurationExpr, Expr, MatrixSelector, Span, Subquery, VectorSelector } from '../ast.ts'
 import { numberLiteral, parseOffsetDuration, parsePositiveDuration } from './duration.ts'
 import type { TokenStream } from './tokens.ts'
 
-const durationWanted = 'number, duration, step(), or range()'
+const expectedDuration = 'number, duration, step(), or range()'
 
 /** Parses `expr[5m]` or `expr[1h:5m]`. The next token is the bracket. */
 export function parseBrackets(tokens: TokenStream, expr: Expr): Expr {
   const open = tokens.expect('[')
-  // Sets the context and the expectation that an error message about the duration names.
-  tokens.durationContext = ['subquery or range selector', durationWanted]
+  tokens.durationContext = { context: 'subquery or range selector', expected: expectedDuration }
   const range = parsePositiveDuration(tokens)
   if (tokens.takeIf(':') !== null) return parseSubquery(tokens, expr, range)
   const close = tokens.expect(']', 'subquery or range', '":" or "]"')
@@ -33,44 +35,44 @@ function placeholderSelector(span: Span): VectorSelector {
 }
 
 function parseSubquery(tokens: TokenStream, expr: Expr, range: DurationExpr): Subquery {
-  tokens.durationContext = ['subquery selector', `number, duration, step(), range(), or "]"`]
+  tokens.durationContext = { context: 'subquery selector', expected: `number, duration, step(), range(), or "]"` }
   const step = tokens.peek().kind === ']' ? null : parsePositiveDuration(tokens)
   const close = tokens.expect(']', 'subquery selector', '"]"')
   return { kind: 'subquery', span: { from: expr.span.from, to: close.to }, expr, range, step, offset: null, at: null }
 }
 
-const modifiable = 'must be preceded by an instant vector selector or range vector selector or a subquery'
+const misplacedModifierText = 'must be preceded by an instant vector selector or range vector selector or a subquery'
 
 /** Parses `offset 5m`. The next token is the keyword. */
 export function parseOffset(tokens: TokenStream, expr: Expr): Expr {
   tokens.expect('offset')
-  tokens.durationContext = ['offset', durationWanted]
+  tokens.durationContext = { context: 'offset', expected: expectedDuration }
   const written = parseOffsetDuration(tokens)
-  const before = timed(expr)
-  if (before === null) {
-    tokens.problem(expr.span, `offset modifier ${modifiable}`)
+  const existing = timeModifiersOf(expr)
+  if (existing === null) {
+    tokens.problem(expr.span, `offset modifier ${misplacedModifierText}`)
     return expr
   }
-  if (before.offset !== null) tokens.problem(expr.span, 'offset may not be set multiple times')
+  if (existing.offset !== null) tokens.problem(expr.span, 'offset may not be set multiple times')
   // An offset of zero is the same as no offset
   const offset = written.kind === 'constant' && written.seconds === 0 ? null : written
-  return withTime(expr, { offset, at: before.at }, written.span.to)
+  return withTime(expr, { offset, at: existing.at }, written.span.to)
 }
 
 /** Parses `@ 1609746000`, `@ start()` or `@ end()`. The next token is the sign. */
 export function parseAt(tokens: TokenStream, expr: Expr): Expr {
   tokens.expect('@')
   const { at, to } = parseAtTime(tokens, expr)
-  const before = timed(expr)
-  if (before === null) {
-    tokens.problem(expr.span, `@ modifier ${modifiable}`)
+  const existing = timeModifiersOf(expr)
+  if (existing === null) {
+    tokens.problem(expr.span, `@ modifier ${misplacedModifierText}`)
     return expr
   }
-  if (before.at !== null) {
+  if (existing.at !== null) {
     tokens.problem(expr.span, '@ <timestamp> may not be set multiple times')
     return expr
   }
-  return withTime(expr, { offset: before.offset, at }, to)
+  return withTime(expr, { offset: existing.offset, at }, to)
 }
 
 function parseAtTime(tokens: TokenStream, expr: Expr): { at: AtModifier; to: number } {
@@ -81,36 +83,41 @@ function parseAtTime(tokens: TokenStream, expr: Expr): { at: AtModifier; to: num
     const close = tokens.expect(')', '@', 'timestamp')
     return { at: { kind: first.kind === 'start()' ? 'start' : 'end' }, to: close.to }
   }
+
   const sign = tokens.takeIf('-') ?? tokens.takeIf('+')
   const number = tokens.peek()
   if (number.kind !== 'number' && number.kind !== 'duration') tokens.unexpected('@', 'timestamp')
   const { value } = numberLiteral(tokens, tokens.take())
   const seconds = sign?.kind === '-' ? -value : value
-  if (!(Math.abs(seconds) < 2 ** 63)) {
-    // Formats the number like Go's %f.
-    const text = Number.isFinite(seconds)
-      ? BigInt(seconds).toString() + '.000000'
-      : seconds !== seconds
-        ? 'NaN'
-        : seconds > 0
-          ? '+Inf'
-          : '-Inf'
-    tokens.problem(expr.span, `timestamp out of bounds for @ modifier: ${text}`)
-  }
-  const size = Math.round(Math.abs(seconds) * 1000) // halves are rounded away from zero
-  return { at: { kind: 'time', timeMs: size === 0 ? 0 : seconds < 0 ? -size : size }, to: number.to }
+  const fitsInt64 = Math.abs(seconds) < 2 ** 63
+  if (!fitsInt64) tokens.problem(expr.span, `timestamp out of bounds for @ modifier: ${printOutOfBounds(seconds)}`)
+  return { at: { kind: 'time', timeMs: roundToMs(seconds) }, to: number.to }
 }
 
-type Timed = Readonly<{ offset: DurationExpr | null; at: AtModifier | null }>
+/** Formats NaN or a huge number like Go's %f. */
+function printOutOfBounds(seconds: number): string {
+  if (Number.isNaN(seconds)) return 'NaN'
+  if (Number.isFinite(seconds)) return `${BigInt(seconds)}.000000`
+  return seconds > 0 ? '+Inf' : '-Inf'
+}
 
-/** The expression, if it can have time modifiers, otherwise null. */
-function timed(expr: Expr): Timed | null {
+/** Rounds halves away from zero, and never returns −0. */
+function roundToMs(seconds: number): number {
+  const magnitudeMs = Math.round(Math.abs(seconds) * 1000)
+  if (magnitudeMs === 0) return 0
+  return seconds < 0 ? -magnitudeMs : magnitudeMs
+}
+
+type TimeModifiers = Readonly<{ offset: DurationExpr | null; at: AtModifier | null }>
+
+/** The `offset` and `@` that an expression has so far; null if it cannot have any. */
+function timeModifiersOf(expr: Expr): TimeModifiers | null {
   if (expr.kind === 'selector' || expr.kind === 'subquery') return expr
   return expr.kind === 'matrix' ? expr.selector : null
 }
 
 /** A copy of the expression with these modifiers, whose position now ends at `to`. */
-function withTime(expr: Expr, time: Timed, to: number): Expr {
+function withTime(expr: Expr, time: TimeModifiers, to: number): Expr {
   const span = { from: expr.span.from, to }
   if (expr.kind === 'matrix') return { ...expr, span, selector: { ...expr.selector, ...time } }
   return { ...(expr as VectorSelector | Subquery), span, ...time }
@@ -120,20 +127,20 @@ function withTime(expr: Expr, time: Timed, to: number): Expr {
 export function parseExtension(tokens: TokenStream, expr: Expr): Expr {
   const word = tokens.take()
   const kind = word.kind as 'anchored' | 'smoothed'
-  if (expr.kind === 'subquery') tokens.problem(expr.span, `${kind} modifier is not supported for subqueries`)
-  else if (expr.kind !== 'selector' && expr.kind !== 'matrix')
-    tokens.problem(expr.span, `${kind} modifier not implemented`)
-  else {
-    const selector = expr.kind === 'matrix' ? expr.selector : expr
-    if (kind === 'anchored' ? selector.smoothed : selector.anchored) {
-      tokens.problem(expr.span, 'anchored and smoothed modifiers cannot be used together')
-    }
-    return extended(expr, { ...selector, [kind]: true }, word.to)
+  if (expr.kind !== 'selector' && expr.kind !== 'matrix') {
+    const reason = expr.kind === 'subquery' ? 'is not supported for subqueries' : 'not implemented'
+    tokens.problem(expr.span, `${kind} modifier ${reason}`)
+    return expr
   }
-  return expr
+
+  const selector = expr.kind === 'matrix' ? expr.selector : expr
+  const hasOtherModifier = kind === 'anchored' ? selector.smoothed : selector.anchored
+  if (hasOtherModifier) tokens.problem(expr.span, 'anchored and smoothed modifiers cannot be used together')
+  return withSelector(expr, { ...selector, [kind]: true }, word.to)
 }
 
-function extended(expr: VectorSelector | MatrixSelector, selector: VectorSelector, to: number): Expr {
+/** A copy of the expression with this selector, whose position now ends at `to`. */
+function withSelector(expr: VectorSelector | MatrixSelector, selector: VectorSelector, to: number): Expr {
   const span = { from: expr.span.from, to }
   return expr.kind === 'matrix' ? { ...expr, span, selector } : { ...selector, span }
 }

@@ -77,12 +77,14 @@ function parseWith<T>(
   parse: (tokens: TokenStream) => T,
 ): { expr: T | null; problems: readonly Problem[] } {
   const tokens = new TokenStream(text)
-  // A character takes at most three bytes, so a short text need not be measured.
-  const bytes = text.length * 3 <= limits.queryBytesMax ? 0 : utf8Length(text)
-  if (bytes > limits.queryBytesMax) {
+  // A UTF-16 code unit takes at most three bytes, so a short text need not be measured.
+  const mayBeTooLong = text.length * 3 > limits.queryBytesMax
+  const bytes = mayBeTooLong ? utf8Length(text) : null
+  if (bytes !== null && bytes > limits.queryBytesMax) {
     tokens.problem({ from: 0, to: text.length }, `query has ${bytes} bytes, limit is ${limits.queryBytesMax}`)
     return { expr: null, problems: tokens.problems }
   }
+
   let expr: T | null = null
   try {
     expr = parse(tokens)
@@ -96,14 +98,15 @@ function parseWith<T>(
 function heightOf(root: Expr): number {
   let height = 0
   const stack: [node: Expr | DurationExpr, depth: number][] = [[root, 1]]
-  for (let top = stack.pop(); top !== undefined; top = stack.pop()) {
-    const [node, depth] = top
+  while (stack.length > 0) {
+    const [node, depth] = stack.pop()!
     if (depth > height) height = depth
     for (const child of childrenOf(node)) stack.push([child, depth + 1])
   }
   return height
 }
 
+/** Expressions and durations both have the kinds `unary` and `paren`, but with different fields. */
 function childrenOf(node: Expr | DurationExpr): readonly (Expr | DurationExpr)[] {
   switch (node.kind) {
     case 'binary':

@@ -1,4 +1,6 @@
 // Parses selectors and label lists: `name{a="b", "quoted.name"=~"x"}`, `by (a, "b.c")`.
+// `tokens.unexpected(context, expected)` ends the parsing with the message "unexpected … in <context>, expected
+// <expected>". `tokens.expect` does the same unless the next token is of the given kind.
 
 import { quote } from '../../core/model/labels.ts'
 import type { MatchKind, Matcher } from '../../core/model/matcher.ts'
@@ -10,12 +12,12 @@ import type { VectorSelector } from '../ast.ts'
 import type { TokenStream } from './tokens.ts'
 
 const nameLabel = '__name__'
-/** The estimated memory of a selector. It becomes a leaf of the plan, which is copied to the shards. */
+/** The estimated memory of a selector. It becomes a part of the query's plan, which is copied to each shard. */
 const selectorBytes = 4_000
 
 /**
- * Parses a selector that starts with a name, which has been taken already, or with braces. The matcher of a name in
- * front comes last.
+ * Parses a selector. The matcher for a metric name before the braces becomes the last matcher.
+ * @param name the token of that name, which the caller has already taken; null if the selector begins with braces.
  */
 export function parseSelector(tokens: TokenStream, name: Token | null): VectorSelector {
   const matchers: Matcher[] = []
@@ -39,8 +41,8 @@ export function parseSelector(tokens: TokenStream, name: Token | null): VectorSe
 /** @returns the offset behind the closing brace. */
 function parseMatchers(tokens: TokenStream, into: Matcher[]): number {
   tokens.expect('{')
-  const empty = tokens.takeIf('}')
-  if (empty !== null) return empty.to
+  const immediateClose = tokens.takeIf('}')
+  if (immediateClose !== null) return immediateClose.to
   for (;;) {
     const matcher = parseMatcher(tokens)
     if (matcher !== null) into.push(matcher)
@@ -56,19 +58,20 @@ function parseMatcher(tokens: TokenStream): Matcher | null {
   const label =
     tokens.takeIf('identifier') ?? tokens.takeIf('string') ?? tokens.unexpected('label matching', 'identifier or "}"')
   const name = label.kind === 'string' ? unquoteString(label.text) : label.text
-  const sign = tokens.peek()
-  if (!isMatchKind(sign.kind)) {
+  const operator = tokens.peek()
+  if (!isMatchKind(operator.kind)) {
     // A quoted name without an operator, as in `{"a.b"}`, is the metric's name.
     if (label.kind === 'string') return { name: nameLabel, kind: '=', value: name }
     return tokens.unexpected('label matching', 'label matching operator')
   }
   tokens.take()
   const value = tokens.expect('string', 'label matching', 'string')
-  const matcher = { name, kind: sign.kind, value: unquoteString(value.text) }
+  const matcher = { name, kind: operator.kind, value: unquoteString(value.text) }
   if (matcher.kind === '=' || matcher.kind === '!=') return matcher
 
   // A repeated pattern counts for less memory, because dashboards put the same long variable into many selectors
-  tokens.reserve(tokens.patterns.has(matcher.value) ? keptPatternBytes(matcher) : patternBytes(matcher), value)
+  const isRepeated = tokens.patterns.has(matcher.value)
+  tokens.reserve(isRepeated ? keptPatternBytes(matcher) : patternBytes(matcher), value)
   tokens.patterns.add(matcher.value)
   try {
     compileMatcher(matcher)
@@ -87,8 +90,8 @@ function isMatchKind(kind: string): kind is MatchKind {
 export function parseGrouping(tokens: TokenStream): { labels: string[]; to: number } {
   tokens.expect('(', 'grouping opts', '"("')
   const labels: string[] = []
-  const empty = tokens.takeIf(')')
-  if (empty !== null) return { labels, to: empty.to }
+  const immediateClose = tokens.takeIf(')')
+  if (immediateClose !== null) return { labels, to: immediateClose.to }
   for (;;) {
     labels.push(parseGroupingLabel(tokens))
     const comma = tokens.takeIf(',')

@@ -16,11 +16,11 @@ const tokenBytes = 600
 export class TokenStream {
   readonly problems: Problem[] = []
   /** For error messages about a duration: where it is, and what was expected. */
-  durationContext: readonly [context: string, expected: string] = ['', '']
+  durationContext: Readonly<{ context?: string; expected?: string }> = {}
   /** The regular expressions that have been parsed so far. A repeated one counts for less memory (selector.ts). */
   readonly patterns = new Set<string>()
   readonly #lexer: Lexer
-  #ahead: Token | null = null
+  #lookahead: Token | null = null
   #depth = 0
   #memoryBytes = 0
 
@@ -33,17 +33,17 @@ export class TokenStream {
    * order as in Prometheus.
    */
   peek(): Token {
-    if (this.#ahead === null) {
-      this.#ahead = this.#lexer.next()
-      const { kind, from, to, text } = this.#ahead
+    if (this.#lookahead === null) {
+      this.#lookahead = this.#lexer.next()
+      const { kind, from, to, text } = this.#lookahead
       if (kind === 'error') this.problem({ from, to }, text)
     }
-    return this.#ahead
+    return this.#lookahead
   }
 
   take(): Token {
     const token = this.peek()
-    this.#ahead = null
+    this.#lookahead = null
     this.reserve(tokenBytes, token)
     return token
   }
@@ -66,18 +66,19 @@ export class TokenStream {
   }
 
   /** Ends the parsing with a problem about the next token: `unexpected <op:*> in aggregation, expected …`. */
-  unexpected(context = '', expected = ''): never {
+  unexpected(context?: string, expected?: string): never {
     const token = this.peek()
     // If the lexer found the problem, it has been recorded
     if (token.kind !== 'error') {
-      const where = context === '' ? '' : ` in ${context}`
-      const wanted = expected === '' ? '' : `, expected ${expected}`
+      const where = context === undefined ? '' : ` in ${context}`
+      const wanted = expected === undefined ? '' : `, expected ${expected}`
       this.problem({ from: token.from, to: token.to }, `unexpected ${describeToken(token)}${where}${wanted}`)
     }
     throw new ParseAbort()
   }
 
-  expect(kind: TokenKind, context = '', expected = ''): Token {
+  /** Takes the next token, which must be of this kind. */
+  expect(kind: TokenKind, context?: string, expected?: string): Token {
     return this.takeIf(kind) ?? this.unexpected(context, expected)
   }
 
@@ -93,7 +94,8 @@ export class TokenStream {
 
   /** Runs one level deeper, and ends the parsing if that is too deep. */
   nested<T>(parse: () => T): T {
-    if (++this.#depth > limits.queryDepthMax) {
+    this.#depth++
+    if (this.#depth > limits.queryDepthMax) {
       const { from, to } = this.peek()
       this.problem({ from, to }, `query is nested more than ${limits.queryDepthMax} levels deep`)
       throw new ParseAbort()
