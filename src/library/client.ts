@@ -23,10 +23,14 @@ export class Registry extends MetricRegistry {
   }
 }
 
+/** The bit of `traceFlags` that is set for sampled traces. */
+const sampledFlag = 1
+
 function spanLabels(trace: Tracing): readonly string[] | null {
   const span = trace.getActiveSpan()?.spanContext()
-  // A trace that is not sampled cannot be looked up. The lowest bit of `traceFlags` says whether it is
-  return span === undefined || (span.traceFlags & 1) === 0 ? null : ['trace_id', span.traceId, 'span_id', span.spanId]
+  // A trace that is not sampled cannot be looked up, so it makes no exemplar.
+  if (span === undefined || (span.traceFlags & sampledFlag) === 0) return null
+  return ['trace_id', span.traceId, 'span_id', span.spanId]
 }
 
 export {

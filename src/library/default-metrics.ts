@@ -19,11 +19,14 @@ export type DefaultMetricsOptions = Readonly<{
 
 /** By Node's number for a kind of garbage collection. */
 const gcKinds: Readonly<Record<number, string>> = { 1: 'minor', 4: 'major', 8: 'incremental', 16: 'weakcb' }
+/** For each gauge of heap spaces: the word in its name, and its field in V8's statistics. */
 const heapSpaceSizes = [
-  ['total', 'space_size'],
-  ['used', 'space_used_size'],
-  ['available', 'space_available_size'],
+  { name: 'total', field: 'space_size' },
+  { name: 'used', field: 'space_used_size' },
+  { name: 'available', field: 'space_available_size' },
 ] as const
+const microsecondsPerSecond = 1e6
+const nanosecondsPerSecond = 1e9
 
 /**
  * Adds metrics of the process, the event loop, the heap and garbage collection.
@@ -38,13 +41,22 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   const counter = (name: string, help: string, read: () => number): void => {
     registry.counter({ name, help, collect: (metric) => metric.inc(Math.max(0, read() - metric.get())) })
   }
+
   const cpu = (): NodeJS.CpuUsage => process.cpuUsage()
-  counter('process_cpu_user_seconds_total', 'Total user CPU time spent in seconds.', () => cpu().user / 1e6)
-  counter('process_cpu_system_seconds_total', 'Total system CPU time spent in seconds.', () => cpu().system / 1e6)
+  counter(
+    'process_cpu_user_seconds_total',
+    'Total user CPU time spent in seconds.',
+    () => cpu().user / microsecondsPerSecond,
+  )
+  counter(
+    'process_cpu_system_seconds_total',
+    'Total system CPU time spent in seconds.',
+    () => cpu().system / microsecondsPerSecond,
+  )
   counter(
     'process_cpu_seconds_total',
     'Total user and system CPU time spent in seconds.',
-    () => (cpu().user + cpu().system) / 1e6,
+    () => (cpu().user + cpu().system) / microsecondsPerSecond,
   )
   const startSeconds = Math.round(performance.timeOrigin) / 1000
   gauge('process_start_time_seconds', 'Start time of the process since unix epoch in seconds.', () => startSeconds)
@@ -65,19 +77,22 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
     () => process.memoryUsage().heapUsed,
   )
   gauge('nodejs_external_memory_bytes', 'Node.js external memory size in bytes.', () => process.memoryUsage().external)
-  for (const [name, key] of heapSpaceSizes) {
+  for (const { name, field } of heapSpaceSizes) {
     registry.gauge({
       name: `nodejs_heap_space_size_${name}_bytes`,
       help: `Process heap space size ${name} from Node.js in bytes.`,
       labels: ['space'],
       collect(metric) {
         for (const space of v8.getHeapSpaceStatistics())
-          metric.set({ space: space.space_name.replace(/_space$/, '') }, space[key])
+          metric.set({ space: space.space_name.replace(/_space$/, '') }, space[field])
       },
     })
   }
-  activeResources(registry)
-  if (options.totals === true) activeTotals(gauge)
+
+  addActiveResources(registry)
+  if (options.totals === true) addActiveTotals(gauge)
+
+  // `process.version` is like v24.1.0.
   const [major = '', minor = '', patch = ''] = process.version.slice(1).split('.')
   const version = registry.gauge({
     name: 'nodejs_version_info',
@@ -86,8 +101,8 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   })
   version.set({ version: process.version, major, minor, patch }, 1)
 
-  const stopLoop = eventLoop(registry, eventLoopResolutionMs)
-  const collections = registry.histogram({
+  const stopEventLoopMetrics = addEventLoopMetrics(registry, eventLoopResolutionMs)
+  const gcDurations = registry.histogram({
     name: 'nodejs_gc_duration_seconds',
     help: 'Garbage collection duration by kind, one of major, minor, incremental or weakcb.',
     labels: ['kind'],
@@ -95,19 +110,21 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   })
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries() as (PerformanceEntry & { detail?: { kind?: number } })[]) {
-      collections.observe({ kind: gcKinds[entry.detail?.kind ?? 0] ?? 'other' }, entry.duration / 1000)
+      const kindNumber = entry.detail?.kind ?? 0
+      gcDurations.observe({ kind: gcKinds[kindNumber] ?? 'other' }, entry.duration / 1000)
     }
   })
   observer.observe({ entryTypes: ['gc'] })
+
   return () => {
-    stopLoop()
+    stopEventLoopMetrics()
     observer.disconnect()
   }
 }
 
 /** Adds a gauge that counts the resources keeping the event loop alive, by type. */
-function activeResources(registry: MetricRegistry): void {
-  const types = (): Map<string, number> => {
+function addActiveResources(registry: MetricRegistry): void {
+  const countByType = (): Map<string, number> => {
     const counts = new Map<string, number>()
     for (const type of process.getActiveResourcesInfo()) counts.set(type, (counts.get(type) ?? 0) + 1)
     return counts
@@ -118,33 +135,32 @@ function activeResources(registry: MetricRegistry): void {
     labels: ['type'],
     collect(metric) {
       metric.clear()
-      for (const [type, count] of types()) metric.set({ type }, count)
+      for (const [type, count] of countByType()) metric.set({ type }, count)
     },
   })
 }
 
-function activeTotals(gauge: (name: string, help: string, read: () => number) => void): void {
+function addActiveTotals(gauge: (name: string, help: string, read: () => number) => void): void {
   // These two lists are not documented, so they may disappear
-  const { _getActiveHandles: handles, _getActiveRequests: requests } = process as unknown as Record<
-    string,
-    (() => unknown[]) | undefined
-  >
+  const internals = process as unknown as Record<string, (() => unknown[]) | undefined>
+  const { _getActiveHandles: getHandles, _getActiveRequests: getRequests } = internals
   gauge(
     'nodejs_active_resources_total',
     'Total number of active resources.',
     () => process.getActiveResourcesInfo().length,
   )
-  if (handles !== undefined)
-    gauge('nodejs_active_handles_total', 'Total number of active handles.', () => handles.call(process).length)
-  if (requests !== undefined)
-    gauge('nodejs_active_requests_total', 'Total number of active requests.', () => requests.call(process).length)
+  if (getHandles !== undefined)
+    gauge('nodejs_active_handles_total', 'Total number of active handles.', () => getHandles.call(process).length)
+  if (getRequests !== undefined)
+    gauge('nodejs_active_requests_total', 'Total number of active requests.', () => getRequests.call(process).length)
 }
 
-function eventLoop(registry: MetricRegistry, resolution: number): () => void {
-  const delay = monitorEventLoopDelay({ resolution })
+/** Returns a function that stops the measurement. */
+function addEventLoopMetrics(registry: MetricRegistry, resolutionMs: number): () => void {
+  const delay = monitorEventLoopDelay({ resolution: resolutionMs })
   delay.enable()
   // Measured since the last scrape, in nanoseconds
-  const seconds: Readonly<Record<string, () => number>> = {
+  const readersByStatistic: Readonly<Record<string, () => number>> = {
     min: () => delay.min,
     max: () => delay.max,
     mean: () => delay.mean,
@@ -153,7 +169,7 @@ function eventLoop(registry: MetricRegistry, resolution: number): () => void {
     p90: () => delay.percentile(90),
     p99: () => delay.percentile(99),
   }
-  const gauges = Object.entries(seconds).map(([name, read]) => {
+  const gauges = Object.entries(readersByStatistic).map(([name, read]) => {
     const gauge = registry.gauge({
       name: `nodejs_eventloop_lag_${name}_seconds`,
       help: `Event loop delay since the last scrape: ${name}.`,
@@ -165,11 +181,11 @@ function eventLoop(registry: MetricRegistry, resolution: number): () => void {
     help: 'Lag of event loop in seconds.',
     // This collector also sets the gauges above, so that they are all read before the reset
     async collect(metric) {
-      for (const { gauge, read } of gauges) gauge.set(delay.count === 0 ? 0 : read() / 1e9)
+      for (const { gauge, read } of gauges) gauge.set(delay.count === 0 ? 0 : read() / nanosecondsPerSecond)
       delay.reset()
-      const start = performance.now()
+      const startMs = performance.now()
       await new Promise((resolve) => setImmediate(resolve))
-      metric.set((performance.now() - start) / 1000)
+      metric.set((performance.now() - startMs) / 1000)
     },
   })
   return () => delay.disable()

@@ -37,23 +37,24 @@ export function exporterSurface({
   probe,
   logger,
 }: PageOptions): Surface {
-  const onError = (error: Error): void => logger.warn({ err: error.message }, 'Some metrics could not be collected')
+  const logError = (error: Error): void => logger.warn({ err: error.message }, 'Some metrics could not be collected')
   // If one collector fails, the metrics of the others are still shown. The log and a counter report the failure
   const failures = registry.counter({
     name: `${name}_collect_failures_total`,
     help: 'Collectors that failed, or gave what does not fit.',
   })
-  const metrics = metricsHandler(registry, {
+  const serveMetrics = metricsHandler(registry, {
     registry,
     onFailure: 'continue',
     onError(error) {
       failures.inc()
-      onError(error)
+      logError(error)
     },
   })
-  // An exporter has no access file, so no route needs a right. If its web configuration has users, every route
-  // requires a login
-  const get = (path: string, handler: Route['handler']): Route => ({
+
+  // Promhive's server can restrict routes to users with certain rights. An exporter does not, but if its web
+  // configuration has users, every route requires a login.
+  const getRoute = (path: string, handler: Route['handler']): Route => ({
     methods: ['GET', 'HEAD'],
     path,
     right: 'none',
@@ -62,44 +63,45 @@ export function exporterSurface({
     api: false,
   })
   // A handler may return a function, which then writes the response to Node's own object
+  const handleMetrics: Route['handler'] = ({ raw: request }) => {
+    return (response) => serveMetrics(request, response)
+  }
   const routes = [
-    get(
-      telemetryPath,
-      ({ raw }) =>
-        (response) =>
-          metrics(raw, response),
-    ),
-    get('/health', () => plain(200, 'ok\n')),
-    get('/healthz', () => plain(200, 'ok\n')),
+    getRoute(telemetryPath, handleMetrics),
+    getRoute('/health', () => plain(200, 'ok\n')),
+    getRoute('/healthz', () => plain(200, 'ok\n')),
   ]
   if (probe !== null) {
     routes.push(
-      get('/probe', async ({ query, raw }) => {
+      getRoute('/probe', async ({ query, raw: request }) => {
         const parameters = new URLSearchParams(query)
         const target = parameters.get('target') ?? ''
         if (target === '') return plainError(400, 'Target parameter is missing')
-        const own = new Registry()
-        await probe({ target, parameters, registry: own })
-        return (response) => metricsHandler(own, { onError })(raw, response)
+        const probeRegistry = new Registry()
+        await probe({ target, parameters, registry: probeRegistry })
+        return (response) => metricsHandler(probeRegistry, { onError: logError })(request, response)
       }),
     )
   }
   if (telemetryPath !== '/') {
     const page = landingPage(name, version, about, telemetryPath, probe !== null)
-    routes.push(get('/', () => ({ status: 200, contentType: 'text/html; charset=utf-8', body: page })))
+    routes.push(getRoute('/', () => ({ status: 200, contentType: 'text/html; charset=utf-8', body: page })))
   }
+
   return {
     routes,
     routePrefix: '/',
+    // An exporter has no external URL, and allows no cross-origin requests.
     externalUrl: '',
     corsOrigin: '',
     apiPrefix: '/api/',
     errorResponse(thrown) {
       logger.error({ err: messageOf(thrown) }, 'Cannot answer a request')
-      return plainError(thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST' ? 400 : 500, messageOf(thrown))
+      const isBadRequest = thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST'
+      return plainError(isBadRequest ? 400 : 500, messageOf(thrown))
     },
-    notFound: (_path, _method, allowed) =>
-      allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
+    notFound: (_path, _method, allowedMethods) =>
+      allowedMethods.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
     // Requests are not measured
     observer: () => () => {},
   }

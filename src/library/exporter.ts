@@ -19,6 +19,10 @@ export { fastifyMetrics, requestMetrics, type RequestMetrics, type RequestMetric
 export { Pusher, RemoteWriter, SendError, type SendOptions } from './push.ts'
 export type { FlagSpec, FlagValues, Logger, Probe }
 
+/** As the server's limit for the size of responses. */
+const noLimit = 0
+
+/** The flags that every exporter has. `text` and `texts` take a flag's default and its help. */
 const webFlags = (listenAddress: string) =>
   flagTable({
     'web.listen-address': texts(
@@ -59,14 +63,14 @@ export async function startExporter<const F extends readonly FlagSpec[] = readon
   options: ExporterOptions<F>,
   argv: readonly string[],
 ): Promise<RunningExporter> {
-  const parsed = parseFlags(tableOf(options), argv)
+  const parsed = parseFlags(allFlags(options), argv)
   if (parsed.kind !== 'flags')
     throw new Error(parsed.kind === 'problem' ? parsed.message : `--${parsed.kind} is for runExporter`)
   return start(options, parsed.flags as Flags<F>)
 }
 
 type Flags<F extends readonly FlagSpec[]> = FlagValues<F> & FlagValues<ReturnType<typeof webFlags>>
-const tableOf = (options: ExporterOptions<readonly FlagSpec[]>): readonly FlagSpec[] => [
+const allFlags = (options: ExporterOptions<readonly FlagSpec[]>): readonly FlagSpec[] => [
   ...(options.flags ?? []),
   ...webFlags(options.listenAddress),
 ]
@@ -77,16 +81,19 @@ async function start<F extends readonly FlagSpec[]>(
 ): Promise<RunningExporter> {
   const { name, version, about, setup, probe } = options
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
+
   const registry = new Registry()
   const stopMetrics = collectDefaultMetrics(registry)
-  const build = registry.gauge({
+  const buildInfo = registry.gauge({
     name: `${name}_build_info`,
     help: `Always 1; the labels contain the version of ${name}.`,
     labels: ['version', 'nodeversion'],
   })
-  build.set({ version, nodeversion: process.version }, 1)
+  buildInfo.set({ version, nodeversion: process.version }, 1)
   await setup?.({ flags, registry, logger })
-  const path = flags['web.config.file']
+
+  const webConfigPath = flags['web.config.file']
+  // The routes that the server serves.
   const surface = exporterSurface({
     name,
     version,
@@ -96,14 +103,15 @@ async function start<F extends readonly FlagSpec[]>(
     probe: probe === undefined ? null : (request) => probe({ ...request, flags, logger }),
     logger,
   })
-  // Starts Promhive's HTTP server. A `responseBytesMax` of 0 means no limit
+
+  // Starts Promhive's HTTP server.
   const server: Api = await startEdge(
     {
       listenAddresses: flags['web.listen-address'],
-      webConfig: path === '' ? null : { path, files: webFiles },
+      webConfig: webConfigPath === '' ? null : { path: webConfigPath, files: webFiles },
       readTimeoutMs: 60_000,
       connectionsMax: 512,
-      responseBytesMax: 0,
+      responseBytesMax: noLimit,
     },
     () => surface,
     { clock: nodeClock(), logger },
@@ -123,20 +131,22 @@ export async function runExporter<const F extends readonly FlagSpec[] = readonly
   options: ExporterOptions<F>,
 ): Promise<void> {
   const { name, version, about } = options
-  const table = tableOf(options)
+  const table = allFlags(options)
   const parsed = parseFlags(table, process.argv.slice(2))
+
   const printLine = (text: string): void => void process.stdout.write(`${text}\n`)
   if (parsed.kind === 'help') return printLine(printFlagHelp(name, { about }, table))
   if (parsed.kind === 'version') return printLine(`${name}, version ${version} (node ${process.version})`)
-  const fail = (why: string): void => {
-    process.stderr.write(`${name}: error: ${why}\n`)
+
+  const fail = (reason: string): void => {
+    process.stderr.write(`${name}: error: ${reason}\n`)
     process.exitCode = 1
   }
   if (parsed.kind === 'problem') return fail(`${parsed.message}, try --help`)
   try {
     const exporter = await start(options, parsed.flags as Flags<F>)
-    const end = (): void => void exporter.close().finally(() => process.exit())
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, end)
+    const shutDown = (): void => void exporter.close().finally(() => process.exit())
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, shutDown)
   } catch (thrown) {
     fail(messageOf(thrown))
   }

@@ -45,17 +45,18 @@ const contentTypes: Readonly<Record<Format, string>> = {
 const sendMarginMs = 250
 /** Smaller responses are not compressed. */
 const compressBytesMin = 1_024
+const fastestGzipLevel = 1
+/** The longest delay that `setTimeout` accepts. */
+const timerMsMax = 2 ** 31 - 1
 
 type Compress = (body: Uint8Array) => Promise<Uint8Array>
+type GzipWithCallback = (body: Uint8Array, options: object, done: (error: Error | null, out: Buffer) => void) => void
+
+/** The encodings in the order of preference. */
 const encoders: Readonly<Partial<Record<string, Compress>>> = {
   // Only newer versions of Node support it
   ...(typeof zlib.zstdCompress === 'function' && { zstd: promisify(zlib.zstdCompress) as Compress }),
-  gzip: (body) =>
-    promisify(
-      zlib.gzip as (body: Uint8Array, options: object, done: (error: Error | null, out: Buffer) => void) => void,
-    )(body, {
-      level: 1,
-    }),
+  gzip: (body) => promisify(zlib.gzip as GzipWithCallback)(body, { level: fastestGzipLevel }),
 }
 
 /** @param source a registry, or a function that chooses one for a request. */
@@ -70,48 +71,51 @@ export function metricsHandler(
     requestsMax = 0,
     formats = ['openmetrics', 'protobuf'],
   } = options
-  const own = options.registry === undefined ? null : handlerMetrics(options.registry)
+  const selfMetrics = options.registry === undefined ? null : handlerMetrics(options.registry)
   let inFlight = 0
+
   const respond: MetricsHandler = async (request, response) => {
     const format = negotiate<Format>(request.headers.accept ?? '', ['text', ...formats])
     const registry = typeof source === 'function' ? await source(request) : source
-    const limit = new AbortController()
-    const timer = startTimer(limit, options.timeoutMs ?? 0, request.headers['x-prometheus-scrape-timeout-seconds'])
+    const deadline = new AbortController()
+    const timer = startTimer(deadline, options.timeoutMs ?? 0, request.headers['x-prometheus-scrape-timeout-seconds'])
     const { body, errors } = await registry
-      .expose({ format, createdSeries: options.createdSeries ?? false, signal: limit.signal })
+      .expose({ format, createdSeries: options.createdSeries ?? false, signal: deadline.signal })
       .finally(() => clearTimeout(timer))
+
     for (const error of errors) {
-      own?.errors.inc({ cause: 'gathering' })
+      selfMetrics?.errors.inc({ cause: 'gathering' })
       onError?.(error)
     }
     if (errors.length > 0 && onFailure === 'throw') throw errors[0]!
-    if (errors.length > 0 && (onFailure === 'fail' || body.length === 0)) {
+    const canShowOthers = onFailure !== 'fail' && body.length > 0
+    if (errors.length > 0 && !canShowOthers) {
       return refuse(
         response,
         500,
         `An error has occurred while serving metrics:\n\n${errors.map(messageOf).join('\n')}`,
       )
     }
-    const encoding =
-      compression && body.length >= compressBytesMin
-        ? encodingOf(String(request.headers['accept-encoding'] ?? ''))
-        : null
-    const sent = encoding === null ? body : await encoders[encoding]!(body)
+
+    const shouldCompress = compression && body.length >= compressBytesMin
+    const encoding = shouldCompress ? chooseEncoding(String(request.headers['accept-encoding'] ?? '')) : null
+    const encodedBody = encoding === null ? body : await encoders[encoding]!(body)
     if (response.destroyed) return
     response.writeHead(200, {
       'Content-Type': contentTypes[format],
-      'Content-Length': sent.length,
+      'Content-Length': encodedBody.length,
       Vary: 'Accept, Accept-Encoding',
       ...(encoding !== null && { 'Content-Encoding': encoding }),
     })
-    response.end(request.method === 'HEAD' ? undefined : sent)
+    response.end(request.method === 'HEAD' ? undefined : encodedBody)
   }
+
   return async (request, response) => {
-    if (own !== null) {
-      own.inFlight.inc()
+    if (selfMetrics !== null) {
+      selfMetrics.inFlight.inc()
       response.once('close', () => {
-        own.inFlight.dec()
-        own.requests.inc({ code: response.statusCode })
+        selfMetrics.inFlight.dec()
+        selfMetrics.requests.inc({ code: response.statusCode })
       })
     }
     if (request.method !== 'GET' && request.method !== 'HEAD')
@@ -119,6 +123,7 @@ export function metricsHandler(
     if (requestsMax > 0 && inFlight >= requestsMax) {
       return refuse(response, 503, `Limit of concurrent requests reached (${requestsMax}), try again later.`)
     }
+
     inFlight++
     try {
       await respond(request, response)
@@ -136,15 +141,15 @@ export function metricsHandler(
 function handlerMetrics(
   registry: MetricRegistry,
 ): Readonly<{ requests: Counter<'code'>; inFlight: Gauge; errors: Counter<'cause'> }> {
-  const shared = <M>(make: () => M): M => {
+  const createOrReuse = <M>(create: () => M): M => {
     try {
-      return make()
+      return create()
     } catch (thrown) {
       if (thrown instanceof AlreadyRegisteredError) return thrown.existing as M
       throw thrown
     }
   }
-  const requests = shared(() =>
+  const requests = createOrReuse(() =>
     registry.counter({
       name: 'promhttp_metric_handler_requests_total',
       help: 'Total number of scrapes by HTTP status code.',
@@ -153,7 +158,7 @@ function handlerMetrics(
   )
   // Adding 0 creates the series, so that they exist before the first scrape
   for (const code of [200, 500, 503]) requests.inc({ code }, 0)
-  const errors = shared(() =>
+  const errors = createOrReuse(() =>
     registry.counter({
       name: 'promhttp_metric_handler_errors_total',
       help: 'Total number of internal errors encountered by the promhttp metric handler.',
@@ -161,7 +166,7 @@ function handlerMetrics(
     }),
   )
   for (const cause of ['encoding', 'gathering']) errors.inc({ cause }, 0)
-  const inFlight = shared(() =>
+  const inFlight = createOrReuse(() =>
     registry.gauge({
       name: 'promhttp_metric_handler_requests_in_flight',
       help: 'Current number of scrapes being served.',
@@ -170,6 +175,7 @@ function handlerMetrics(
   return { requests, inFlight, errors }
 }
 
+/** Responds with an error in plain text, unless the response has already begun. */
 export function refuse(
   response: ServerResponse,
   status: number,
@@ -186,26 +192,30 @@ export function refuse(
 }
 
 /**
- * Aborts `limit` after `timeoutMs` (0: no limit), or just before the scrape timeout in `header`, whichever is first.
+ * Aborts `deadline` after `timeoutMs` (0: no limit), or just before the scrape timeout in `header`, whichever is first.
  */
 function startTimer(
-  limit: AbortController,
+  deadline: AbortController,
   timeoutMs: number,
   header: string | string[] | undefined,
 ): NodeJS.Timeout | undefined {
   const scrapeTimeoutMs = Number(header) * 1000 - sendMarginMs
-  const ms = Math.min(timeoutMs > 0 ? timeoutMs : Infinity, scrapeTimeoutMs > 0 ? scrapeTimeoutMs : Infinity)
-  return ms === Infinity ? undefined : setTimeout(() => limit.abort(), Math.min(ms, 2 ** 31 - 1))
+  // A missing header gives NaN, which counts as no limit too.
+  const orNoLimit = (limitMs: number): number => (limitMs > 0 ? limitMs : Infinity)
+  const delayMs = Math.min(orNoLimit(timeoutMs), orNoLimit(scrapeTimeoutMs))
+  if (delayMs === Infinity) return undefined
+  return setTimeout(() => deadline.abort(), Math.min(delayMs, timerMsMax))
 }
 
 /** The first of `encoders` that the client accepts, which is the cheapest; null if it accepts none. */
-function encodingOf(accept: string): string | null {
+function chooseEncoding(accept: string): string | null {
   // For each named encoding: whether it is accepted. A weight of q=0 refuses it
-  const taken = new Map(
+  const isAcceptedByName = new Map(
     accept.split(',').map((part) => {
       const [name = '', weight = ''] = part.split(';').map((piece) => piece.trim().toLowerCase())
       return [name, !/^q=0(\.0*)?$/.test(weight)] as const
     }),
   )
-  return Object.keys(encoders).find((name) => taken.get(name) ?? taken.get('*') ?? false) ?? null
+  const isAccepted = (name: string): boolean => isAcceptedByName.get(name) ?? isAcceptedByName.get('*') ?? false
+  return Object.keys(encoders).find(isAccepted) ?? null
 }

@@ -37,6 +37,11 @@ export type RequestMetrics = Readonly<{
   fastify: (app: FastifyApp, options: unknown, done: () => void) => void
 }>
 
+/** The status that nginx logs if the client has disconnected before the answer. */
+const clientClosedStatus = 499
+/** The label `route` of a request whose route is unknown. */
+const noRoute = ''
+
 /**
  * Adds `http_request_duration_seconds` and `http_requests_in_flight`,
  * which measure all requests that pass through one of the returned functions.
@@ -55,34 +60,36 @@ export function requestMetrics(registry: MetricRegistry, options: RequestMetrics
     name: `${prefix}http_requests_in_flight`,
     help: 'Requests that are being answered.',
   })
-  const watch = (request: IncomingMessage, response: ServerResponse, routeOf: () => string): void => {
-    const end = duration.startTimer({ method: request.method ?? '' })
+
+  const measure = (request: IncomingMessage, response: ServerResponse, routeOf: () => string): void => {
+    const stopTimer = duration.startTimer({ method: request.method ?? '' })
     inFlight.inc()
     response.once('close', () => {
       inFlight.dec()
-      // 499: the client disconnected before the answer
-      end({ route: routeOf(), code: response.writableFinished ? response.statusCode : 499 })
+      stopTimer({ route: routeOf(), code: response.writableFinished ? response.statusCode : clientClosedStatus })
     })
   }
+
   const fastify: RequestMetrics['fastify'] = (app, _options, done) => {
     app.addHook('onRequest', (request, reply, next) => {
-      watch(request.raw, reply.raw, () => request.routeOptions?.url ?? '')
+      measure(request.raw, reply.raw, () => request.routeOptions?.url ?? noRoute)
       next()
     })
     done()
   }
   // Tells fastify that the plugin applies to the whole application
   Object.assign(fastify, { [Symbol.for('skip-override')]: true })
+
   return {
-    wrap:
-      (listener, routeOf = () => '') =>
-      (request, response) => {
-        watch(request, response, () => routeOf(request))
+    wrap(listener, routeOf = () => noRoute) {
+      return (request, response) => {
+        measure(request, response, () => routeOf(request))
         listener(request, response)
-      },
+      }
+    },
     express(request: Routed, response, next) {
-      watch(request, response, () =>
-        request.route === undefined ? '' : `${request.baseUrl ?? ''}${String(request.route.path)}`,
+      measure(request, response, () =>
+        request.route === undefined ? noRoute : `${request.baseUrl ?? ''}${String(request.route.path)}`,
       )
       next()
     },

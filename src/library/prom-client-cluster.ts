@@ -14,12 +14,12 @@ import {
 } from './prom-client-registry.ts'
 
 /** The types of the messages between the primary process and the workers. */
-const asked = 'promhive:metrics-asked'
-const answered = 'promhive:metrics-answered'
+const requestType = 'promhive:metrics-asked'
+const responseType = 'promhive:metrics-answered'
 type Message = { type?: string; id?: number; metrics?: MetricObject[][]; error?: string }
-const responseMs = 5_000
+const responseTimeoutMs = 5_000
 
-const adders: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) => number>> = {
+const aggregatorFunctions: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) => number>> = {
   sum: (values) => values.reduce((a, b) => a + b, 0),
   first: (values) => values[0]!,
   min: (values) => smallest(values),
@@ -28,26 +28,28 @@ const adders: Readonly<Record<Exclude<Aggregator, 'omit'>, (values: number[]) =>
 }
 
 let registries: readonly Registry[] = [register]
-let requests = 0
+let nextRequestId = 0
 /** In the primary process: the handler for the workers' answers, by the id of the request. */
-const waiting = new Map<number, (message: Message) => void>()
-let listens = false
+const responseHandlers = new Map<number, (message: Message) => void>()
+let isListening = false
 
+/** In the primary process, listens for the workers' answers. In a worker, answers the primary's requests. */
 function listen(): void {
-  if (listens) return
-  listens = true
+  if (isListening) return
+  isListening = true
   if (cluster.isPrimary) {
     cluster.on('message', (_worker, message: Message) => {
-      if (message?.type === answered) waiting.get(message.id!)?.(message)
+      if (message?.type === responseType) responseHandlers.get(message.id!)?.(message)
     })
     return
   }
+
   process.on('message', (message: Message) => {
-    if (message?.type !== asked) return
+    if (message?.type !== requestType) return
     const { id } = message
     Promise.all(registries.map((registry) => registry.getMetricsAsJSON())).then(
-      (metrics) => process.send!({ type: answered, id, metrics }),
-      (thrown: unknown) => process.send!({ type: answered, id, error: messageOf(thrown) }),
+      (metrics) => process.send!({ type: responseType, id, metrics }),
+      (thrown: unknown) => process.send!({ type: responseType, id, error: messageOf(thrown) }),
     )
   })
 }
@@ -64,23 +66,25 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
   async clusterMetrics(): Promise<string> {
     const workers = Object.values(cluster.workers ?? {}).filter((worker) => worker?.isConnected() === true)
     if (workers.length === 0) return ''
-    const id = requests++
+
+    const id = nextRequestId++
     const lists: MetricObject[][] = []
     let timer: NodeJS.Timeout | undefined
     try {
       await new Promise<void>((resolve, reject) => {
-        timer = setTimeout(() => reject(new Error('Operation timed out.')), responseMs)
-        let left = workers.length
-        waiting.set(id, ({ metrics = [], error }) => {
+        timer = setTimeout(() => reject(new Error('Operation timed out.')), responseTimeoutMs)
+        let missingResponses = workers.length
+        responseHandlers.set(id, ({ metrics = [], error }) => {
           if (error !== undefined) reject(new Error(error))
           appendAll(lists, metrics)
-          if (--left === 0) resolve()
+          missingResponses--
+          if (missingResponses === 0) resolve()
         })
-        for (const worker of workers) worker!.send({ type: asked, id })
+        for (const worker of workers) worker!.send({ type: requestType, id })
       })
     } finally {
       clearTimeout(timer)
-      waiting.delete(id)
+      responseHandlers.delete(id)
     }
     return AggregatorRegistry.aggregate(lists, this.contentType).metrics()
   }
@@ -90,20 +94,20 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
    * `aggregator`.
    */
   static aggregate<T extends RegistryContentType>(lists: readonly MetricObject[][], contentType?: T): Registry<T> {
-    const whole = new Registry(contentType)
-    for (const [name, metrics] of grouped(lists.flat(), (metric) => metric.name)) {
+    const combined = new Registry(contentType)
+    for (const [name, metrics] of groupBy(lists.flat(), (metric) => metric.name)) {
       const { help, type, aggregator } = metrics[0]!
       if (aggregator === 'omit') continue
-      const add = adders[aggregator]
-      if (add === undefined) throw new Error(`'${String(aggregator)}' is not a defined aggregator.`)
-      const keyOf = ({ labels, metricName = '' }: MetricValue): string =>
-        JSON.stringify([metricName, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))])
-      const all = metrics.flatMap((metric) => metric.values)
-      const byLabels = grouped(all, keyOf)
-      const values = Array.from(byLabels.values(), (same) => ({
-        ...same[0]!,
-        value: add(same.map(({ value }) => value)),
+      const combine = aggregatorFunctions[aggregator]
+      if (combine === undefined) throw new Error(`'${String(aggregator)}' is not a defined aggregator.`)
+
+      const allValues = metrics.flatMap((metric) => metric.values)
+      const bySeries = groupBy(allValues, seriesKey)
+      const values = Array.from(bySeries.values(), (sameSeries) => ({
+        ...sameSeries[0]!,
+        value: combine(sameSeries.map(({ value }) => value)),
       }))
+
       const get = async (): Promise<MetricObject> => ({
         name,
         help,
@@ -112,7 +116,7 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
         values: values.map((value) => ({ ...value })),
       })
       // A combined metric has only its list of values, and no `instrument` that stores any
-      whole.registerMetric({
+      combined.registerMetric({
         name,
         help,
         type,
@@ -123,20 +127,26 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
         update: () => {},
       })
     }
-    return whole
+    return combined
   }
 
   /** For workers: sets the registries whose metrics are sent, instead of the global one. */
   static setRegistries(given: Registry | readonly Registry[]): void {
-    const all = Array.isArray(given) ? (given as readonly Registry[]) : [given as Registry]
-    for (const registry of all)
+    const givenList = Array.isArray(given) ? (given as readonly Registry[]) : [given as Registry]
+    for (const registry of givenList)
       if (!(registry instanceof Registry)) throw new TypeError(`Expected Registry, got ${typeof registry}`)
-    registries = all
+    registries = givenList
   }
 }
 
+/** Equal for the values that different workers have of one series. */
+function seriesKey({ labels, metricName = '' }: MetricValue): string {
+  const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))
+  return JSON.stringify([metricName, sortedLabels])
+}
+
 /** Map.groupBy, which Node 20 lacks. */
-function grouped<V>(values: readonly V[], keyOf: (value: V) => string): Map<string, V[]> {
+function groupBy<V>(values: readonly V[], keyOf: (value: V) => string): Map<string, V[]> {
   const groups = new Map<string, V[]>()
   for (const value of values) {
     pushTo(groups, keyOf(value), value)

@@ -1,8 +1,5 @@
 // Counter, Gauge, Histogram and Summary with the arguments, defaults and global registry of prom-client,
 // based on the metrics of src/library/client.
-//
-// The last argument of the wrapped metrics' constructors is always true: as in prom-client, a missing label counts as
-// empty.
 import { Desc } from './client/desc.ts'
 import { defaultBuckets, HistogramMetric } from './client/histogram-metric.ts'
 import type { LabelObject } from './client/label-table.ts'
@@ -55,6 +52,13 @@ export type ObserveDataWithExemplar<T extends string> = Exemplar<T> & { value: n
 const context: MetricContext = { nowMs: () => Date.now(), monotonicMs: () => performance.now(), exemplarLabels: null }
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
 
+/** As in prom-client, a missing label counts as empty, and not as an error. */
+const allowsMissingLabels = true
+/** As in prom-client, `_total` is not appended to the name of a counter. */
+const keepsExactName = true
+const noNativeBuckets = null
+
+/** The base of all four kinds. `T` is the union of the label names, and `I` the type of the wrapped metric. */
 abstract class PromMetric<T extends string, I extends Metric> implements Registered {
   readonly name: string
   readonly help: string
@@ -69,12 +73,14 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
    * property. It may be assigned as well.
    */
   collect?(): unknown
+
   constructor(kind: MetricTypeName, config: MetricConfiguration<T, never>, make: (desc: Desc) => I) {
     if (!isObject(config)) throw new TypeError('constructor expected a config object')
     if (!config.help) throw new Error('Missing mandatory help parameter')
     if (!config.name) throw new Error('Missing mandatory name parameter')
     if (config.collect !== undefined && typeof config.collect !== 'function')
       throw new Error('Optional "collect" parameter must be a function')
+
     this.name = config.name
     this.help = config.help
     this.labelNames = config.labelNames ?? config.labels ?? []
@@ -82,14 +88,16 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
     // Assigned only if given, because the property would hide the `collect` method of a subclass
     if (config.collect !== undefined) this.collect = config.collect
     this.hasExemplars = config.enableExemplars ?? false
-    // With `true`, the name is used as it is, without `_total` being appended
-    this.instrument = make(new Desc(kind, { name: config.name, help: config.help, labels: this.labelNames }, true))
+    const desc = new Desc(kind, { name: config.name, help: config.help, labels: this.labelNames }, keepsExactName)
+    this.instrument = make(desc)
+
     for (const registry of config.registers ?? [register]) {
       if (this.hasExemplars && registry.contentType !== openMetricsContentType)
         throw new TypeError('Exemplars are supported only on OpenMetrics registries')
       registry.registerMetric(this)
     }
   }
+
   update(): unknown {
     return this.collect?.()
   }
@@ -116,23 +124,24 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   }
   /** Starts a timer, and returns a function that gives the seconds since. */
   protected startSeconds(): () => number {
-    const start = context.monotonicMs()
-    return () => (context.monotonicMs() - start) / 1000
+    const startMs = context.monotonicMs()
+    return () => (context.monotonicMs() - startMs) / 1000
   }
 }
 
 export class Counter<T extends string = string> extends PromMetric<T, NumberMetric> {
   readonly type = 'counter'
   constructor(config: CounterConfiguration<T>) {
-    super('counter', config, (desc) => new NumberMetric(desc, context, true))
+    super('counter', config, (desc) => new NumberMetric(desc, context, allowsMissingLabels))
   }
   inc(labels: LabelValues<T>, value?: number): void
   inc(value?: number): void
   inc(data: IncreaseDataWithExemplar<T>): void
-  inc(first?: LabelValues<T> | IncreaseDataWithExemplar<T> | number, value?: number): void {
-    if (!this.hasExemplars) return this.instrument.inc(first as LabelObject | number, value)
-    const { labels = {}, value: by = 1, exemplarLabels } = (first ?? {}) as IncreaseDataWithExemplar<T>
-    this.instrument.inc(labels as LabelObject, by, exemplarLabels)
+  inc(labelsOrValue?: LabelValues<T> | IncreaseDataWithExemplar<T> | number, value?: number): void {
+    if (!this.hasExemplars) return this.instrument.inc(labelsOrValue as LabelObject | number, value)
+    // With exemplars, the only argument is an object with labels, value and exemplar.
+    const { labels = {}, value: amount = 1, exemplarLabels } = (labelsOrValue ?? {}) as IncreaseDataWithExemplar<T>
+    this.instrument.inc(labels as LabelObject, amount, exemplarLabels)
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): { inc: (value?: number) => void } {
     const series = this.instrument.labels(this.labelsOf(labels)) as Counter.Internal
@@ -143,43 +152,43 @@ export class Counter<T extends string = string> extends PromMetric<T, NumberMetr
 export class Gauge<T extends string = string> extends PromMetric<T, NumberMetric> {
   readonly type = 'gauge'
   constructor(config: GaugeConfiguration<T>) {
-    super('gauge', config, (desc) => new NumberMetric(desc, context, true))
+    super('gauge', config, (desc) => new NumberMetric(desc, context, allowsMissingLabels))
   }
   inc(labels: LabelValues<T>, value?: number): void
   inc(value?: number): void
-  inc(first?: LabelValues<T> | number, value?: number): void {
-    this.instrument.inc(first as LabelObject | number, value)
+  inc(labelsOrValue?: LabelValues<T> | number, value?: number): void {
+    this.instrument.inc(labelsOrValue as LabelObject | number, value)
   }
   dec(labels: LabelValues<T>, value?: number): void
   dec(value?: number): void
-  dec(first?: LabelValues<T> | number, value?: number): void {
-    this.instrument.dec(first as LabelObject | number, value)
+  dec(labelsOrValue?: LabelValues<T> | number, value?: number): void {
+    this.instrument.dec(labelsOrValue as LabelObject | number, value)
   }
   set(labels: LabelValues<T>, value: number): void
   set(value: number): void
-  set(first: LabelValues<T> | number, value?: number): void {
-    this.instrument.set(first as LabelObject | number, value)
+  set(labelsOrValue: LabelValues<T> | number, value?: number): void {
+    this.instrument.set(labelsOrValue as LabelObject | number, value)
   }
   setToCurrentTime(labels: LabelValues<T> = {}): void {
     this.instrument.setToCurrentTime(labels as LabelObject)
   }
   startTimer(labels?: LabelValues<T>): (labels?: LabelValues<T>) => number {
-    const seconds = this.startSeconds()
-    return (more) => {
-      const value = seconds()
-      this.set({ ...labels, ...more } as LabelValues<T>, value)
+    const elapsedSeconds = this.startSeconds()
+    return (moreLabels) => {
+      const value = elapsedSeconds()
+      this.set({ ...labels, ...moreLabels } as LabelValues<T>, value)
       return value
     }
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): GaugeSeries<T> {
-    const given = this.labelsOf(labels)
-    const one = this.instrument.labels(given) as Omit<GaugeSeries<T>, 'startTimer'>
+    const fixedLabels = this.labelsOf(labels)
+    const series = this.instrument.labels(fixedLabels) as Omit<GaugeSeries<T>, 'startTimer'>
     return {
-      inc: (value) => one.inc(value),
-      dec: (value) => one.dec(value),
-      set: (value) => one.set(value),
-      setToCurrentTime: () => one.setToCurrentTime(),
-      startTimer: () => this.startTimer(given as LabelValues<T>),
+      inc: (value) => series.inc(value),
+      dec: (value) => series.dec(value),
+      set: (value) => series.set(value),
+      setToCurrentTime: () => series.setToCurrentTime(),
+      startTimer: () => this.startTimer(fixedLabels as LabelValues<T>),
     }
   }
 }
@@ -196,7 +205,7 @@ export type ObserverSeries<T extends string> = {
 }
 
 /** Lets the methods of a series work without `this`, as they do in prom-client. */
-function bound<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
+function withBoundMethods<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
   return { observe: (value) => series.observe(value), startTimer: () => series.startTimer() }
 }
 
@@ -206,26 +215,31 @@ export class Histogram<T extends string = string> extends PromMetric<T, Histogra
     super(
       'histogram',
       config,
-      (desc) => new HistogramMetric(desc, context, config.buckets ?? defaultBuckets, null, true),
+      (desc) =>
+        new HistogramMetric(desc, context, config.buckets ?? defaultBuckets, noNativeBuckets, allowsMissingLabels),
     )
   }
   observe(value: number): void
   observe(labels: LabelValues<T>, value: number): void
   observe(data: Exemplar<T> & { value?: number }): void
-  observe(first: LabelValues<T> | Exemplar<T> | number, value?: number): void {
-    if (!this.hasExemplars) return this.instrument.observe(first as LabelObject | number, value)
-    const data = (isObject(first) ? first : { value: first }) as ObserveDataWithExemplar<T>
+  observe(labelsOrValue: LabelValues<T> | Exemplar<T> | number, value?: number): void {
+    if (!this.hasExemplars) return this.instrument.observe(labelsOrValue as LabelObject | number, value)
+    const data = (isObject(labelsOrValue) ? labelsOrValue : { value: labelsOrValue }) as ObserveDataWithExemplar<T>
     this.instrument.observe((data.labels ?? {}) as LabelObject, data.value!, data.exemplarLabels)
   }
   startTimer(
     labels?: LabelValues<T>,
     exemplarLabels?: Record<string, string | number>,
   ): (labels?: LabelValues<T>, exemplarLabels?: Record<string, string | number>) => number {
-    const seconds = this.startSeconds()
-    return (more, moreExemplarLabels) => {
-      const value = seconds()
+    const elapsedSeconds = this.startSeconds()
+    return (moreLabels, moreExemplarLabels) => {
+      const value = elapsedSeconds()
       const exemplar = { ...exemplarLabels, ...moreExemplarLabels }
-      this.instrument.observe({ ...labels, ...more } as LabelObject, value, this.hasExemplars ? exemplar : undefined)
+      this.instrument.observe(
+        { ...labels, ...moreLabels } as LabelObject,
+        value,
+        this.hasExemplars ? exemplar : undefined,
+      )
       return value
     }
   }
@@ -234,12 +248,12 @@ export class Histogram<T extends string = string> extends PromMetric<T, Histogra
     this.instrument.zero(labels as LabelObject)
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): ObserverSeries<T> {
-    return bound(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
+    return withBoundMethods(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
   }
 }
 
 /** The allowed error of a quantile: large in the middle to keep a summary small, and small for the outer quantiles. */
-const errorOf = (quantile: number): number => Math.min(quantile, 1 - quantile) / 10
+const allowedError = (quantile: number): number => Math.min(quantile, 1 - quantile) / 10
 
 export class Summary<T extends string = string> extends PromMetric<T, SummaryMetric> {
   readonly type = 'summary'
@@ -250,26 +264,29 @@ export class Summary<T extends string = string> extends PromMetric<T, SummaryMet
       ageBuckets,
       pruneAgedBuckets = false,
     } = config
-    const objectives = [...percentiles].sort((a, b) => a - b).map((quantile) => [quantile, errorOf(quantile)] as const)
-    const isWindow = maxAgeSeconds !== undefined && ageBuckets !== undefined
+    const objectives = [...percentiles]
+      .sort((a, b) => a - b)
+      .map((quantile) => [quantile, allowedError(quantile)] as const)
+    // Without a window, the quantiles are those of all observations since the start.
+    const hasWindow = maxAgeSeconds !== undefined && ageBuckets !== undefined
     const settings = {
       objectives,
-      maxAgeMs: isWindow ? maxAgeSeconds * 1000 : Infinity,
-      ageBuckets: isWindow ? ageBuckets : 1,
+      maxAgeMs: hasWindow ? maxAgeSeconds * 1000 : Infinity,
+      ageBuckets: hasWindow ? ageBuckets : 1,
       removesIdle: pruneAgedBuckets,
     }
-    super('summary', config, (desc) => new SummaryMetric(desc, context, settings, true))
+    super('summary', config, (desc) => new SummaryMetric(desc, context, settings, allowsMissingLabels))
   }
   observe(value: number): void
   observe(labels: LabelValues<T>, value: number): void
-  observe(first: LabelValues<T> | number, value?: number): void {
-    this.instrument.observe(first as LabelObject | number, value)
+  observe(labelsOrValue: LabelValues<T> | number, value?: number): void {
+    this.instrument.observe(labelsOrValue as LabelObject | number, value)
   }
   startTimer(labels?: LabelValues<T>): (labels?: LabelValues<T>) => number {
     return this.instrument.startTimer(labels as LabelObject) as (labels?: LabelValues<T>) => number
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): ObserverSeries<T> {
-    return bound(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
+    return withBoundMethods(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
   }
 }
 

@@ -17,9 +17,9 @@ export class Pushgateway {
     options: (RequestOptions & { requireJobName?: boolean }) | null = {},
     registry: Registry = register,
   ) {
-    const { requireJobName = true, ...rest } = options ?? {}
+    const { requireJobName = true, ...requestOptions } = options ?? {}
     this.#url = url
-    this.#options = rest
+    this.#options = requestOptions
     this.#requireJobName = requireJobName
     this.#registry = registry
   }
@@ -40,7 +40,9 @@ export class Pushgateway {
     const url = new URL(this.#url)
     const labels = jobName === '' ? [] : [['job', jobName] as const, ...Object.entries(groupings)]
     // The path is /metrics/job/‹job›, followed by /‹name›/‹value› for each grouping label
-    url.pathname = `${url.pathname.replace(/\/+$/, '')}/metrics${labels.map(([name, value]) => `/${encodeURIComponent(name)}/${encodeURIComponent(value)}`).join('')}`
+    const basePath = url.pathname.replace(/\/+$/, '')
+    const labelParts = labels.map(([name, value]) => `/${encodeURIComponent(name)}/${encodeURIComponent(value)}`)
+    url.pathname = `${basePath}/metrics${labelParts.join('')}`
     return this.#request(method, url)
   }
 
@@ -52,21 +54,21 @@ export class Pushgateway {
       body = await this.#registry.metrics()
       if (headers['Content-Encoding'] === 'gzip') body = gzipSync(body)
     }
+
+    const transport = url.protocol === 'https:' ? https : http
     return new Promise((resolve, reject) => {
-      const request = (url.protocol === 'https:' ? https : http).request(
-        url,
-        { ...this.#options, method, headers },
-        (resp) => {
-          let text = ''
-          resp.setEncoding('utf8')
-          resp.on('data', (part: string) => (text += part))
-          resp.on('error', reject)
-          resp.on('end', () => {
-            if (resp.statusCode! >= 400) reject(new Error(`push failed with status ${resp.statusCode}, ${text}`))
-            else resolve({ resp, body: text })
-          })
-        },
-      )
+      const request = transport.request(url, { ...this.#options, method, headers }, (response) => {
+        let text = ''
+        response.setEncoding('utf8')
+        response.on('data', (chunk: string) => {
+          text += chunk
+        })
+        response.on('error', reject)
+        response.on('end', () => {
+          if (response.statusCode! >= 400) reject(new Error(`push failed with status ${response.statusCode}, ${text}`))
+          else resolve({ resp: response, body: text })
+        })
+      })
       request.on('error', reject)
       request.on('timeout', () => request.destroy(new Error('Pushgateway request timed out')))
       request.end(body)

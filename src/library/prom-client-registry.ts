@@ -1,12 +1,11 @@
 // The registry of prom-client. Its metrics are based on src/library/client, with the names and labels that prom-client
 // allows.
-import { TextWriter } from '../../protocols/exposition/text-writer.ts'
+import { escapeValue, putBytes, TextWriter } from '../../protocols/exposition/text-writer.ts'
 import { SampleList } from '../../protocols/exposition/sample-list.ts'
 import type { FamilyWriter, RowLabels } from '../../protocols/exposition/family-writer.ts'
 import { writeFamilies } from '../../protocols/exposition/write.ts'
 import { utf8Bytes } from '../core/base/bytes.ts'
 import type { Instrument } from './client/metric.ts'
-import { escapeValue, putBytes } from '../../protocols/exposition/text-writer.ts'
 
 export type PrometheusContentType = 'text/plain; version=0.0.4; charset=utf-8'
 export type OpenMetricsContentType = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
@@ -81,11 +80,11 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
   }
   registerMetric(metric: Registered | ForeignMetric): void {
     // The metrics have a name, although prom-client's declarations do not mention it
-    const named = metric as Registered
-    const known = this.#metrics.get(named.name)
-    if (known !== undefined && known !== metric)
-      throw new Error(`A metric with the name ${named.name} has already been registered.`)
-    this.#metrics.set(named.name, named)
+    const registered = metric as Registered
+    const existing = this.#metrics.get(registered.name)
+    if (existing !== undefined && existing !== metric)
+      throw new Error(`A metric with the name ${registered.name} has already been registered.`)
+    this.#metrics.set(registered.name, registered)
   }
   removeSingleMetric(name: string): void {
     this.#metrics.delete(name)
@@ -129,19 +128,22 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
     // Without an instrument, a metric is a sum of processes (null), or belongs to the original prom-client (undefined)
     const isForeign = ({ instrument }: Registered): boolean => instrument === undefined || instrument === null
     await Promise.all(metrics.map(async (metric) => (isForeign(metric) ? null : metric.update())))
+
     const openMetrics = this.#contentType === openMetricsContentType
     const out = new TextWriter({ openMetrics, createdSeries: false, bytesExpected: 0 })
-    const rows = Object.keys(this.#defaultLabels).length === 0 ? out : withLabels(out, this.#defaultLabels)
-    const added: MetricObject[] = []
+    const hasDefaultLabels = Object.keys(this.#defaultLabels).length > 0
+    const writer = hasDefaultLabels ? withDefaultLabels(out, this.#defaultLabels) : out
+    const foreignMetrics: MetricObject[] = []
     for (const metric of metrics) {
-      if (isForeign(metric)) added.push(await metric.get())
+      if (isForeign(metric)) foreignMetrics.push(await metric.get())
       else {
-        rows.family(metric.instrument!.desc)
-        metric.instrument!.write(rows)
+        writer.family(metric.instrument!.desc)
+        metric.instrument!.write(writer)
       }
     }
+
     // Sums of other processes, and metrics of the original prom-client, are lists of samples
-    const listed = added.map(({ name, help, type, values }) => ({
+    const foreignFamilies = foreignMetrics.map(({ name, help, type, values }) => ({
       name,
       help,
       kind: type,
@@ -151,45 +153,49 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
         value,
       })),
     }))
+    const decoder = new TextDecoder()
+    if (foreignFamilies.length === 0) return decoder.decode(out.finish())
+
     // These lists come first, without OpenMetrics' end marker, which `out` writes
-    const text = new TextDecoder()
-    const front =
-      listed.length === 0
-        ? ''
-        : text.decode(writeFamilies(listed, openMetrics ? 'openmetrics' : 'text')).replace(/# EOF\n$/, '')
-    return front + text.decode(out.finish())
+    const foreignBytes = writeFamilies(foreignFamilies, openMetrics ? 'openmetrics' : 'text')
+    const foreignText = decoder.decode(foreignBytes).replace(/# EOF\n$/, '')
+    return foreignText + decoder.decode(out.finish())
   }
 }
 
 /** Adds labels to each series that does not have them. */
-function withLabels(out: TextWriter, defaults: Readonly<Record<string, unknown>>): FamilyWriter {
-  const all = Object.entries(defaults).map(([name, value]) => ({
+function withDefaultLabels(out: TextWriter, defaults: Readonly<Record<string, unknown>>): FamilyWriter {
+  const encodedDefaults = Object.entries(defaults).map(([name, value]) => ({
     name,
     text: utf8Bytes(`,${name}="${escapeValue(String(value))}"`),
   }))
-  // One wrapper serves all rows: `around` points it at a row's own labels just before that row is written
-  let inner: RowLabels
-  const labels: RowLabels = {
+
+  // A row is a series of a metric, and `RowLabels` writes the labels of rows. One wrapper serves all metrics: `wrap`
+  // points it at a metric's `RowLabels` just before one of its rows is written.
+  let currentRowLabels: RowLabels
+  const wrapper: RowLabels = {
     putText(bytes, row) {
-      const own = inner.pairs(row)
-      for (const { name, text } of all) {
-        if (!own.some((label, i) => i % 2 === 0 && label === name && own[i + 1] !== ''))
-          putBytes(bytes, text, 0, text.length)
+      // Names and values alternate.
+      const pairs = currentRowLabels.pairs(row)
+      for (const { name, text } of encodedDefaults) {
+        const hasLabel = pairs.some((label, i) => i % 2 === 0 && label === name && pairs[i + 1] !== '')
+        if (!hasLabel) putBytes(bytes, text, 0, text.length)
       }
-      inner.putText(bytes, row)
+      currentRowLabels.putText(bytes, row)
     },
-    putPairs: (bytes, row) => inner.putPairs(bytes, row),
-    pairs: (row) => inner.pairs(row),
+    putPairs: (bytes, row) => currentRowLabels.putPairs(bytes, row),
+    pairs: (row) => currentRowLabels.pairs(row),
   }
-  const around = (own: RowLabels): RowLabels => {
-    inner = own
-    return labels
+  const wrap = (rowLabels: RowLabels): RowLabels => {
+    currentRowLabels = rowLabels
+    return wrapper
   }
+
   return {
     family: (head) => out.family(head),
-    number: (own, row, value, details) => out.number(around(own), row, value, details),
-    histogram: (own, row, histogram) => out.histogram(around(own), row, histogram),
-    summary: (own, row, summary) => out.summary(around(own), row, summary),
+    number: (rowLabels, row, value, details) => out.number(wrap(rowLabels), row, value, details),
+    histogram: (rowLabels, row, histogram) => out.histogram(wrap(rowLabels), row, histogram),
+    summary: (rowLabels, row, summary) => out.summary(wrap(rowLabels), row, summary),
     finish: () => out.finish(),
   }
 }
@@ -200,9 +206,12 @@ export function valuesOf(instrument: Instrument): MetricValue[] {
   list.family(instrument.desc)
   instrument.write(list)
   return list.samples.map(({ family, name, labels, value }) => {
-    const object: Record<string, string> = {}
-    for (let i = 0; i < labels.length; i += 2) if (labels[i + 1] !== '') object[labels[i]!] = labels[i + 1]!
-    return { value, labels: object, ...(name !== family.name && { metricName: name }) }
+    const labelsByName: Record<string, string> = {}
+    for (let i = 0; i < labels.length; i += 2) {
+      const labelValue = labels[i + 1]!
+      if (labelValue !== '') labelsByName[labels[i]!] = labelValue
+    }
+    return { value, labels: labelsByName, ...(name !== family.name && { metricName: name }) }
   })
 }
 

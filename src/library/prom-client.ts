@@ -82,26 +82,33 @@ const aggregators: Readonly<Record<string, Aggregator>> = {
   nodejs_eventloop_lag_max_seconds: 'max',
 }
 
+const noSignal = null
+
+// Exported as `collectDefaultMetrics`.
 function addDefaultMetrics<T extends RegistryContentType>(config: DefaultMetricsConfiguration<T> = {}): void {
   const { prefix = '', labels = {}, gcDurationBuckets, eventLoopMonitoringPrecision } = config
   const constLabels = Object.fromEntries(Object.entries(labels).map(([name, value]) => [name, String(value)]))
-  const own = new MetricRegistry(
+  const clientRegistry = new MetricRegistry(
     { nowMs: () => Date.now(), monotonicMs: () => performance.now(), exemplarLabels: null },
     { prefix, labels: constLabels },
   )
-  collect(own, {
+  collect(clientRegistry, {
     totals: true,
     ...(gcDurationBuckets !== undefined && { gcDurationBuckets }),
     ...(eventLoopMonitoringPrecision !== undefined && { eventLoopResolutionMs: eventLoopMonitoringPrecision }),
   })
-  // The metrics are created in a registry of src/library/client, and each is then wrapped for prom-client's
-  for (const source of own.sources()) {
+
+  // The metrics were created in a registry of src/library/client. Each is now wrapped for prom-client's registry.
+  for (const source of clientRegistry.sources()) {
     const instrument = source as Instrument
     const { name, help, kind } = instrument.desc
     const type = kind as MetricTypeName
-    const aggregator = aggregators[name.slice(prefix.length)] ?? (name.includes('_eventloop_lag_') ? 'average' : 'sum')
-    const update = (): unknown => instrument.refresh?.(null)
-    ;(config.register ?? register).registerMetric({
+    const usualAggregator = name.includes('_eventloop_lag_') ? 'average' : 'sum'
+    const aggregator = aggregators[name.slice(prefix.length)] ?? usualAggregator
+    const update = (): unknown => instrument.refresh?.(noSignal)
+
+    const targetRegistry = config.register ?? register
+    targetRegistry.registerMetric({
       name,
       help,
       type,

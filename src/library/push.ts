@@ -17,6 +17,10 @@ export type SendOptions = Readonly<{
   fetch?: typeof fetch
 }>
 
+const noResponseStatus = 0
+/** An error message shows at most this many characters of the response. */
+const shownResponseLengthMax = 500
+
 async function send(
   method: string,
   url: string,
@@ -25,8 +29,11 @@ async function send(
   options: SendOptions,
 ): Promise<void> {
   const { user, timeoutMs = 10_000 } = options
-  if (user !== undefined)
-    headers['Authorization'] = `Basic ${Buffer.from(`${user.name}:${user.password}`).toString('base64')}`
+  if (user !== undefined) {
+    const credentials = Buffer.from(`${user.name}:${user.password}`).toString('base64')
+    headers['Authorization'] = `Basic ${credentials}`
+  }
+
   let response: Response
   try {
     const signal = AbortSignal.timeout(timeoutMs)
@@ -34,11 +41,13 @@ async function send(
     response = await (options.fetch ?? fetch)(url, body === null ? init : { ...init, body: new Uint8Array(body) })
   } catch (thrown) {
     const cause = thrown instanceof Error && thrown.cause !== undefined ? thrown.cause : thrown
-    throw new SendError(`cannot ${method} ${url}: ${messageOf(cause)}`, 0, thrown)
+    throw new SendError(`cannot ${method} ${url}: ${messageOf(cause)}`, noResponseStatus, thrown)
   }
+
   const text = await response.text().catch(() => '')
-  if (!response.ok)
-    throw new SendError(`cannot ${method} ${url}: ${response.status} ${text.trim().slice(0, 500)}`, response.status)
+  if (response.ok) return
+  const shownText = text.trim().slice(0, shownResponseLengthMax)
+  throw new SendError(`cannot ${method} ${url}: ${response.status} ${shownText}`, response.status)
 }
 
 /** `status` is 0 if there was no response. */
@@ -65,7 +74,9 @@ export class Pusher {
     this.#registry = registry
     this.#options = options
     const labels = [['job', options.job] as const, ...Object.entries(options.grouping ?? {})]
-    this.#url = `${options.url.replace(/\/+$/, '')}/metrics${labels.map(([name, value]) => pathPart(name, value)).join('')}`
+    const baseUrl = options.url.replace(/\/+$/, '')
+    const groupPath = labels.map(([name, value]) => pathPart(name, value)).join('')
+    this.#url = `${baseUrl}/metrics${groupPath}`
   }
   /** Replaces all metrics of the group. */
   push(): Promise<void> {
@@ -76,7 +87,9 @@ export class Pusher {
     return this.#send('POST')
   }
   delete(): Promise<void> {
-    return send('DELETE', this.#url, null, {}, this.#options)
+    const noBody = null
+    const noHeaders = {}
+    return send('DELETE', this.#url, noBody, noHeaders, this.#options)
   }
   async #send(method: string): Promise<void> {
     const { body, errors } = await this.#registry.expose({ format: 'protobuf' })
@@ -96,6 +109,12 @@ function pathPart(name: string, value: string): string {
 }
 
 const retriesMax = 5
+const backOff = { firstMs: 100 }
+
+function isRetryable(thrown: unknown): boolean {
+  if (!(thrown instanceof SendError)) return false
+  return thrown.status === noResponseStatus || thrown.status === 429 || thrown.status >= 500
+}
 
 /** Sends the metrics of a registry by remote write (1.0), once or repeatedly. Native buckets are not sent. */
 export class RemoteWriter {
@@ -117,33 +136,33 @@ export class RemoteWriter {
     const { url, labels = {} } = this.#options
     const nowMs = Date.now()
     const samples = await this.#registry.samples()
-    const types = new Map(samples.map(({ family }) => [family.name, family]))
-    const metadata = Array.from(types.values(), ({ name, help, kind, unit }): SentMetadata => ({
+
+    const familiesByName = new Map(samples.map(({ family }) => [family.name, family]))
+    const metadata = Array.from(familiesByName.values(), ({ name, help, kind, unit }): SentMetadata => ({
       family: name,
-      type: typeOf(kind),
+      type: metricTypeOfKind(kind),
       help,
       unit,
     }))
     const series = samples.map(({ family, name, labels: pairs, value, timeMs }) => {
-      const own = new Map([...Object.entries(labels), ['__name__', name] as const])
-      for (let i = 0; i < pairs.length; i += 2) own.set(pairs[i]!, pairs[i + 1]!)
+      const labelsByName = new Map([...Object.entries(labels), ['__name__', name] as const])
+      for (let i = 0; i < pairs.length; i += 2) labelsByName.set(pairs[i]!, pairs[i + 1]!)
       // A sample without a time of its own has 0
-      return { labels: labelsFrom(own), family: family.name, value, timeMs: timeMs === 0 ? nowMs : timeMs }
+      return { labels: labelsFrom(labelsByName), family: family.name, value, timeMs: timeMs === 0 ? nowMs : timeMs }
     })
+
     const body = snappy.compress(encodeWriteV1(series, metadata))
     const headers = {
       'Content-Type': 'application/x-protobuf',
       'Content-Encoding': 'snappy',
       'X-Prometheus-Remote-Write-Version': '0.1.0',
     }
-    for (let tried = 0; ; tried++) {
+    for (let retries = 0; ; retries++) {
       try {
         return await send('POST', url, body, { ...headers }, this.#options)
       } catch (thrown) {
-        const isRetryable =
-          thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
-        if (!isRetryable || tried === retriesMax) throw thrown
-        await new Promise((resolve) => setTimeout(resolve, doubledWaitMs({ firstMs: 100 }, tried)))
+        if (!isRetryable(thrown) || retries === retriesMax) throw thrown
+        await new Promise((resolve) => setTimeout(resolve, doubledWaitMs(backOff, retries)))
       }
     }
   }
@@ -153,7 +172,8 @@ export class RemoteWriter {
     this.#timer ??= setTimeout(() => {
       this.#sending = this.write().catch(onError)
       void this.#sending.finally(() => {
-        if (this.#timer === null) return
+        const isStopped = this.#timer === null
+        if (isStopped) return
         this.#timer = null
         this.start(intervalMs, onError)
       })
@@ -168,6 +188,6 @@ export class RemoteWriter {
   }
 }
 
-function typeOf(kind: string): MetricType {
+function metricTypeOfKind(kind: string): MetricType {
   return kind === 'untyped' ? 'unknown' : (kind as MetricType)
 }

@@ -1,5 +1,5 @@
 // The rule by which releases 0.3 to 0.8 chose the samples of an HA pair. It applies to the records that these releases
-// wrote: those still in the log at an upgrade, and those of a hive that still has such nodes, because the replicas of a
+// wrote: those still in the log at an upgrade, and those of a hive that still has such nodes, because all copies of a
 // shard must stay equal. Unlike series-rule.ts, it trusts the estimated step (the scrape interval), and drops all late
 // samples after the last gap that it has noticed.
 import { origin } from '../../core/model/senders/sample-origin.ts'
@@ -9,29 +9,29 @@ import { verdict, type PairRows, type SeriesState, type Verdict } from './series
 
 /**
  * Judges a sample by the rule of the release that its origin names. Must be called in the order of the log.
- * @param role the sample's origin in the record. `plain` means that it was written without an election.
+ * @param sampleOrigin the sample's origin in the record. `plain` means that it was written without an election.
  */
-export function judgeOlderSample(rows: PairRows, sample: PairSample, role: number): Verdict {
+export function judgeOlderSample(rows: PairRows, sample: PairSample, sampleOrigin: number): Verdict {
   const { series, replica, timeMs, isMarker } = sample
-  const judged =
-    role === origin.plain
+  const result =
+    sampleOrigin === origin.plain
       ? judgeWithoutElection(rows, series, replica, timeMs, isMarker)
       : judgeByEstimatedStep(rows, sample)
-  // Older releases lack the newer fields of a series' state, so these are derived from the others.
+  // The fields that later releases added to a series' state (its extension) are derived from the older fields.
   rows.resetExtension(series)
-  return judged
+  return result
 }
 
 function judgeByEstimatedStep(rows: PairRows, sample: PairSample): Verdict {
   // Registers the sending server (`replica`) with the series, and creates the state if it is the first.
   rows.enter(sample.series, sample.replica)
   const state = rows.load(sample.series)
-  // Without a shortest distance, the estimated step alone decides what is covered
+  // The current rule caps the estimated step at the shortest distance between two samples. 0 turns that cap off.
   state.shortestMs = 0
   noteArrival(state, sample)
-  const judged = judge(state, sample)
+  const result = judge(state, sample)
   rows.save(state)
-  return judged
+  return result
 }
 
 /**

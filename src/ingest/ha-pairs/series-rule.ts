@@ -11,11 +11,15 @@
 //   elected       stored, unless just after the partner's        looked up
 //   standby       dropped, unless the elected server is overdue  looked up, unless the state proves that it is covered
 //
-// A late sample is one that is not newer than all stored samples. "Looked up" means that the shard checks whether its
-// stored samples already cover that time (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the
-// log, so all replicas of a shard and all readers of its log agree. A step is the scrape interval (timing.ts).
-// `replica` is the number of a server of the pair. The active server of a series is the one that sent its newest stored
-// sample. The verdict `duplicate` drops a sample, and a marker is a staleness marker.
+// "Looked up" means that the shard checks whether its stored samples already cover that time
+// (src/storage/shards/worker/ingest/pair-gaps.ts). A verdict depends only on the log, so all copies of a shard and all
+// readers of its log agree. The verdict `duplicate` drops a sample.
+//
+//   replica   the number of one server of the pair
+//   active    the server that sent the series' newest stored sample
+//   late      not newer than all stored samples
+//   step      the scrape interval (timing.ts)
+//   marker    a staleness marker
 import { failoverMs, nextShortestMs, nextStepMs } from './timing.ts'
 import { gapSteps, storedDurationMs, verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'
 
@@ -45,13 +49,18 @@ export const reachSteps = 0.57
  * cover the sample.
  */
 export const shortStepMs = 5_000
+/** An ended series counts as returning if a server sends it again after a pause of more than this many steps. */
+const pauseSteps = 1.5
+const extraWaitMsMax = 30_000
+/** The value of `gapStartMs` if the state remembers no gap. */
+const noGapMs = Infinity
 
 /**
  * How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail
  * over first.
  */
 export function standbyWaitMs(stepMs: number): number {
-  return failoverMs(stepMs) + Math.min(stepMs / 2, 30_000)
+  return failoverMs(stepMs) + Math.min(stepMs / 2, extraWaitMsMax)
 }
 
 /** Must be called in the order of the log, for every sample of a replica that steady-samples.ts has not judged. */
@@ -61,28 +70,33 @@ export function judgeWithElection(rows: PairRows, sample: PairSample): Verdict {
   const state = rows.load(sample.series)
   noteShortest(state, sample)
   noteArrival(state, sample)
-  const judged = judge(state, sample)
+  const result = judge(state, sample)
   rows.save(state)
-  return judged
+  return result
 }
 
 function judge(state: SeriesState, sample: PairSample): Verdict {
   if (sample.timeMs > state.newestMs) return judgeInOrder(state, sample)
   if (isLoneSender(state, sample)) return verdict.store
-  // After a crash, the receiver writes held samples again. They must not undo a deletion
-  if (sample.timeMs >= state.gaplessFromMs && sample.timeMs <= state.deletedUntilMs) return verdict.duplicate
-  return !sample.isElected && isStandbyCovered(state, sample) ? verdict.duplicate : judgeLate(state, sample)
+
+  // After a crash, the receiver writes the samples again that were waiting for an election. They must not bring back
+  // samples that were deleted meanwhile.
+  const mayHaveBeenDeleted = sample.timeMs >= state.gaplessFromMs && sample.timeMs <= state.deletedUntilMs
+  if (mayHaveBeenDeleted) return verdict.duplicate
+
+  if (!sample.isElected && isStandbyCovered(state, sample)) return verdict.duplicate
+  return judgeLate(state, sample)
 }
 
-/** By how much a sample follows the newest one that its server has sent. */
-function distanceMsOf(state: SeriesState, { replica, timeMs }: PairSample): number {
+/** By how much a sample follows the newest one that its server has sent; Infinity for the server's first. */
+function distanceFromLastSentMs(state: SeriesState, { replica, timeMs }: PairSample): number {
   return timeMs - (replica === state.active ? state.activeSentMs : state.standbySentMs)
 }
 
 /** Updates the shortest recent distance between two samples of one server. */
 function noteShortest(state: SeriesState, sample: PairSample): void {
   if (sample.isMarker) return
-  state.shortestMs = storedDurationMs(nextShortestMs(state.shortestMs, distanceMsOf(state, sample)))
+  state.shortestMs = storedDurationMs(nextShortestMs(state.shortestMs, distanceFromLastSentMs(state, sample)))
 }
 
 /**
@@ -91,7 +105,7 @@ function noteShortest(state: SeriesState, sample: PairSample): void {
  */
 export function noteArrival(state: SeriesState, sample: PairSample): void {
   const { replica, timeMs, isElected, isMarker } = sample
-  const distanceMs = distanceMsOf(state, sample)
+  const distanceMs = distanceFromLastSentMs(state, sample)
   if (distanceMs > 0 && !isMarker) {
     if (distanceMs < Infinity) learnStep(state, storedDurationMs(distanceMs))
     if (replica === state.active) state.activeSentMs = timeMs
@@ -100,8 +114,9 @@ export function noteArrival(state: SeriesState, sample: PairSample): void {
 
   // The standby may be the first to see a series begin, or return after a pause. The wait then starts with its sample
   const isFirst = state.newestMs === -Infinity && distanceMs === Infinity
-  const isReturn = state.hasEnded && distanceMs > 1.5 * state.stepMs
-  if (isElected || ((isFirst || isReturn) && !isMarker)) state.awaitedMs = Math.max(state.awaitedMs, timeMs)
+  const isReturn = state.hasEnded && distanceMs > pauseSteps * state.stepMs
+  const startsSeries = (isFirst || isReturn) && !isMarker
+  if (isElected || startsSeries) state.awaitedMs = Math.max(state.awaitedMs, timeMs)
 }
 
 function learnStep(state: SeriesState, distanceMs: number): void {
@@ -114,10 +129,11 @@ export function judgeInOrder(state: SeriesState, sample: PairSample): Verdict {
   if (!continuesSeries(state, sample)) return verdict.duplicate
   if (sample.replica !== state.active) state.swap()
 
+  // The state remembers only the last gap between stored samples, and the longest distance between them since then.
   const leadMs = sample.timeMs - state.newestMs
-  // The sample begins the series or follows a gap. Only the last gap is remembered, and Infinity means none.
-  if (state.isAbsent || leadMs > gapSteps * state.learnedStepMs) {
-    state.gapStartMs = state.isAbsent ? Infinity : state.newestMs
+  const followsGap = leadMs > gapSteps * state.learnedStepMs
+  if (state.isAbsent || followsGap) {
+    state.gapStartMs = state.isAbsent ? noGapMs : state.newestMs
     state.gaplessFromMs = sample.timeMs
     state.longestMs = 0
   } else if (leadMs > state.longestMs) state.longestMs = Math.ceil(leadMs)
@@ -132,17 +148,23 @@ function continuesSeries(state: SeriesState, { replica, timeMs, isElected, isMar
   const isActive = replica === state.active
   const leadMs = timeMs - state.newestMs
 
+  // `isAbsent` means that the series has ended, or has no stored sample yet.
   if (isMarker) {
     if (!isElected) return isActive && !state.isAbsent
     // A marker may be the first entry of a series, whose samples are in a block, or still held by another node
     return !state.isAbsent || state.newestMs === -Infinity
   }
 
-  // `coverStepMs` is a cautious estimate of the step, and 0 while the step is unknown.
-  if (isElected) return isActive || state.isAbsent || leadMs > (state.coverStepMs * spacingSteps || unknownSpacingMs)
+  if (isElected) {
+    if (isActive || state.isAbsent) return true
+    // `coverStepMs` is a cautious estimate of the step, and 0 while the step is unknown.
+    const spacingMs = state.coverStepMs * spacingSteps || unknownSpacingMs
+    return leadMs > spacingMs
+  }
 
   const waitMs = standbyWaitMs(state.stepMs)
-  return timeMs - state.awaitedMs > waitMs && (isActive || leadMs > waitMs)
+  const isElectedServerOverdue = timeMs - state.awaitedMs > waitMs
+  return isElectedServerOverdue && (isActive || leadMs > waitMs)
 }
 
 /**
@@ -159,7 +181,9 @@ export function isLoneSender(state: SeriesState, { timeMs, isElected, isMarker }
  */
 function isStandbyCovered(state: SeriesState, { timeMs }: PairSample): boolean {
   if (timeMs < state.gaplessFromMs) return false
-  return Math.min(state.newestMs - timeMs, state.longestMs) <= standbyWaitMs(state.stepMs)
+  // The next stored sample is no further away than the newest one, nor than the longest distance between two of them.
+  const distanceMsMax = Math.min(state.newestMs - timeMs, state.longestMs)
+  return distanceMsMax <= standbyWaitMs(state.stepMs)
 }
 
 /** Tells the shard what the state knows about a sample that is not newer than all stored ones. */
@@ -174,13 +198,14 @@ export function judgeLate(state: SeriesState, sample: PairSample): Verdict {
   // and whether a stored sample is known to be near.
   if (!sample.isElected) return verdict.lateOfPartner
   if (sample.replica === state.active) return verdict.late
-  const isNear = state.gaplessFromMs - sample.timeMs <= (state.learnedStepMs || shortStepMs) * reachSteps
+  const reachMs = (state.learnedStepMs || shortStepMs) * reachSteps
+  const isNear = state.gaplessFromMs - sample.timeMs <= reachMs
   return isNear ? verdict.lateOfPartner : verdict.lateOfEarlierTerm
 }
 
 /**
- * Whether a sample lies well inside the last gap. The state remembers this gap even after a cut has removed the samples
- * around it from the head.
+ * Whether a sample lies well inside the last gap. The state remembers this gap even after the samples around it have
+ * moved from the head into a block.
  */
 function isInLastGap(state: SeriesState, { timeMs, isElected, isMarker }: PairSample): boolean {
   if (isMarker && !isElected) return false

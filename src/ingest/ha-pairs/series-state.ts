@@ -8,7 +8,7 @@
 //                         u32  shortest │ longest
 //
 // Snapshots and checkpoints store these bytes, and releases up to 0.8 know only the base, so its layout is fixed.
-// The rule works on a `SeriesState`, which `load` unpacks and `save` packs.
+// The rule (series-rule.ts) works on a `SeriesState`, which `load` unpacks and `save` packs.
 import { growTo } from '../../core/base/grow-column.ts'
 import { coverStepMs, unknownStepMs } from './timing.ts'
 
@@ -32,8 +32,11 @@ export type Verdict = (typeof verdict)[keyof typeof verdict]
 /** The rows of some series, for a snapshot. `series` has their indexes in the snapshot, and `rows` their bases. */
 export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array; extensions?: Uint8Array }>
 
+/** In place of a replica. The numbers of real ones are above 0. */
+export const noReplica = 0
+
 /** Indexes into a row as doubles. */
-export const rowTime = {
+export const timeField = {
   newest: 0,
   awaitedOrGapStart: 1,
   active: 2,
@@ -43,32 +46,36 @@ export const rowTime = {
   deletedUntil: 8,
 } as const
 /** Indexes into a row as 32-bit words. */
-export const word = { active: 10, standby: 11, step: 12, flags: 13, shortest: 18, longest: 19 } as const
+export const wordField = { active: 10, standby: 11, step: 12, flags: 13, shortest: 18, longest: 19 } as const
 /** The length of a row in doubles, and in words. */
-export const rowTimes = 10
-export const rowWords = 20
+export const timesPerRow = 10
+export const wordsPerRow = 20
 const baseBytes = 56
 const extensionBytes = 24
 const rowBytes = baseBytes + extensionBytes
+const growthFactor = 1.25
 
-/** The parts of `word.flags`. */
+/** The parts of `wordField.flags`. */
 export const hasEndedBit = 1
 export const hasGapBit = 2
 export const distanceShift = 2
 /** Stored samples that are more than this many steps (scrape intervals) apart have a gap between them. */
 export const gapSteps = 1.6
 
-/** A duration as a row can hold it: in whole milliseconds, and at most six days. */
+/** About six days. A distance of this size still fits into the upper bits of `wordField.flags`. */
+const storedDurationMsMax = 2 ** 29
+
+/** A duration as a row can hold it. */
 export function storedDurationMs(durationMs: number): number {
-  return Math.min(Math.ceil(durationMs), 2 ** 29)
+  return Math.min(Math.ceil(durationMs), storedDurationMsMax)
 }
 
 /** The unpacked row of one series. */
 export class SeriesState {
   series = 0
-  /** Replicas. `standby` is 0 until a second one has sent the series. */
-  active = 0
-  standby = 0
+  /** Replicas. There is no standby until a second one has sent the series. */
+  active = noReplica
+  standby = noReplica
   /** The time of the newest sample that each of them has sent, stored or not. */
   activeSentMs = -Infinity
   standbySentMs = -Infinity
@@ -107,7 +114,7 @@ export class SeriesState {
   }
 
   get hasPartner(): boolean {
-    return this.standby !== 0
+    return this.standby !== noReplica
   }
 
   /** Whether the series has ended, or has no stored sample yet. */
@@ -138,58 +145,61 @@ export class PairRows {
   /** The state of a series that has a replica. The object is reused by the next call. */
   load(series: number): SeriesState {
     const { times, words } = this
-    const t = series * rowTimes
-    const w = series * rowWords
-    const flags = words[w + word.flags]!
+    const timesStart = series * timesPerRow
+    const wordsStart = series * wordsPerRow
+    const flags = words[wordsStart + wordField.flags]!
     const hasGap = (flags & hasGapBit) !== 0
 
     const state = this.#state
     state.series = series
-    state.active = words[w + word.active]!
-    state.standby = words[w + word.standby]!
-    state.activeSentMs = times[t + rowTime.active]!
-    state.standbySentMs = times[t + rowTime.standby]!
-    state.newestMs = times[t + rowTime.newest]!
+    state.active = words[wordsStart + wordField.active]!
+    state.standby = words[wordsStart + wordField.standby]!
+    state.activeSentMs = times[timesStart + timeField.active]!
+    state.standbySentMs = times[timesStart + timeField.standby]!
+    state.newestMs = times[timesStart + timeField.newest]!
     state.hasEnded = (flags & hasEndedBit) !== 0
-    state.awaitedMs = times[t + (hasGap ? rowTime.newest : rowTime.awaitedOrGapStart)]!
-    state.mixedUntilMs = times[t + rowTime.mixedUntil]!
-    state.deletedUntilMs = times[t + rowTime.deletedUntil]!
-    state.gapStartMs = hasGap ? times[t + rowTime.awaitedOrGapStart]! : Infinity
-    state.gaplessFromMs = times[t + rowTime.gapless]!
-    state.longestMs = words[w + word.longest]!
-    state.learnedStepMs = words[w + word.step]!
+    // If the shared field holds a gap, `awaitedMs` was equal to `newestMs`: see `save`.
+    state.awaitedMs = hasGap ? state.newestMs : times[timesStart + timeField.awaitedOrGapStart]!
+    state.mixedUntilMs = times[timesStart + timeField.mixedUntil]!
+    state.deletedUntilMs = times[timesStart + timeField.deletedUntil]!
+    state.gapStartMs = hasGap ? times[timesStart + timeField.awaitedOrGapStart]! : Infinity
+    state.gaplessFromMs = times[timesStart + timeField.gapless]!
+    state.longestMs = words[wordsStart + wordField.longest]!
+    state.learnedStepMs = words[wordsStart + wordField.step]!
     state.lastDistanceMs = flags >>> distanceShift
-    state.shortestMs = words[w + word.shortest]!
+    state.shortestMs = words[wordsStart + wordField.shortest]!
     return state
   }
 
   /** The gap shares its field with `awaitedMs`, so it is forgotten unless that time equals `newestMs`. */
   save(state: SeriesState): void {
     const { times, words } = this
-    const t = state.series * rowTimes
-    const w = state.series * rowWords
+    const timesStart = state.series * timesPerRow
+    const wordsStart = state.series * wordsPerRow
     const hasGap = state.gapStartMs < Infinity && state.awaitedMs === state.newestMs
-    if (state.active !== words[w + word.active] && times[t + rowTime.newest]! > -Infinity) this.changes++
+    const hasSwapped = state.active !== words[wordsStart + wordField.active]
+    const hadStoredSample = times[timesStart + timeField.newest]! > -Infinity
+    if (hasSwapped && hadStoredSample) this.changes++
 
-    words[w + word.active] = state.active
-    words[w + word.standby] = state.standby
-    times[t + rowTime.active] = state.activeSentMs
-    times[t + rowTime.standby] = state.standbySentMs
-    times[t + rowTime.newest] = state.newestMs
-    times[t + rowTime.awaitedOrGapStart] = hasGap ? state.gapStartMs : state.awaitedMs
-    times[t + rowTime.mixedUntil] = state.mixedUntilMs
-    times[t + rowTime.deletedUntil] = state.deletedUntilMs
-    times[t + rowTime.gapless] = state.gaplessFromMs
-    words[w + word.longest] = state.longestMs
-    words[w + word.step] = state.learnedStepMs
-    words[w + word.shortest] = state.shortestMs
-    words[w + word.flags] =
+    words[wordsStart + wordField.active] = state.active
+    words[wordsStart + wordField.standby] = state.standby
+    times[timesStart + timeField.active] = state.activeSentMs
+    times[timesStart + timeField.standby] = state.standbySentMs
+    times[timesStart + timeField.newest] = state.newestMs
+    times[timesStart + timeField.awaitedOrGapStart] = hasGap ? state.gapStartMs : state.awaitedMs
+    times[timesStart + timeField.mixedUntil] = state.mixedUntilMs
+    times[timesStart + timeField.deletedUntil] = state.deletedUntilMs
+    times[timesStart + timeField.gapless] = state.gaplessFromMs
+    words[wordsStart + wordField.longest] = state.longestMs
+    words[wordsStart + wordField.step] = state.learnedStepMs
+    words[wordsStart + wordField.shortest] = state.shortestMs
+    words[wordsStart + wordField.flags] =
       (state.lastDistanceMs << distanceShift) | (hasGap ? hasGapBit : 0) | (state.hasEnded ? hasEndedBit : 0)
   }
 
   /**
-   * Derives the extension from the base, for a row or a record of an older release. So a replica that has loaded such a
-   * row equals one that has applied the records.
+   * Derives the extension from the base, for a row or a record of an older release. So a copy of a shard that has
+   * loaded such a row equals a copy that has applied the records.
    */
   resetExtension(series: number): void {
     const state = this.load(series)
@@ -202,15 +212,15 @@ export class PairRows {
 
   /** Must be called when samples of a series are deleted, up to `endMs`. */
   noteDeletion(series: number, endMs: number): void {
-    if (this.active(series) === 0) return
+    if (this.active(series) === noReplica) return
     const state = this.load(series)
     state.deletedUntilMs = Math.max(state.deletedUntilMs, Math.min(endMs, state.newestMs))
     this.save(state)
   }
 
-  /** The replica whose samples are stored; 0 if no replica has sent the series. */
+  /** The replica whose samples are stored; `noReplica` if none has sent the series. */
   active(series: number): number {
-    return this.words[series * rowWords + word.active] ?? 0
+    return this.words[series * wordsPerRow + wordField.active] ?? noReplica
   }
 
   /**
@@ -218,39 +228,40 @@ export class PairRows {
    * Returns whether the replica is the active one.
    */
   enter(series: number, replica: number): boolean {
-    const t = series * rowTimes
-    const w = series * rowWords
-    if (this.active(series) === 0) {
+    const timesStart = series * timesPerRow
+    const wordsStart = series * wordsPerRow
+    if (this.active(series) === noReplica) {
       this.#reserve(series)
-      this.times.fill(-Infinity, t, t + rowTime.standby + 1)
-      this.times[t + rowTime.mixedUntil] = -Infinity
-      this.times[t + rowTime.deletedUntil] = -Infinity
-      this.words[w + word.active] = replica
+      // Sets the four times from `newest` to `standby`.
+      this.times.fill(-Infinity, timesStart, timesStart + timeField.standby + 1)
+      this.times[timesStart + timeField.mixedUntil] = -Infinity
+      this.times[timesStart + timeField.deletedUntil] = -Infinity
+      this.words[wordsStart + wordField.active] = replica
     }
-    if (replica === this.words[w + word.active]) return true
-    if (replica !== this.words[w + word.standby]) {
-      this.words[w + word.standby] = replica
-      this.times[t + rowTime.standby] = -Infinity
+
+    if (replica === this.words[wordsStart + wordField.active]) return true
+    if (replica !== this.words[wordsStart + wordField.standby]) {
+      this.words[wordsStart + wordField.standby] = replica
+      this.times[timesStart + timeField.standby] = -Infinity
     }
     return false
   }
 
   #reserve(series: number): void {
-    if (series * rowWords < this.words.length) return
-    this.words = growTo(this.words, Math.ceil((series + 1) * 1.25) * rowWords)
+    if (series * wordsPerRow < this.words.length) return
+    this.words = growTo(this.words, Math.ceil((series + 1) * growthFactor) * wordsPerRow)
     this.times = new Float64Array(this.words.buffer)
   }
 
   /** Forgets a series, whose number may then be used for another one. */
   clear(series: number): void {
-    if (this.active(series) !== 0) this.words.fill(0, series * rowWords, (series + 1) * rowWords)
+    if (this.active(series) !== noReplica) this.words.fill(0, series * wordsPerRow, (series + 1) * wordsPerRow)
   }
 
   /** The row of a series, as a view; empty if no replica has sent it. */
   row(series: number): Uint8Array {
-    return this.active(series) === 0
-      ? new Uint8Array(0)
-      : new Uint8Array(this.words.buffer, series * rowBytes, rowBytes)
+    if (this.active(series) === noReplica) return new Uint8Array(0)
+    return new Uint8Array(this.words.buffer, series * rowBytes, rowBytes)
   }
 
   /** The part of `row` that all releases read. */
@@ -260,7 +271,8 @@ export class PairRows {
 
   /** Gives a series a state that `row` or `base` has returned, unless it has one already. */
   adopt(series: number, row: Uint8Array): void {
-    if ((row.length !== rowBytes && row.length !== baseBytes) || this.active(series) !== 0) return
+    const hasValidLength = row.length === rowBytes || row.length === baseBytes
+    if (!hasValidLength || this.active(series) !== noReplica) return
     this.#reserve(series)
     new Uint8Array(this.words.buffer).set(row, series * rowBytes)
     if (row.length === baseBytes) this.resetExtension(series)
@@ -270,25 +282,25 @@ export class PairRows {
   state(members: Uint32Array): SavedPairRows | undefined {
     if (this.words.length === 0) return undefined
     // The positions in `members` of the series that have a row.
-    const series = Uint32Array.from(members.keys()).filter((i) => this.active(members[i]!) !== 0)
-    const rows = new Uint8Array(series.length * baseBytes)
-    const extensions = new Uint8Array(series.length * extensionBytes)
-    series.forEach((i, k) => {
-      const row = this.row(members[i]!)
-      rows.set(row.subarray(0, baseBytes), k * baseBytes)
-      extensions.set(row.subarray(baseBytes), k * extensionBytes)
+    const positions = Uint32Array.from(members.keys()).filter((i) => this.active(members[i]!) !== noReplica)
+    const rows = new Uint8Array(positions.length * baseBytes)
+    const extensions = new Uint8Array(positions.length * extensionBytes)
+    positions.forEach((position, rowIndex) => {
+      const row = this.row(members[position]!)
+      rows.set(row.subarray(0, baseBytes), rowIndex * baseBytes)
+      extensions.set(row.subarray(baseBytes), rowIndex * extensionBytes)
     })
-    return series.length === 0 ? undefined : { series, rows, extensions }
+    return positions.length === 0 ? undefined : { series: positions, rows, extensions }
   }
 
-  /** @param first the number in the head of the snapshot's first series. */
-  restore(first: number, { series, rows, extensions }: SavedPairRows): void {
+  /** @param firstSeries the number that the snapshot's first series has in the head. */
+  restore(firstSeries: number, { series: positions, rows, extensions }: SavedPairRows): void {
     const row = new Uint8Array(extensions === undefined ? baseBytes : rowBytes)
-    series.forEach((i, k) => {
-      row.set(rows.subarray(k * baseBytes, (k + 1) * baseBytes))
+    positions.forEach((position, rowIndex) => {
+      row.set(rows.subarray(rowIndex * baseBytes, (rowIndex + 1) * baseBytes))
       if (extensions !== undefined)
-        row.set(extensions.subarray(k * extensionBytes, (k + 1) * extensionBytes), baseBytes)
-      this.adopt(first + i, row)
+        row.set(extensions.subarray(rowIndex * extensionBytes, (rowIndex + 1) * extensionBytes), baseBytes)
+      this.adopt(firstSeries + position, row)
     })
   }
 }

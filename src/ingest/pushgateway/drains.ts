@@ -34,13 +34,16 @@ export type DrainRecordDependencies = Readonly<{
   logger: Logger
 }>
 
-const format = {
+const fileFormat = {
   shape: object({
     drains: list(object({ node: count, revision: count })),
     reconciled: count,
     unsharedFrom: withDefault<number | undefined>(count, undefined),
   }),
 }
+
+/** No change has a lower version. */
+const lowestVersion = 0
 
 export class DrainRecord {
   readonly #deps: DrainRecordDependencies
@@ -53,8 +56,9 @@ export class DrainRecord {
   #hasWriteFailed = false
 
   constructor(deps: DrainRecordDependencies) {
-    const { membership, disk, path, logger } = (this.#deps = deps)
-    const { value: stored, problem } = readState(disk, path, format)
+    this.#deps = deps
+    const { membership, disk, path, logger } = deps
+    const { value: stored, problem } = readState(disk, path, fileFormat)
     if (problem !== null)
       logger.warn({ file: path, err: problem }, 'The record of drained nodes is damaged: starting a new one')
 
@@ -64,7 +68,7 @@ export class DrainRecord {
       this.#unsharedFrom = stored.unsharedFrom
     } else if (!membership.wasDrained) {
       // The groups may come from a single server or a backup, so assume that no member has any of them
-      this.#unsharedFrom = 0
+      this.#unsharedFrom = lowestVersion
     }
 
     // The node has just rejoined, so its drain is recorded at the revision before the current one
@@ -76,36 +80,39 @@ export class DrainRecord {
    */
   get drains(): Drains {
     this.learn()
-    return this.#listed()
+    return this.#toList()
   }
 
   /** Adds the drains that another node knows, and those in this node's table. */
   learn(drains: Drains = []): void {
-    const { nodes, revision: current } = this.#deps.membership.table
-    const drainsInTable = nodes.filter(hasLeft).map(({ number }) => ({ node: number, revision: current }))
+    const { nodes, revision: currentRevision } = this.#deps.membership.table
+    const drainsInTable = nodes.filter(hasLeft).map(({ number }) => ({ node: number, revision: currentRevision }))
     for (const { node, revision } of [...drains, ...drainsInTable]) {
-      if (revision <= (this.#drains.get(node) ?? 0)) continue
+      const knownRevision = this.#drains.get(node) ?? 0
+      if (revision <= knownRevision) continue
       this.#drains.set(node, revision)
       this.#needsWrite = true
     }
-    this.#write()
+    this.#writeIfChanged()
   }
 
   /** Whether a node is not a member, according to this node's table or a newer one. */
   isDrained(node: NodeId): boolean {
     this.learn()
-    return (this.#drains.get(node) ?? 0) >= this.#deps.membership.table.revision
+    const drainRevision = this.#drains.get(node) ?? 0
+    return drainRevision >= this.#deps.membership.table.revision
   }
 
   /** Whether this node may have groups that were deleted while it was drained. */
   get isOutdated(): boolean {
-    return this.wasDrainedAfter(this.#reconciledRevision)
+    return this.wasDrainedSince(this.#reconciledRevision)
   }
 
   /** Whether this node was drained in a table that is at least as new as this revision. */
-  wasDrainedAfter(revision: number): boolean {
+  wasDrainedSince(revision: number): boolean {
     this.learn()
-    return (this.#drains.get(this.#deps.membership.number) ?? -1) >= revision
+    const drainRevision = this.#drains.get(this.#deps.membership.number)
+    return drainRevision !== undefined && drainRevision >= revision
   }
 
   /** Records that this node has compared its groups with those that the members had at this revision of the table. */
@@ -113,7 +120,7 @@ export class DrainRecord {
     if (!this.isOutdated) return
     this.#reconciledRevision = revision
     this.#needsWrite = true
-    this.#write()
+    this.#writeIfChanged()
   }
 
   /**
@@ -125,28 +132,29 @@ export class DrainRecord {
   }
 
   set unsharedFrom(version: number | undefined) {
-    this.#needsWrite ||= version !== this.#unsharedFrom
+    if (version !== this.#unsharedFrom) this.#needsWrite = true
     this.#unsharedFrom = version
-    this.#write()
+    this.#writeIfChanged()
   }
 
-  #listed(): Drains {
+  #toList(): Drains {
     return Array.from(this.#drains, ([node, revision]) => ({ node, revision }))
   }
 
   /**
    * A node with a full disk must still serve the newest groups, so a failed write does not throw. It is retried later.
    */
-  #write(): void {
+  #writeIfChanged(): void {
     if (!this.#needsWrite) return
     const { disk, path, logger } = this.#deps
     try {
-      writeState(disk, path, format, {
-        drains: [...this.#listed()],
+      writeState(disk, path, fileFormat, {
+        drains: [...this.#toList()],
         reconciled: this.#reconciledRevision,
         unsharedFrom: this.#unsharedFrom,
       })
-      this.#needsWrite = this.#hasWriteFailed = false
+      this.#needsWrite = false
+      this.#hasWriteFailed = false
     } catch (thrown) {
       if (!this.#hasWriteFailed)
         logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot write the record of drained nodes')

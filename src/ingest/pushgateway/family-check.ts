@@ -16,7 +16,7 @@ import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
 import { metricText } from './metric-text.ts'
 
 /** For each type: the field of the Metric message that has the value, and the label that an exposition adds. */
-const layouts: Readonly<Record<FamilyType, Readonly<{ field: number; addedLabel?: string }>>> = {
+const layoutByType: Readonly<Record<FamilyType, Readonly<{ field: number; addedLabel?: string }>>> = {
   GAUGE: { field: 2 },
   COUNTER: { field: 3 },
   SUMMARY: { field: 4, addedLabel: 'quantile' },
@@ -36,7 +36,9 @@ export function familyProblem(family: PushedFamily): string | null {
     const problem = metricProblem(family, metric)
     if (problem !== null) return `${describeMetric(family, metric)} ${problem}`
   }
-  const problem = layouts[family.type].addedLabel === 'le' ? nativeProblem(family) : null
+
+  const isHistogram = layoutByType[family.type].addedLabel === 'le'
+  const problem = isHistogram ? nativeHistogramProblem(family) : null
   return problem && `collected metric ${quote(family.name)} is an invalid native histogram: ${problem}`
 }
 
@@ -44,12 +46,10 @@ export function familyProblem(family: PushedFamily): string | null {
  * Reads histograms as a scraper does, which rejects the whole response if the buckets of a native one contradict its
  * count.
  */
-function nativeProblem(family: PushedFamily): string | null {
+function nativeHistogramProblem(family: PushedFamily): string | null {
   try {
-    for (const entry of readProtobufEntries(writePushedProtobuf([family]), {
-      ...plainReading,
-      nativeHistograms: true,
-    })) {
+    const entries = readProtobufEntries(writePushedProtobuf([family]), { ...plainReading, nativeHistograms: true })
+    for (const entry of entries) {
       const problem = entry.kind === 'histogram' ? checkHistogram(entry.histogram) : null
       if (problem !== null) return problem
     }
@@ -59,17 +59,18 @@ function nativeProblem(family: PushedFamily): string | null {
   }
 }
 
-/** `rest` is the metric's protobuf message without its labels. `labels` alternates names and values, sorted by name. */
-function metricProblem({ name, type }: PushedFamily, { labels, rest }: PushedMetric): string | null {
-  const { field, addedLabel } = layouts[type]
+/** `labels` alternates names and values, sorted by name. `rest` is the remainder of the metric's protobuf message. */
+function metricProblem({ name, type }: PushedFamily, { labels, rest: encodedValues }: PushedMetric): string | null {
+  const { field, addedLabel } = layoutByType[type]
   if (!isUtf8Name(name)) return 'has an invalid name'
-  if (!hasField(rest, field)) return `is not a ${type}`
+  if (!hasField(encodedValues, field)) return `is not a ${type}`
   for (let i = 0; i < labels.length; i += 2) {
     const label = labels[i]!
     if (!isUtf8Name(label) || escapeName(label, 'underscores') === metricNameLabel)
       return `has a label with an invalid name: ${label}`
     if (label === addedLabel) return `must not have an explicit ${quote(label)} label`
-    if (i > 0 && labels[i - 2] === label) return `has two or more labels with the same name: ${label}`
+    const repeatsPreviousName = i > 0 && labels[i - 2] === label
+    if (repeatsPreviousName) return `has two or more labels with the same name: ${label}`
   }
   return null
 }

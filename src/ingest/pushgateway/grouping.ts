@@ -10,59 +10,71 @@ export type GroupLabels = ReadonlyMap<string, string>
 export type GroupPath = Readonly<{ labels: GroupLabels }> | Readonly<{ problem: string }>
 
 const base64Suffix = '@base64'
+const escapedNamePrefix = 'U__'
+/** In an escaped name: a doubled underscore, or a hexadecimal code point between underscores. */
+const escapeSequence = /__|_([0-9a-fA-F]{1,6})_/g
+const codePointMax = 0x10ffff
 
 /**
  * Returns null if the path is not that of a group.
  * @param parts the decoded parts of the path after /metrics/: `job`, its value, and so on.
  */
 export function readGroupPath(parts: readonly string[], utf8Names: boolean): GroupPath | null {
-  const [jobName, job, ...rest] = parts
-  if ((jobName !== 'job' && jobName !== `job${base64Suffix}`) || job === undefined || job === '') return null
-  if (rest.length % 2 !== 0)
-    return { problem: `odd number of components in label string ${quote(`/${rest.join('/')}`)}` }
+  const [jobName, job, ...labelParts] = parts
+  if (jobName !== 'job' && jobName !== `job${base64Suffix}`) return null
+  if (job === undefined || job === '') return null
+  if (labelParts.length % 2 !== 0)
+    return { problem: `odd number of components in label string ${quote(`/${labelParts.join('/')}`)}` }
+
   const labels = new Map<string, string>()
   for (let i = 0; i < parts.length; i += 2) {
-    const isPacked = parts[i]!.endsWith(base64Suffix)
-    const written = isPacked ? parts[i]!.slice(0, -base64Suffix.length) : parts[i]!
-    const name = utf8Names ? unescapeName(written) : written
-    if (!isProperName(name, utf8Names)) return { problem: `improper label name ${quote(name)}` }
-    const value = isPacked ? decodeBase64(parts[i + 1]!) : parts[i + 1]!
+    const namePart = parts[i]!
+    const valuePart = parts[i + 1]!
+    const isBase64 = namePart.endsWith(base64Suffix)
+    const rawName = isBase64 ? namePart.slice(0, -base64Suffix.length) : namePart
+    const name = utf8Names ? unescapeName(rawName) : rawName
+    if (!isValidGroupLabelName(name, utf8Names)) return { problem: `improper label name ${quote(name)}` }
+
+    const value = isBase64 ? decodeBase64(valuePart) : valuePart
     if (value === null) {
-      const where = name === 'job' ? 'in job name' : 'for label'
-      return { problem: `invalid base64 encoding ${where} ${name === 'job' ? '' : `${name}=`}${quote(parts[i + 1]!)}` }
+      const where = name === 'job' ? 'in job name ' : `for label ${name}=`
+      return { problem: `invalid base64 encoding ${where}${quote(valuePart)}` }
     }
-    if (i > 0 && name === 'job') continue // only the first one counts
+
+    if (i > 0 && name === 'job') continue // only the first `job` counts
     if (name === 'job' && value === '') return { problem: 'job name is required' }
     labels.set(name, value)
   }
-  return { labels: sorted(labels) }
+  return { labels: sortedByName(labels) }
 }
 
 /**
  * Adds the labels of a scope to those of a group, so that tenants with equal paths have separate groups.
- * The labels of a group replace those in the pushed metrics, so all of these stay in the scope.
+ * The labels of a group replace those in the pushed metrics, so all those metrics stay in the scope.
  * Throws FORBIDDEN if the path names another tenant.
  */
 export function groupInScope(labels: GroupLabels, scope: Scope, utf8Names: boolean): GroupLabels {
-  const improper = scope.matchers.find(({ name }) => !isProperName(name, utf8Names))
-  if (improper !== undefined) throw new PromhiveError('BAD_REQUEST', `improper label name ${quote(improper.name)}`)
+  const invalid = scope.matchers.find(({ name }) => !isValidGroupLabelName(name, utf8Names))
+  if (invalid !== undefined) throw new PromhiveError('BAD_REQUEST', `improper label name ${quote(invalid.name)}`)
   // `assign` adds the labels that the tenant's scope requires, and returns null if the result is outside the scope.
   const assigned = scope.assign(labelsFrom(labels))
   if (assigned === null) throw new PromhiveError('FORBIDDEN', scope.refusal)
   // Unlike a label set, a group keeps empty values.
-  return sorted(new Map([...labels, ...labelPairs(assigned)]))
+  return sortedByName(new Map([...labels, ...labelPairs(assigned)]))
 }
 
-const isProperName = (name: string, utf8Names: boolean): boolean =>
+const isValidGroupLabelName = (name: string, utf8Names: boolean): boolean =>
   name !== '' && !name.startsWith('__') && (utf8Names || isLegacyLabelName(name))
 
-const sorted = (labels: GroupLabels): GroupLabels => new Map([...labels].sort(([a], [b]) => (a < b ? -1 : 1)))
+const sortedByName = (labels: GroupLabels): GroupLabels => new Map([...labels].sort(([a], [b]) => (a < b ? -1 : 1)))
 
 /** Decodes base64 with or without padding; `=` alone is the empty text. */
 function decodeBase64(text: string): string | null {
-  const bare = text.replace(/=+$/, '')
-  if (!/^[A-Za-z0-9_-]*$/.test(bare) || bare.length % 4 === 1) return null
-  return Buffer.from(bare, 'base64url').toString('utf8')
+  const unpadded = text.replace(/=+$/, '')
+  // A last block of one character cannot encode a whole byte.
+  const hasValidLength = unpadded.length % 4 !== 1
+  if (!/^[A-Za-z0-9_-]*$/.test(unpadded) || !hasValidLength) return null
+  return Buffer.from(unpadded, 'base64url').toString('utf8')
 }
 
 /**
@@ -70,11 +82,11 @@ function decodeBase64(text: string): string | null {
  * `_263a_`.
  */
 function unescapeName(name: string): string {
-  if (!name.startsWith('U__')) return name
-  return name.slice(3).replace(/__|_([0-9a-fA-F]{1,6})_/g, (all, code: string | undefined) => {
-    if (code === undefined) return '_'
-    const point = parseInt(code, 16)
-    return point <= 0x10ffff ? String.fromCodePoint(point) : all
+  if (!name.startsWith(escapedNamePrefix)) return name
+  return name.slice(escapedNamePrefix.length).replace(escapeSequence, (match, hexDigits: string | undefined) => {
+    if (hexDigits === undefined) return '_'
+    const codePoint = parseInt(hexDigits, 16)
+    return codePoint <= codePointMax ? String.fromCodePoint(codePoint) : match
   })
 }
 

@@ -8,24 +8,34 @@ export function metricText(type: FamilyType, metric: PushedMetric): string {
   for (let i = 0; i < metric.labels.length; i += 2) {
     parts.push(`label:<name:${JSON.stringify(metric.labels[i])} value:${JSON.stringify(metric.labels[i + 1])} > `)
   }
-  /** Formats like Go's %g, but writes `inf`, `-inf` and `nan` as protobuf's text form does. */
-  const number = (value: number): string =>
-    Number.isFinite(value) ? formatFloatG(value) : formatFloatG(value).replace('+', '').toLowerCase()
+
   if (summary !== null) {
-    parts.push(`summary:<sample_count:${summary.count} sample_sum:${number(summary.sum)} `)
+    parts.push(`summary:<sample_count:${summary.count} sample_sum:${formatNumber(summary.sum)} `)
     // The list alternates quantiles and their values.
     const { quantiles } = summary
     for (let i = 0; i < quantiles.length; i += 2)
-      parts.push(`quantile:<quantile:${number(quantiles[i]!)} value:${number(quantiles[i + 1]!)} > `)
+      parts.push(`quantile:<quantile:${formatNumber(quantiles[i]!)} value:${formatNumber(quantiles[i + 1]!)} > `)
     parts.push('> ')
   } else if (histogram !== null) {
-    parts.push(`histogram:<sample_count:${histogram.count} sample_sum:${number(histogram.sum)} `)
+    parts.push(`histogram:<sample_count:${histogram.count} sample_sum:${formatNumber(histogram.sum)} `)
     for (const bucket of histogram.buckets)
-      parts.push(`bucket:<cumulative_count:${bucket.count} upper_bound:${number(bucket.upperBound)} > `)
+      parts.push(`bucket:<cumulative_count:${bucket.count} upper_bound:${formatNumber(bucket.upperBound)} > `)
     parts.push('> ')
   } else {
-    const kind = type === 'COUNTER' ? 'counter' : type === 'GAUGE' ? 'gauge' : 'untyped'
-    parts.push(`${kind}:<value:${number(values[kind])} > `)
+    const field = valueField(type)
+    parts.push(`${field}:<value:${formatNumber(values[field])} > `)
   }
   return parts.join('')
+}
+
+function valueField(type: FamilyType): 'counter' | 'gauge' | 'untyped' {
+  if (type === 'COUNTER') return 'counter'
+  if (type === 'GAUGE') return 'gauge'
+  return 'untyped'
+}
+
+/** Formats like Go's %g, but writes `inf`, `-inf` and `nan` as protobuf's text form does. */
+function formatNumber(value: number): string {
+  const text = formatFloatG(value)
+  return Number.isFinite(value) ? text : text.replace('+', '').toLowerCase()
 }

@@ -39,6 +39,14 @@ export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logge
 
 const utf8 = new TextEncoder()
 
+const uint32Size = 4
+/** The journal's header: the checksum of the file. */
+const journalHeaderBytes = uint32Size
+/** The header of each change in the journal: its length and its checksum. */
+const changeHeaderBytes = 2 * uint32Size
+/** In place of the number of the node that made a change. */
+const unknownNode = 0
+
 export class Persistence {
   /** By group key. Loaded and stored with the groups, and changed by replication.ts. Empty outside a hive. */
   readonly versions = new Map<string, GroupVersions>()
@@ -49,7 +57,7 @@ export class Persistence {
   /** Whether file and journal lack something that the store has, so that the next write must replace the file. */
   #needsRewrite = false
   /** The content of a damaged file, until it has been copied to another name. */
-  #damaged: Uint8Array | null = null
+  #damagedContent: Uint8Array | null = null
   /** Journal entries for the next write. */
   #queue: Uint8Array[] = []
   /** The write that will take `#queue`; null once it has started, so that later changes schedule another. */
@@ -68,13 +76,13 @@ export class Persistence {
    */
   async open(): Promise<void> {
     const { disk, path, logger } = this.#deps
-    const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
-    const stored = contentOf(path)
-    const changes = contentOf(`${path}.journal`)
+    const readOrEmpty = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
+    const stored = readOrEmpty(path)
+    const journalContent = readOrEmpty(`${path}.journal`)
     try {
       if (stored.length > 0) this.#load(stored)
     } catch (thrown) {
-      this.#damaged = stored
+      this.#damagedContent = stored
       logger.error(
         { file: path, err: messageOf(thrown) },
         'The persistence file is damaged: starting without its metrics',
@@ -82,12 +90,13 @@ export class Persistence {
     }
 
     // The checksum of a damaged file cannot match, but the journal has whole groups, which are valid without the file
-    const isJournalValid =
-      changes.length >= headBytes && (this.#damaged !== null || uint32(changes, 0) === crc32c(stored))
-    if (isJournalValid) this.#journalBytes = this.#replay(changes)
+    const isFileDamaged = this.#damagedContent !== null
+    const hasHeader = journalContent.length >= journalHeaderBytes
+    const isJournalValid = hasHeader && (isFileDamaged || readUint32(journalContent, 0) === crc32c(stored))
+    if (isJournalValid) this.#journalBytes = this.#replay(journalContent)
 
     try {
-      if (this.#damaged !== null) return await this.#rewrite()
+      if (isFileDamaged) return await this.#rewrite()
       makeDurableDirectory(disk, directoryOf(path))
       if (isJournalValid) {
         this.#openJournal().truncate(this.#journalBytes)
@@ -116,8 +125,8 @@ export class Persistence {
   async #startJournal(stored: Uint8Array): Promise<void> {
     const journal = this.#openJournal()
     journal.truncate(0)
-    await journal.writeSynced([uint32Bytes(crc32c(stored))], 0)
-    this.#journalBytes = headBytes
+    await journal.writeSynced([encodeUint32(crc32c(stored))], 0)
+    this.#journalBytes = journalHeaderBytes
   }
 
   /** Applies one gob to the store: the whole file, or a change from the journal. */
@@ -129,7 +138,8 @@ export class Persistence {
       // a change that was made outside a hive has no versions, and outdates the stored ones
       this.versions.delete(groupKey(group.labels))
     }
-    if (this.#deps.isReplicated === true) for (const [key, one] of versions) this.versions.set(key, one)
+    if (this.#deps.isReplicated === true)
+      for (const [key, groupVersions] of versions) this.versions.set(key, groupVersions)
   }
 
   /**
@@ -137,21 +147,24 @@ export class Persistence {
    * @returns the size of the complete changes; a crash may have cut off the last one.
    */
   #replay(bytes: Uint8Array): number {
-    let at = headBytes
-    // Length and checksum take 8 bytes before each change
-    while (at + 8 <= bytes.length) {
-      const length = uint32(bytes, at)
-      const end = at + 8 + length
-      if (length === 0 || end > bytes.length || crc32c(bytes, at + 8, end) !== uint32(bytes, at + 4)) break
-      this.#load(bytes.subarray(at + 8, end))
-      at = end
+    let offset = journalHeaderBytes
+    while (offset + changeHeaderBytes <= bytes.length) {
+      const length = readUint32(bytes, offset)
+      const start = offset + changeHeaderBytes
+      const end = start + length
+      if (length === 0 || end > bytes.length) break
+      const checksum = readUint32(bytes, offset + uint32Size)
+      if (crc32c(bytes, start, end) !== checksum) break
+      this.#load(bytes.subarray(start, end))
+      offset = end
     }
-    if (at < bytes.length)
+
+    if (offset < bytes.length)
       this.#deps.logger.warn(
-        { path: this.#deps.path, bytes: bytes.length - at },
+        { path: this.#deps.path, bytes: bytes.length - offset },
         'A torn change at the end of the journal was cut off',
       )
-    return at
+    return offset
   }
 
   /**
@@ -160,11 +173,8 @@ export class Persistence {
    */
   async changed(labels: GroupLabels, group: Group | null): Promise<void> {
     const versions = this.versions.get(groupKey(labels))
-    const change = writeGroups(
-      [group ?? { labels, families: new Map(), pushedMs: 0, failedMs: 0 }],
-      versions ? [versions] : [],
-    )
-    this.#queue.push(uint32Bytes(change.length), uint32Bytes(crc32c(change)), change)
+    const change = writeGroups([group ?? deletionEntry(labels)], versions ? [versions] : [])
+    this.#queue.push(encodeUint32(change.length), encodeUint32(crc32c(change)), change)
     this.#nextWrite ??= this.#writes.run(() => this.#write())
     await this.#nextWrite
   }
@@ -187,7 +197,7 @@ export class Persistence {
   save(): Promise<void> {
     return this.#writes.run(async () => {
       const { disk, path } = this.#deps
-      if (this.#needsRewrite || this.#journalBytes > headBytes || !disk.exists(path)) await this.#rewrite()
+      if (this.#needsRewrite || this.#journalBytes > journalHeaderBytes || !disk.exists(path)) await this.#rewrite()
     })
   }
 
@@ -209,13 +219,15 @@ export class Persistence {
    * after a crash a missing file would make the journal look obsolete.
    */
   #setAsideDamaged(): void {
-    if (this.#damaged === null) return
+    if (this.#damagedContent === null) return
     const { disk, path, logger } = this.#deps
-    const first = `${directoryOf(path)}/damaged-${path.slice(path.lastIndexOf('/') + 1)}`
-    let copy = first
-    for (let number = 2; disk.exists(copy); number++) copy = `${first}.${number}`
-    replaceFile(disk, copy, this.#damaged)
-    this.#damaged = null
+    const fileName = path.slice(path.lastIndexOf('/') + 1)
+    const firstCopy = `${directoryOf(path)}/damaged-${fileName}`
+    let copy = firstCopy
+    for (let number = 2; disk.exists(copy); number++) copy = `${firstCopy}.${number}`
+
+    replaceFile(disk, copy, this.#damagedContent)
+    this.#damagedContent = null
     logger.warn({ file: path, copy }, 'The damaged persistence file was set aside')
   }
 
@@ -228,106 +240,140 @@ export class Persistence {
   }
 }
 
-/** The journal's header: the checksum of the file. */
-const headBytes = 4
-
-function uint32(bytes: Uint8Array, at: number): number {
-  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(at)
+function readUint32(bytes: Uint8Array, offset: number): number {
+  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(offset)
 }
 
-function uint32Bytes(value: number): Uint8Array {
-  const bytes = new Uint8Array(4)
+function encodeUint32(value: number): Uint8Array {
+  const bytes = new Uint8Array(uint32Size)
   new DataView(bytes.buffer).setUint32(0, value)
   return bytes
 }
 
 /** The ids of the types in a gob. Lower ids are reserved for built-in types. */
-const types = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
+const typeIds = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
+
+// In a gob struct, each field is preceded by its distance from the previous field, and 0 ends the struct.
+const nextField = 1
+const endOfStruct = 0
+/** Follows the type id in a gob message whose value is not a struct. */
+const notStruct = 0
 
 /** The journal stores a deletion as a group that has only labels. */
+const deletionEntry = (labels: GroupLabels): Group => ({ labels, families: new Map(), pushedMs: 0, failedMs: 0 })
 const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean =>
   families.size === 0 && pushedMs === 0 && failedMs === 0
 
 export function writeGroups(groups: readonly Group[], versions: readonly GroupVersions[]): Uint8Array {
   const out = new GobWriter()
-  defineType(out, types.groups, { kind: 'map', name: 'GroupingKeyToMetricGroup', key: gobString, elem: types.group })
-  const fields = [
-    ['Labels', types.labels],
-    ['Metrics', types.families],
-  ] as const
-  defineType(out, types.group, { kind: 'struct', name: 'MetricGroup', fields })
-  defineType(out, types.labels, { kind: 'map', name: 'map[string]string', key: gobString, elem: gobString })
-  defineType(out, types.families, {
-    kind: 'map',
-    name: 'NameToTimestampedMetricFamilyMap',
-    key: gobString,
-    elem: types.timed,
-  })
-  const timed = [
-    ['Timestamp', types.time],
-    ['GobbableMetricFamily', types.family],
-  ] as const
-  defineType(out, types.timed, { kind: 'struct', name: 'TimestampedMetricFamily', fields: timed })
-  defineType(out, types.time, { kind: 'opaque', name: 'Time' })
-  defineType(out, types.family, { kind: 'opaque', name: 'GobbableMetricFamily' })
+  defineTypes(out)
 
-  // In a gob struct, uint(1) advances to the next field and uint(0) ends the struct. A map begins with its size
+  // A map begins with its size.
   out.message((into) => {
-    into.int(types.groups).uint(0).uint(groups.length)
+    into.int(typeIds.groups).uint(notStruct).uint(groups.length)
     for (const group of groups) {
-      into.bytes(keyBytes(group.labels)).uint(1).uint(group.labels.size)
+      into.bytes(encodeGroupKey(group.labels))
+      into.uint(nextField).uint(group.labels.size)
       for (const [name, value] of group.labels) into.text(name).text(value)
 
-      const all: [string, PushedFamily, number][] = Array.from(group.families, ([name, { family, timeMs }]) => [
-        name,
-        family,
-        timeMs,
-      ])
-      // The format stores the group's two push times as further families
-      if (!isDeletion(group))
-        for (const family of timesOf(group))
-          all.push([family.name, family, family.name === pushTimeName ? group.pushedMs : group.failedMs])
-      if (all.length > 0) into.uint(1).uint(all.length)
-      for (const [name, family, timeMs] of all)
-        into.text(name).uint(1).bytes(timeBytes(timeMs)).uint(1).bytes(writePushedFamily(family)).uint(0)
-      into.uint(0)
+      const families = storedFamilies(group)
+      if (families.length > 0) into.uint(nextField).uint(families.length)
+      for (const { name, family, timeMs } of families) {
+        into.text(name)
+        into.uint(nextField).bytes(encodeTime(timeMs))
+        into.uint(nextField).bytes(writePushedFamily(family))
+        into.uint(endOfStruct)
+      }
+      into.uint(endOfStruct)
     }
   })
 
-  if (versions.length > 0) out.message((into) => void into.int(gobString).uint(0).text(JSON.stringify(versions)))
+  if (versions.length > 0)
+    out.message((into) => void into.int(gobString).uint(notStruct).text(JSON.stringify(versions)))
   return out.written()
 }
 
-/** Names and values, separated by a byte that cannot occur in UTF-8. */
-function keyBytes(labels: GroupLabels): Uint8Array {
+/** The families of a group, followed by its two push times, which the format stores as further families. */
+function storedFamilies(group: Group): (TimedFamily & Readonly<{ name: string }>)[] {
+  const families = Array.from(group.families, ([name, { family, timeMs }]) => ({ name, family, timeMs }))
+  if (isDeletion(group)) return families
+  for (const family of timesOf(group)) {
+    const timeMs = family.name === pushTimeName ? group.pushedMs : group.failedMs
+    families.push({ name: family.name, family, timeMs })
+  }
+  return families
+}
+
+/** Describes the Go types of the original Pushgateway, with which every gob begins. */
+function defineTypes(out: GobWriter): void {
+  defineType(out, typeIds.groups, {
+    kind: 'map',
+    name: 'GroupingKeyToMetricGroup',
+    key: gobString,
+    elem: typeIds.group,
+  })
+  const fields = [
+    ['Labels', typeIds.labels],
+    ['Metrics', typeIds.families],
+  ] as const
+  defineType(out, typeIds.group, { kind: 'struct', name: 'MetricGroup', fields })
+  defineType(out, typeIds.labels, { kind: 'map', name: 'map[string]string', key: gobString, elem: gobString })
+  defineType(out, typeIds.families, {
+    kind: 'map',
+    name: 'NameToTimestampedMetricFamilyMap',
+    key: gobString,
+    elem: typeIds.timed,
+  })
+  const timed = [
+    ['Timestamp', typeIds.time],
+    ['GobbableMetricFamily', typeIds.family],
+  ] as const
+  defineType(out, typeIds.timed, { kind: 'struct', name: 'TimestampedMetricFamily', fields: timed })
+  defineType(out, typeIds.time, { kind: 'opaque', name: 'Time' })
+  defineType(out, typeIds.family, { kind: 'opaque', name: 'GobbableMetricFamily' })
+}
+
+/** This byte cannot occur in UTF-8. */
+const keySeparator = 255
+
+/** The key of a group in the file: names and values, with `keySeparator` between them. */
+function encodeGroupKey(labels: GroupLabels): Uint8Array {
   const parts = Array.from(labels)
     .flat()
     .map((text) => utf8.encode(text))
-  // Starts at −1 because the last part has no separator. The separators are the bytes that are left at 255.
-  const out = new Uint8Array(parts.reduce((sum, part) => sum + part.length + 1, -1)).fill(255)
-  let at = 0
+  const textBytes = parts.reduce((sum, part) => sum + part.length, 0)
+  const separatorCount = parts.length - 1
+
+  // The parts overwrite all bytes but the separators.
+  const out = new Uint8Array(textBytes + separatorCount).fill(keySeparator)
+  let offset = 0
   for (const part of parts) {
-    out.set(part, at)
-    at += part.length + 1
+    out.set(part, offset)
+    offset += part.length + 1
   }
   return out
 }
 
-/** Go's time.Time: version 1, seconds since the year 1, nanoseconds, minutes from UTC (−1: UTC itself). */
-const yearOneSeconds = 62_135_596_800
-function timeBytes(ms: number): Uint8Array {
-  const view = new DataView(new ArrayBuffer(15))
-  const seconds = Math.floor(ms / 1000)
-  view.setUint8(0, 1)
-  view.setBigInt64(1, BigInt(seconds + yearOneSeconds))
-  view.setInt32(9, Math.round((ms - seconds * 1000) * 1e6))
-  view.setInt16(13, -1)
+/** The positions of the fields in the binary form of Go's time.Time, whose seconds count from the year 1. */
+const timeOffsets = { version: 0, seconds: 1, nanoseconds: 9, zoneMinutes: 13, end: 15 } as const
+const timeVersion = 1
+const utcZoneMinutes = -1
+const secondsBeforeUnixEpoch = 62_135_596_800
+
+function encodeTime(timeMs: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(timeOffsets.end))
+  const seconds = Math.floor(timeMs / 1000)
+  view.setUint8(timeOffsets.version, timeVersion)
+  view.setBigInt64(timeOffsets.seconds, BigInt(seconds + secondsBeforeUnixEpoch))
+  view.setInt32(timeOffsets.nanoseconds, Math.round((timeMs - seconds * 1000) * 1e6))
+  view.setInt16(timeOffsets.zoneMinutes, utcZoneMinutes)
   return new Uint8Array(view.buffer)
 }
 
 function readTime(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  return (Number(view.getBigInt64(1)) - yearOneSeconds) * 1000 + view.getInt32(9) / 1e6
+  const unixSeconds = Number(view.getBigInt64(timeOffsets.seconds)) - secondsBeforeUnixEpoch
+  return unixSeconds * 1000 + view.getInt32(timeOffsets.nanoseconds) / 1e6
 }
 
 /**
@@ -337,32 +383,37 @@ function readTime(bytes: Uint8Array): number {
 export function readVersionedGroups(bytes: Uint8Array): VersionedGroup[] {
   const { groups, versions } = readGroups(bytes)
   const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
-  // 0 stands in for the number of the node that made the change, which is unknown.
-  for (const [key, group] of byKey) if (!versions.has(key)) versions.set(key, initialVersions(group, 0))
-  return Array.from(versions, ([key, one]) => ({ group: byKey.get(key) ?? null, versions: one }))
+  for (const [key, group] of byKey) if (!versions.has(key)) versions.set(key, initialVersions(group, unknownNode))
+  return Array.from(versions, ([key, groupVersions]) => ({ group: byKey.get(key) ?? null, versions: groupVersions }))
 }
 
 export function readGroups(bytes: Uint8Array): Readonly<{ groups: Group[]; versions: Map<string, GroupVersions> }> {
-  const [groups, json = '[]'] = readGob(bytes)
+  const [groups, versionsJson = '[]'] = readGob(bytes)
   if (!(groups instanceof Map)) throw new PromhiveError('DECODE', 'it contains no groups of metrics')
-  const versions = (JSON.parse(json as string) as GroupVersions[]).map(
-    (one) => [groupKey(new Map(one.labels)), one] as const,
-  )
-  return { groups: Array.from(groups.values(), readGroup), versions: new Map(versions) }
+  const versionList = JSON.parse(versionsJson as string) as GroupVersions[]
+  const versionsByKey = new Map(versionList.map((versions) => [groupKey(new Map(versions.labels)), versions]))
+  return { groups: Array.from(groups.values(), readGroup), versions: versionsByKey }
 }
 
 function readGroup(value: GobValue): Group {
   const { Labels: labels, Metrics: metrics } = value as GobStruct
   const families = new Map<string, TimedFamily>()
-  const times = { [pushTimeName]: 0, [pushFailureName]: 0 }
-  for (const [name, timed] of (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>) {
+  let pushedMs = 0
+  let failedMs = 0
+  const timedByName = (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>
+  for (const [name, timed] of timedByName) {
     const family = readPushedFamily(timed['GobbableMetricFamily'] as Uint8Array)
-    const first = family.metrics[0]
-    // The push times are gauges in seconds. Convert them to milliseconds, rounded to a microsecond
-    if (Object.hasOwn(times, name))
-      times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
+    if (name === pushTimeName) pushedMs = readPushTimeMs(family)
+    else if (name === pushFailureName) failedMs = readPushTimeMs(family)
     else families.set(name, { family, timeMs: readTime(timed['Timestamp'] as Uint8Array) })
   }
-  const sorted = new Map([...(labels as Map<string, string>)].sort(([a], [b]) => (a < b ? -1 : 1)))
-  return { labels: sorted, families, pushedMs: times[pushTimeName], failedMs: times[pushFailureName] }
+
+  const sortedLabels = new Map([...(labels as Map<string, string>)].sort(([a], [b]) => (a < b ? -1 : 1)))
+  return { labels: sortedLabels, families, pushedMs, failedMs }
+}
+
+/** A push time is a gauge in seconds. Returns it in milliseconds, rounded to a microsecond; 0 if it is missing. */
+function readPushTimeMs({ metrics: [metric] }: PushedFamily): number {
+  if (metric === undefined) return 0
+  return Math.round(valuesOf(metric).values.gauge * 1e6) / 1e3
 }

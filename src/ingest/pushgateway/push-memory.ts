@@ -24,18 +24,22 @@ const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter 
  * Estimates the memory of a group with these families, whether or not their series already have the labels that the
  * store adds.
  */
-export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]): number {
-  const sharedBytes = [...group].reduce((sum, [name, value]) => sum + textBytes(name) + textBytes(value), 0)
-  const isAdded = (name: string, value: string): boolean => group.has(name) || (name === 'instance' && value === '')
+export function groupBytes(groupLabels: GroupLabels, families: readonly PushedFamily[]): number {
+  const groupLabelBytes = [...groupLabels].reduce((sum, [name, value]) => sum + textBytes(name) + textBytes(value), 0)
+  const isAddedByStore = (name: string, value: string): boolean =>
+    groupLabels.has(name) || (name === 'instance' && value === '')
+
   // The group's labels count three times: for the group, push_time_seconds and push_failure_time_seconds
-  let bytes = fixedBytes.group + 3 * sharedBytes
+  let bytes = fixedBytes.group + 3 * groupLabelBytes
   for (const { name, help, unit, metrics } of families) {
     bytes += fixedBytes.family + textBytes(name) + textBytes(help) + textBytes(unit)
-    // `rest` is the encoded values of a series.
-    for (const { labels, rest } of metrics) {
-      bytes += fixedBytes.series + name.length + sharedBytes + bytesPerValueByte * rest.length
-      for (let i = 0; i < labels.length; i += 2)
-        if (!isAdded(labels[i]!, labels[i + 1]!)) bytes += textBytes(labels[i]!) + textBytes(labels[i + 1]!)
+    for (const { labels, rest: encodedValues } of metrics) {
+      bytes += fixedBytes.series + name.length + groupLabelBytes + bytesPerValueByte * encodedValues.length
+      for (let i = 0; i < labels.length; i += 2) {
+        const labelName = labels[i]!
+        const labelValue = labels[i + 1]!
+        if (!isAddedByStore(labelName, labelValue)) bytes += textBytes(labelName) + textBytes(labelValue)
+      }
     }
   }
   return bytes
@@ -61,32 +65,37 @@ export class PushMemory {
 
   /** Whether a group may have this size. A group that does not grow always fits, so that existing jobs keep working. */
   fits(key: string, owner: string, bytes: number): boolean {
-    const before = this.#groups.get(key)?.bytes ?? 0
-    const growth = bytes - before
+    const previousBytes = this.#groups.get(key)?.bytes ?? 0
+    const growth = bytes - previousBytes
     if (growth <= 0) return true
 
-    const isWithinSlack = growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare)
+    const totalBytes = this.#bytes + growth
+    const isWithinSlack = growth <= previousBytes * slackShare && totalBytes <= this.#bytesMax * (1 + slackShare)
     if (isWithinSlack) return true
 
     // `limitForTenant` is the total that this owner may fill up to, which is lower if it uses much itself.
-    return this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
+    const ownerBytes = (this.#bytesByOwner.get(owner) ?? 0) + growth
+    return totalBytes <= limitForTenant(this.#bytesMax, ownerBytes)
   }
 
   refusal(): PromhiveError {
-    const why = memoryExcess('all pushed metrics', this.#bytesMax)
+    const reason = memoryExcess('all pushed metrics', this.#bytesMax)
     return new PromhiveError(
       'TOO_LARGE',
-      `cannot store the push: ${why}. Delete groups, push fewer series, or raise the limit`,
+      `cannot store the push: ${reason}. Delete groups, push fewer series, or raise the limit`,
     )
   }
 
-  /** @param bytes 0 for a deleted group. */
   set(key: string, owner: string, bytes: number): void {
-    const before = this.#groups.get(key)
-    if (before !== undefined) this.#charge(before.owner, -before.bytes)
+    this.delete(key)
     this.#charge(owner, bytes)
-    if (bytes === 0) this.#groups.delete(key)
-    else this.#groups.set(key, { owner, bytes })
+    this.#groups.set(key, { owner, bytes })
+  }
+
+  delete(key: string): void {
+    const previous = this.#groups.get(key)
+    if (previous !== undefined) this.#charge(previous.owner, -previous.bytes)
+    this.#groups.delete(key)
   }
 
   #charge(owner: string, growth: number): void {

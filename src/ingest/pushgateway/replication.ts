@@ -9,9 +9,10 @@
 // groups to nobody until it is a member again and has reconciled them: it takes a member's groups in place of its own,
 // and keeps only the changes that it has acknowledged while it could not reach any member.
 //
-// A digest is the checksum of a group's versions (versions.ts), and `total` is the sum of a node's digests. A tombstone
-// is the versions of a deleted group: its `names` are empty. To offer groups is to ask another node to pull them. A
-// change is unshared if it was acknowledged although no other member has stored it.
+//   digest      the checksum of a group's versions (versions.ts); `total` is the sum of a node's digests
+//   tombstone   the versions that remain of a deleted group
+//   offer       a request that another node pull some groups from this one
+//   unshared    a change that was acknowledged although no other member has stored it
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { PushgatewayRequest, PushgatewayStep } from '../../../protocols/bus/peer-message.ts'
 import type { PeerResponse, PushgatewayResponses, SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -62,9 +63,11 @@ const pollEveryMs = 5_000
 const responseDeadlineMs = 3_000
 const transferDeadlineMs = 60_000
 const groupsPerTransfer = 100
-const groupsLogged = 20
+const loggedGroupsMax = 20
 /** After this time, a tombstone is dropped as soon as all members have been compared with this node. */
 const tombstoneMs = 3_600_000
+/** Equals the total of no node's digests. */
+const impossibleTotal = -1
 
 export class PushReplication {
   readonly #deps: ReplicationDependencies
@@ -73,7 +76,7 @@ export class PushReplication {
   /** Nodes whose last exchange has failed. Pushes skip them until either side's poll gets through. */
   readonly #unreachable = new Set<number>()
   /** The lowest version of each change that is being offered. It may end up unshared, so `#reconcile` must keep it. */
-  readonly #offering = new Set<Readonly<{ version: number }>>()
+  readonly #pendingOffers = new Set<Readonly<{ version: number }>>()
   /** Counts the changes that were acknowledged although no member has stored them. */
   #unsharedChanges = 0
   #hasLoggedDrain = false
@@ -118,7 +121,7 @@ export class PushReplication {
    * a drained node rejects, with UNAVAILABLE.
    */
   async changed(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
-    const { peers, record, clock } = this.#deps
+    const { peers, record: drainRecord, clock } = this.#deps
     if (groups.length === 0) return
     const changed = groups.map((labels) =>
       versionsAfter(this.#versionsOf(labels), change, clock.nowMs(), peers.membership.number),
@@ -127,17 +130,17 @@ export class PushReplication {
     for (const [i, key] of keys.entries()) this.#versions.set(key, changed[i]!)
 
     const offer = { version: smallest(changed.map(lastVersion)) }
-    this.#offering.add(offer)
-    const reachable = this.#others().filter(({ number }) => !this.#unreachable.has(number))
+    this.#pendingOffers.add(offer)
+    const reachable = this.#otherMembers().filter(({ number }) => !this.#unreachable.has(number))
     const stored = await Promise.all(
-      reachable.map((node) => this.#attempt(node, () => this.#offer(node.number, keys, responseDeadlineMs))),
+      reachable.map((node) => this.#tryExchange(node, () => this.#offer(node.number, keys, responseDeadlineMs))),
     )
-    this.#offering.delete(offer)
+    this.#pendingOffers.delete(offer)
     if (stored.includes(true)) return
 
     this.checkMember()
     this.#unsharedChanges++
-    record.unsharedFrom = Math.min(record.unsharedFrom ?? Infinity, offer.version)
+    drainRecord.unsharedFrom = Math.min(drainRecord.unsharedFrom ?? Infinity, offer.version)
   }
 
   /**
@@ -145,21 +148,19 @@ export class PushReplication {
    * returns groups, and `pull` is an offer, whose response is null on success.
    */
   async respond(request: PushgatewayRequest): Promise<PeerResponse<PushgatewayRequest>> {
-    const { record, store } = this.#deps
+    const { record: drainRecord, store } = this.#deps
     this.#checkRunning()
-    record.learn(request.drains)
+    drainRecord.learn(request.drains)
     switch (request.step) {
       case 'digests': {
         // A node that has just started must be offered every change after this response
         this.#unreachable.delete(request.from)
         const digests = this.#digests()
-        return {
-          groups: record.isOutdated || totalOf(digests) === request.total ? null : [...digests],
-          drains: record.drains,
-        }
+        const hasNothingToPull = drainRecord.isOutdated || sumDigests(digests) === request.total
+        return { groups: hasNothingToPull ? null : [...digests], drains: drainRecord.drains }
       }
       case 'read': {
-        if (record.isOutdated)
+        if (drainRecord.isOutdated)
           throw new PromhiveError('UNAVAILABLE', 'the node was drained, so its pushed metrics may be outdated')
         const versions = request.keys.flatMap((key) => this.#versions.get(key) ?? [])
         const groups = versions.flatMap(({ labels }) => store.find(new Map(labels)) ?? [])
@@ -168,19 +169,19 @@ export class PushReplication {
       case 'pull':
         // If either node was drained, refuse the offer and report the drains. If the sender would not understand
         // the refusal and was drained, `#pull` throws instead
-        if (knowsDrains(request) && (this.#isDrained || record.isDrained(request.from)))
-          return { groups: null, drains: record.drains }
+        if (knowsDrains(request) && (this.#isDrained || drainRecord.isDrained(request.from)))
+          return { groups: null, drains: drainRecord.drains }
         await this.#pull(request.from, request.keys)
         return null
     }
   }
 
   async #poll(): Promise<void> {
-    const { record, logger, clock } = this.#deps
+    const { record: drainRecord, logger, clock } = this.#deps
     if (!this.#isDrained) await this.#compareWithAll()
     if (this.#isDrained && !this.#hasLoggedDrain) {
       logger.warn({}, 'This node was drained: its Pushgateway responds with status 503')
-      if (record.unsharedFrom !== undefined && this.#versions.size > 0)
+      if (drainRecord.unsharedFrom !== undefined && this.#versions.size > 0)
         logger.error(
           {},
           'This drained node has acknowledged pushes that no member has: run promhive cluster restore to hand them over',
@@ -191,84 +192,92 @@ export class PushReplication {
   }
 
   async #compareWithAll(): Promise<void> {
-    const { peers, record } = this.#deps
-    const { number: from, table } = peers.membership
+    const { peers, record: drainRecord } = this.#deps
+    const { number: localNode, table } = peers.membership
     const { revision } = table
     const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
     const unsharedChangesBefore = this.#unsharedChanges
-    // A node lists its digests only if its total differs. Reconciling and clearing `unsharedFrom` need the list, so −1,
-    // which equals no total, forces it
-    const total = record.isOutdated || record.unsharedFrom !== undefined ? -1 : totalOf(this.#digests())
+    // A node lists its digests only if its total differs. Reconciling and clearing `unsharedFrom` need the list anyway.
+    const needsDigestList = drainRecord.isOutdated || drainRecord.unsharedFrom !== undefined
+    const total = needsDigestList ? impossibleTotal : sumDigests(this.#digests())
 
     // Transfers run one at a time, so that a new node fetches each group only once
     const transfers = new Serial()
     /** Resolves with whether the exchange with the node was completed. */
     const compare = async (node: number): Promise<boolean> => {
-      const { groups, drains } = await this.request(node, { step: 'digests', from, total }, responseDeadlineMs)
-      record.learn(drains)
+      const { groups, drains } = await this.request(
+        node,
+        { step: 'digests', from: localNode, total },
+        responseDeadlineMs,
+      )
+      drainRecord.learn(drains)
       this.#unreachable.delete(node)
       if (groups === null) return true
 
       // This node may have been drained without noticing, while its process was suspended. If the other node is too old
       // to report drains, its table of the hive shows them
       if (!knowsDrains({ drains })) await peers.learnTable(node)
-      const theirs = new Map(groups)
+      const peerDigests = new Map(groups)
       return transfers.run(async () => {
         // Stop if either node has turned out to be drained
-        if (record.wasDrainedAfter(revision) || record.isDrained(node)) return false
-        if (record.isOutdated) await this.#reconcile(theirs, revision)
-        await this.#pull(node, this.#differing(theirs))
-        if (!(await this.#offer(node, this.#differing(theirs), transferDeadlineMs))) return false
+        if (drainRecord.wasDrainedSince(revision) || drainRecord.isDrained(node)) return false
+        if (drainRecord.isOutdated) await this.#reconcile(peerDigests, revision)
+        await this.#pull(node, this.#differingKeys(peerDigests))
+        const isStoredThere = await this.#offer(node, this.#differingKeys(peerDigests), transferDeadlineMs)
+        if (!isStoredThere) return false
         // The node now has the unshared changes, unless more were made during the exchange
-        if (unsharedChangesBefore === this.#unsharedChanges) record.unsharedFrom = undefined
+        if (unsharedChangesBefore === this.#unsharedChanges) drainRecord.unsharedFrom = undefined
         return true
       })
     }
 
-    const compared = await Promise.all(this.#others().map((node) => this.#attempt(node, () => compare(node.number))))
+    const compared = await Promise.all(
+      this.#otherMembers().map((node) => this.#tryExchange(node, () => compare(node.number))),
+    )
     if (compared.includes(false)) return
 
     // If this node is still outdated, no member has listed its digests, so there is nothing to reconcile with
-    record.markReconciled(revision)
+    drainRecord.markReconciled(revision)
     // All members have been compared, so drop the expired tombstones that have not changed meanwhile
     for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
   }
 
   /**
    * Drops what differs from a member's groups, except the changes that only this node has. The next pull fetches the
-   * member's. `theirs` has the member's digests by group key.
+   * member's groups. `peerDigests` has the member's digests by group key.
    */
-  async #reconcile(theirs: ReadonlyMap<string, number>, revision: number): Promise<void> {
-    const { store, peers, record, logger } = this.#deps
+  async #reconcile(peerDigests: ReadonlyMap<string, number>, revision: number): Promise<void> {
+    const { store, peers, record: drainRecord, logger } = this.#deps
     this.#checkRunning()
-    const keptFrom = smallest([
-      record.unsharedFrom ?? Infinity,
-      ...Array.from(this.#offering, ({ version }) => version),
+    const keptVersionMin = smallest([
+      drainRecord.unsharedFrom ?? Infinity,
+      ...Array.from(this.#pendingOffers, ({ version }) => version),
     ])
-    // Reduce each differing group to what this node has written from the version `keptFrom` on
-    const reduced = this.#differing(theirs).flatMap((key) => {
+    // Reduce each differing group to what this node has written from the version `keptVersionMin` on
+    const reduced = this.#differingKeys(peerDigests).flatMap((key) => {
       const versions = this.#versions.get(key)
-      if (versions === undefined || versions.names.length === 0) return []
-      return writtenBy({ group: store.find(new Map(versions.labels)), versions }, peers.membership.number, keptFrom)
+      if (versions === undefined || isTombstone(versions)) return []
+      const group = store.find(new Map(versions.labels))
+      return writtenBy({ group, versions }, peers.membership.number, keptVersionMin)
     })
 
-    const gone = reduced.filter(
-      ({ group, versions }) => group === null && !theirs.has(groupKey(new Map(versions.labels))),
+    const dropped = reduced.filter(
+      ({ group, versions }) => group === null && !peerDigests.has(groupKey(new Map(versions.labels))),
     )
-    if (gone.length > 0) {
-      const first = gone.slice(0, groupsLogged).map(({ versions }) => Object.fromEntries(versions.labels))
+    if (dropped.length > 0) {
+      const first = dropped.slice(0, loggedGroupsMax).map(({ versions }) => Object.fromEntries(versions.labels))
       logger.warn(
-        { count: gone.length, first: JSON.stringify(first) },
+        { count: dropped.length, first: JSON.stringify(first) },
         'This node was drained: it drops pushed groups that the hive lacks',
       )
     }
 
-    await Promise.all(reduced.map((one) => this.#set(one)))
-    record.markReconciled(revision)
+    await Promise.all(reduced.map((versioned) => this.#storeGroup(versioned)))
+    drainRecord.markReconciled(revision)
   }
 
   /** Returns the result of an exchange with a node; false if it has failed. */
-  async #attempt({ number, name }: Peer, exchange: () => Promise<boolean>): Promise<boolean> {
+  async #tryExchange({ number, name }: Peer, exchange: () => Promise<boolean>): Promise<boolean> {
     try {
       return await exchange()
     } catch (thrown) {
@@ -289,27 +298,27 @@ export class PushReplication {
     deadlineMs: number,
   ): Promise<PushgatewayResponses[Step['step']]>
   private request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
-    const { peers, record } = this.#deps
-    return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
+    const { peers, record: drainRecord } = this.#deps
+    return peers.request(node, { kind: 'pushgateway', drains: drainRecord.drains, ...step }, deadlineMs)
   }
 
   /**
    * Returns whether the node has stored the groups. It has not if it runs no Pushgateway, or if either node was
    * drained.
    */
-  async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<boolean> {
-    const { peers, record } = this.#deps
-    for (const keys of batchesOf(all)) {
+  async #offer(node: number, allKeys: readonly string[], deadlineMs: number): Promise<boolean> {
+    const { peers, record: drainRecord } = this.#deps
+    for (const keys of batchesOf(allKeys)) {
       const refusal = await this.request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
       if (refusal === null) continue
-      record.learn(refusal.drains)
+      drainRecord.learn(refusal.drains)
       return false
     }
     return true
   }
 
-  async #pull(node: number, all: readonly string[]): Promise<void> {
-    for (const keys of batchesOf(all)) {
+  async #pull(node: number, allKeys: readonly string[]): Promise<void> {
+    for (const keys of batchesOf(allKeys)) {
       const bytes = await this.request(node, { step: 'read', keys }, transferDeadlineMs)
       this.#checkRunning()
       if (this.#deps.record.isDrained(node))
@@ -322,10 +331,10 @@ export class PushReplication {
     const labels = new Map(other.versions.labels)
     const before = this.#versionsOf(labels)
     const merged = mergeGroups({ group: this.#deps.store.find(labels), versions: before }, other)
-    if (JSON.stringify(merged.versions) !== JSON.stringify(before)) await this.#set(merged)
+    if (JSON.stringify(merged.versions) !== JSON.stringify(before)) await this.#storeGroup(merged)
   }
 
-  async #set({ group, versions }: VersionedGroup): Promise<void> {
+  async #storeGroup({ group, versions }: VersionedGroup): Promise<void> {
     const { store, persistence } = this.#deps
     const labels = new Map(versions.labels)
     this.#versions.set(groupKey(labels), versions)
@@ -340,9 +349,9 @@ export class PushReplication {
   }
 
   /** The other members, including those that are down. */
-  #others(): Peer[] {
-    const { number: own, table } = this.#deps.peers.membership
-    return otherNodes(table, own)
+  #otherMembers(): Peer[] {
+    const { number: localNode, table } = this.#deps.peers.membership
+    return otherNodes(table, localNode)
   }
 
   #versionsOf(labels: GroupLabels): GroupVersions {
@@ -350,8 +359,8 @@ export class PushReplication {
   }
 
   /**
-   * Leaves out expired tombstones, or nodes would keep fetching those that they have dropped.
-   * A node that still has the group lists it, and so gets the tombstone.
+   * This node's digests by group key. Expired tombstones are left out, or nodes that have dropped them would keep
+   * fetching them. A node that still has the deleted group lists a digest for it, and so gets the tombstone anyway.
    */
   #digests(): Map<string, number> {
     const digests = new Map<string, number>()
@@ -363,13 +372,14 @@ export class PushReplication {
   }
 
   /** The keys of the groups whose digests differ, or that only one side has. */
-  #differing(theirs: ReadonlyMap<string, number>): string[] {
-    const own = this.#digests()
-    return [...new Set([...own.keys(), ...theirs.keys()])].filter((key) => own.get(key) !== theirs.get(key))
+  #differingKeys(peerDigests: ReadonlyMap<string, number>): string[] {
+    const localDigests = this.#digests()
+    const keys = new Set([...localDigests.keys(), ...peerDigests.keys()])
+    return [...keys].filter((key) => localDigests.get(key) !== peerDigests.get(key))
   }
 
   #isExpired(versions: GroupVersions): boolean {
-    return versions.names.length === 0 && lastChangeMs(versions) + tombstoneMs < this.#deps.clock.nowMs()
+    return isTombstone(versions) && lastChangeMs(versions) + tombstoneMs < this.#deps.clock.nowMs()
   }
 
   #checkRunning(): void {
@@ -377,9 +387,13 @@ export class PushReplication {
   }
 }
 
-const totalOf = (digests: ReadonlyMap<string, number>): number =>
+const isTombstone = (versions: GroupVersions): boolean => versions.names.length === 0
+
+/** Adds the digests as unsigned 32-bit numbers. */
+const sumDigests = (digests: ReadonlyMap<string, number>): number =>
   [...digests.values()].reduce((sum, digest) => (sum + digest) >>> 0, 0)
 
 function* batchesOf(keys: readonly string[]): Iterable<readonly string[]> {
-  for (let at = 0; at < keys.length; at += groupsPerTransfer) yield keys.slice(at, at + groupsPerTransfer)
+  for (let start = 0; start < keys.length; start += groupsPerTransfer)
+    yield keys.slice(start, start + groupsPerTransfer)
 }

@@ -37,40 +37,40 @@ export type Group = Readonly<{
 export const pushTimeName = 'push_time_seconds'
 export const pushFailureName = 'push_failure_time_seconds'
 /** The store makes these families itself (`timesOf`), and ignores pushed ones. */
-const reserved: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
+const reservedNames: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
 
-/** The family that has a series, and the key of its group. All its series share this object. */
-type SeriesHolder = Readonly<{ group: string; family: PushedFamily }>
+/** The family that has a series, and the key of its group. All series of the family share this object. */
+type SeriesHolder = Readonly<{ groupKey: string; family: PushedFamily }>
 
 export class PushStore {
   readonly #groups = new Map<string, Group>()
   /** The holder of each series, by family name and then by labels. Finds conflicts between groups. */
-  readonly #holders = new Map<string, Map<string, SeriesHolder>>()
+  readonly #holdersByName = new Map<string, Map<string, SeriesHolder>>()
   /**
    * The problems of malformed families from the persistence file. These are not exposed, so that the others can be
    * scraped.
    */
   readonly #malformed = new WeakMap<TimedFamily, string>()
-  readonly #ownType: (name: string) => FamilyType | null
+  readonly #ownMetricType: (name: string) => FamilyType | null
   readonly #isChecked: boolean
   readonly #tenantLabel: () => string
   readonly #memory: PushMemory
 
   /**
-   * @param ownType returns the type of one of the Pushgateway's own metrics, otherwise null.
+   * @param ownMetricType returns the type of one of the Pushgateway's own metrics, otherwise null.
    * @param isChecked whether pushes are checked for consistency with other metrics.
    * @param tenantLabel returns the label whose values are the tenants; '' if there are none.
    * @param bytesMax the memory for all groups. Restored groups count, but are never refused.
    */
   constructor(
-    ownType: (name: string) => FamilyType | null,
+    ownMetricType: (name: string) => FamilyType | null,
     isChecked: boolean,
     tenantLabel = () => '',
     bytesMax = Infinity,
   ) {
     this.#memory = new PushMemory(bytesMax)
     this.#tenantLabel = tenantLabel
-    this.#ownType = ownType
+    this.#ownMetricType = ownMetricType
     this.#isChecked = isChecked
   }
 
@@ -103,25 +103,28 @@ export class PushStore {
   push(labels: GroupLabels, families: readonly PushedFamily[], isReplacing: boolean, nowMs: number): Group {
     const key = groupKey(labels)
     const before = this.#groups.get(key)
-    const given = new Map(families.filter(({ name }) => !reserved.has(name)).map((family) => [family.name, family]))
-    const next = new Map(isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !given.has(name)))
-    const fits = (all: readonly PushedFamily[]): boolean =>
-      this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, all))
+    const unreserved = families.filter(({ name }) => !reservedNames.has(name))
+    const pushedByName = new Map(unreserved.map((family) => [family.name, family]))
+    const earlierFamilies = isReplacing || before === undefined ? [] : [...before.families]
+    const nextFamilies = new Map(earlierFamilies.filter(([name]) => !pushedByName.has(name)))
+    const fits = (allFamilies: readonly PushedFamily[]): boolean =>
+      this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, allFamilies))
 
     try {
       // Check the size first: adding the group's labels to every series takes memory itself
-      if (!fits([...familiesIn(next), ...given.values()])) throw this.#memory.refusal()
-      const pushed = Array.from(given.values(), (family) => inGroup(family, labels))
-      for (const family of pushed) next.set(family.name, { family, timeMs: nowMs })
+      if (!fits([...familiesIn(nextFamilies), ...pushedByName.values()])) throw this.#memory.refusal()
+      const pushed = Array.from(pushedByName.values(), (family) => withGroupLabels(family, labels))
+      for (const family of pushed) nextFamilies.set(family.name, { family, timeMs: nowMs })
       for (const family of pushed) {
         const problem = familyProblem(family)
         if (problem !== null) refuse(problem)
         if (!this.#isChecked) continue
         this.#checkConsistency(family, key)
-        this.#checkSuffixes(family, key, next)
+        this.#checkSuffixes(family, key, nextFamilies)
       }
     } catch (thrown) {
-      if (before !== undefined || fits([]))
+      const noFamilies: PushedFamily[] = []
+      if (before !== undefined || fits(noFamilies))
         this.#set(key, {
           labels,
           families: before?.families ?? new Map(),
@@ -130,7 +133,7 @@ export class PushStore {
         })
       throw thrown
     }
-    return this.#set(key, { labels, families: next, pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
+    return this.#set(key, { labels, families: nextFamilies, pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
   }
 
   /** Deletes a group if it exists. */
@@ -138,14 +141,13 @@ export class PushStore {
     const key = groupKey(labels)
     this.#unindex(key)
     this.#groups.delete(key)
-    // A size of 0 removes the group from the count, so it needs no owner.
-    this.#memory.set(key, '', 0)
+    this.#memory.delete(key)
   }
 
   wipe(): void {
-    for (const key of this.#groups.keys()) this.#memory.set(key, '', 0)
+    for (const key of this.#groups.keys()) this.#memory.delete(key)
     this.#groups.clear()
-    this.#holders.clear()
+    this.#holdersByName.clear()
   }
 
   /** Adds a stored group without comparing it with the others. */
@@ -163,32 +165,32 @@ export class PushStore {
    * pushed.
    */
   gather(groups = this.groups): PushedFamily[] {
-    const label = this.#tenantLabel()
+    const tenantLabel = this.#tenantLabel()
+    // By name, type and tenant: the family that was pushed last, and the metrics of all groups.
     const byTenant = new Map<string, { latest: TimedFamily; metrics: PushedMetric[] }>()
     const add = (timed: TimedFamily): void => {
-      for (const [tenant, metrics] of Map.groupBy(timed.family.metrics, ({ labels }) => labelValue(labels, label))) {
+      const metricsByTenant = Map.groupBy(timed.family.metrics, ({ labels }) => labelValue(labels, tenantLabel))
+      for (const [tenant, metrics] of metricsByTenant) {
         const key = labelsKey([timed.family.name, timed.family.type, tenant])
-        const known = byTenant.get(key) ?? { latest: timed, metrics: [] }
-        if (timed.timeMs >= known.latest.timeMs) known.latest = timed
-        appendAll(known.metrics, metrics)
-        byTenant.set(key, known)
+        const merged = byTenant.get(key) ?? { latest: timed, metrics: [] }
+        if (timed.timeMs >= merged.latest.timeMs) merged.latest = timed
+        appendAll(merged.metrics, metrics)
+        byTenant.set(key, merged)
       }
     }
 
     for (const group of groups) {
       for (const timed of group.families.values()) if (!this.#malformed.has(timed)) add(timed)
     }
-    for (const family of distinctTimes(groups)) add({ family, timeMs: 0 })
+    for (const family of pushTimeFamilies(groups)) add({ family, timeMs: 0 })
 
     const families = Array.from(byTenant.values(), ({ latest: { family }, metrics }) => ({ ...family, metrics }))
-    return Array.from(Map.groupBy(families, ({ name, type }) => `${type} ${name}`).values(), joinTenants).sort(
-      (a, b) => compareText(a.name, b.name) || compareText(a.type, b.type),
-    )
+    const byTypeAndName = Map.groupBy(families, ({ name, type }) => `${type} ${name}`)
+    const joined = Array.from(byTypeAndName.values(), joinTenants)
+    return joined.sort((a, b) => compareText(a.name, b.name) || compareText(a.type, b.type))
   }
 
-  /**
-   * The owner to whom a group's memory is charged: its tenant, or else its job. See `PushMemory`.
-   */
+  /** The owner to whom a group's memory is charged: its tenant, or else its job. See `PushMemory`. */
   #ownerOf(labels: GroupLabels): string {
     return labels.get(this.#tenantLabel()) ?? labels.get('job') ?? ''
   }
@@ -198,24 +200,24 @@ export class PushStore {
     this.#groups.set(key, group)
     this.#memory.set(key, this.#ownerOf(group.labels), groupBytes(group.labels, familiesIn(group.families)))
     for (const { family } of group.families.values()) {
-      let known = this.#holders.get(family.name)
-      if (known === undefined) this.#holders.set(family.name, (known = new Map<string, SeriesHolder>()))
-      const holder = { group: key, family }
-      for (const { labels } of family.metrics) known.set(labelsKey(labels), holder)
+      const holders = this.#holdersByName.get(family.name) ?? new Map<string, SeriesHolder>()
+      this.#holdersByName.set(family.name, holders)
+      const holder = { groupKey: key, family }
+      for (const { labels } of family.metrics) holders.set(labelsKey(labels), holder)
     }
     return group
   }
 
-  /** Removes a group's series from `#holders`. */
+  /** Removes a group's series from `#holdersByName`. */
   #unindex(key: string): void {
     for (const { family } of this.#groups.get(key)?.families.values() ?? []) {
-      const known = this.#holders.get(family.name)
-      if (known === undefined) continue
+      const holders = this.#holdersByName.get(family.name)
+      if (holders === undefined) continue
       for (const { labels } of family.metrics) {
         const series = labelsKey(labels)
-        if (known.get(series)?.group === key) known.delete(series)
+        if (holders.get(series)?.groupKey === key) holders.delete(series)
       }
-      if (known.size === 0) this.#holders.delete(family.name)
+      if (holders.size === 0) this.#holdersByName.delete(family.name)
     }
   }
 
@@ -225,8 +227,8 @@ export class PushStore {
   #checkSuffixes(family: PushedFamily, key: string, groupFamilies: Group['families']): void {
     const { name, type, metrics } = family
     // The names that can collide: x_sum, x_count and x_bucket for a histogram x, and x for a plain metric x_sum
-    const related = hasSumAndCount(type) ? suffixedNames(family) : (/^.+(?=_(?:sum|count|bucket)$)/.exec(name) ?? [])
-    for (const otherName of related) {
+    const relatedNames = hasSumAndCount(type) ? suffixedNames(family) : unsuffixedNames(name)
+    for (const otherName of relatedNames) {
       const others = this.#familiesNamed(otherName, key, groupFamilies).filter((other) =>
         hasSumAndCount(type) ? !hasSumAndCount(other.type) : suffixedNames(other).includes(name),
       )
@@ -234,21 +236,23 @@ export class PushStore {
 
       // Compare buckets without `le`: a plain x_bucket corrupts the histogram x even if its bound is a new one
       const isBucket = name === `${otherName}_bucket` || otherName === `${name}_bucket`
-      const seriesOf = ({ labels }: PushedMetric): string =>
-        labelsKey(isBucket ? withoutLabels(labels, boundLabel) : labels)
-      const taken = new Set(others.flatMap((other) => other.metrics.map(seriesOf)))
-      const colliding = metrics.find((metric) => taken.has(seriesOf(metric)))
+      const seriesKey = ({ labels }: PushedMetric): string =>
+        labelsKey(isBucket ? withoutLabels(labels, leLabel) : labels)
+      const takenSeries = new Set(others.flatMap((other) => other.metrics.map(seriesKey)))
+      const colliding = metrics.find((metric) => takenSeries.has(seriesKey(metric)))
       if (colliding !== undefined)
         refuse(`${describeMetric(family, colliding)} collides with the metric named ${quote(otherName)}`)
     }
   }
 
-  /** The families of this name in all groups after the push, which gives the group `key` the `groupFamilies`. */
+  /** The families of this name in all groups, as they will be once the group `key` has the families `groupFamilies`. */
   #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
-    const holders = new Set(Array.from(this.#holders.get(name)?.values() ?? [], ({ group }) => group)).add(key)
-    return [...holders].flatMap(
-      (holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [],
-    )
+    const holders = this.#holdersByName.get(name)?.values() ?? []
+    const groupKeys = new Set(Array.from(holders, (holder) => holder.groupKey)).add(key)
+    return [...groupKeys].flatMap((holderKey) => {
+      const families = holderKey === key ? groupFamilies : this.#groups.get(holderKey)?.families
+      return families?.get(name)?.family ?? []
+    })
   }
 
   /** Throws if a family contradicts itself or other groups. */
@@ -256,27 +260,29 @@ export class PushStore {
     const { name, type, metrics } = family
     if (metrics.some((metric) => valuesOf(metric).timeMs !== 0)) refuse('pushed metrics must not have timestamps')
 
-    const known = this.#holders.get(name)
-    const label = this.#tenantLabel()
+    const holders = this.#holdersByName.get(name)
+    const tenantLabel = this.#tenantLabel()
     // By tenant: a different type with which another group has pushed this name
     const otherTypes = new Map<string, FamilyType>()
-    for (const other of new Set(known?.values())) {
-      if (other.group === key || other.family.type === type) continue
-      for (const { labels } of other.family.metrics) otherTypes.set(labelValue(labels, label), other.family.type)
+    for (const other of new Set(holders?.values())) {
+      if (other.groupKey === key || other.family.type === type) continue
+      for (const { labels } of other.family.metrics) otherTypes.set(labelValue(labels, tenantLabel), other.family.type)
     }
 
-    const own = this.#ownType(name)
+    const ownType = this.#ownMetricType(name)
     const seen = new Set<string>()
     for (const metric of metrics) {
-      const otherType = otherTypes.get(labelValue(metric.labels, label))
+      const otherType = otherTypes.get(labelValue(metric.labels, tenantLabel))
       if (otherType !== undefined) refuse(`${describeMetric(family, metric)} is not a ${otherType}`)
       const series = labelsKey(metric.labels)
-      const holder = known?.get(series)?.group
-      if (seen.has(series) || (holder !== undefined && holder !== key))
+      const holder = holders?.get(series)
+      const isInOtherGroup = holder !== undefined && holder.groupKey !== key
+      if (seen.has(series) || isInOtherGroup)
         refuse(`${describeMetric(family, metric)} was collected before with the same name and label values`)
       seen.add(series)
     }
-    if (own !== null && own !== type) refuse(`gathered metric family ${name} has type ${type} but should have ${own}`)
+    if (ownType !== null && ownType !== type)
+      refuse(`gathered metric family ${name} has type ${type} but should have ${ownType}`)
   }
 }
 
@@ -289,29 +295,37 @@ const familiesIn = (families: Group['families']): PushedFamily[] =>
  */
 function joinTenants(families: readonly PushedFamily[]): PushedFamily {
   const first = families[0]!
-  const common = (key: 'help' | 'unit'): string => (families.every((one) => one[key] === first[key]) ? first[key] : '')
-  const metrics = families.flatMap((one) => one.metrics).sort((a, b) => compareLabels(a.labels, b.labels))
+  const common = (key: 'help' | 'unit'): string =>
+    families.every((family) => family[key] === first[key]) ? first[key] : ''
+  const metrics = families.flatMap((family) => family.metrics).sort((a, b) => compareLabels(a.labels, b.labels))
   return { ...first, help: common('help'), unit: common('unit'), metrics }
 }
 
 const hasSumAndCount = (type: FamilyType): boolean =>
   type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'
 
-const boundLabel: ReadonlySet<string> = new Set(['le'])
+const leLabel: ReadonlySet<string> = new Set(['le'])
 
 function suffixedNames({ name, type }: PushedFamily): string[] {
   if (!hasSumAndCount(type)) return []
-  return [`${name}_sum`, `${name}_count`, ...(type === 'SUMMARY' ? [] : [`${name}_bucket`])]
+  if (type === 'SUMMARY') return [`${name}_sum`, `${name}_count`]
+  return [`${name}_sum`, `${name}_count`, `${name}_bucket`]
+}
+
+/** Returns `[x]` for the names x_sum, x_count and x_bucket, and nothing for other names. */
+function unsuffixedNames(name: string): readonly string[] {
+  return /^.+(?=_(?:sum|count|bucket)$)/.exec(name) ?? []
 }
 
 /**
  * The push times of all groups. Groups that differ only by empty labels have the same series, which gets the latest
  * time.
  */
-function distinctTimes(groups: readonly Group[]): PushedFamily[] {
+function pushTimeFamilies(groups: readonly Group[]): PushedFamily[] {
   const bySeries = new Map<string, Group>()
   for (const group of groups) {
-    const key = labelsKey([...group.labels].filter(([, value]) => value !== '').flat())
+    const nonEmptyLabels = [...group.labels].filter(([, value]) => value !== '')
+    const key = labelsKey(nonEmptyLabels.flat())
     const first = bySeries.get(key) ?? group
     bySeries.set(key, {
       ...first,
@@ -322,30 +336,34 @@ function distinctTimes(groups: readonly Group[]): PushedFamily[] {
   return [...bySeries.values()].flatMap(timesOf)
 }
 
-function refuse(why: string): never {
-  throw new PromhiveError('BAD_REQUEST', `pushed metrics are invalid or inconsistent with existing metrics: ${why}`)
+function refuse(reason: string): never {
+  throw new PromhiveError('BAD_REQUEST', `pushed metrics are invalid or inconsistent with existing metrics: ${reason}`)
 }
 
 /**
  * Adds the labels of the group, which win over those in the body. If there is no `instance`, adds an empty one, so that
  * a scrape adds none.
  */
-function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
+function withGroupLabels(family: PushedFamily, group: GroupLabels): PushedFamily {
   const metrics = family.metrics.map((metric) => {
     const pairs = [...group]
-    for (let i = 0; i < metric.labels.length; i += 2)
-      if (!group.has(metric.labels[i]!)) pairs.push([metric.labels[i]!, metric.labels[i + 1]!])
+    for (let i = 0; i < metric.labels.length; i += 2) {
+      const name = metric.labels[i]!
+      if (!group.has(name)) pairs.push([name, metric.labels[i + 1]!])
+    }
     // Here, empty values are kept, because they prevent a scrape from adding the label
     if (!pairs.some(([name]) => name === 'instance')) pairs.push(['instance', ''])
-    return { labels: trimmed(pairs.sort(([a], [b]) => compareText(a, b)).flat()), rest: metric.rest }
+    pairs.sort(([a], [b]) => compareText(a, b))
+    // `trimmed` removes no labels: it only gives up the array's spare capacity.
+    return { labels: trimmed(pairs.flat()), rest: metric.rest }
   })
   return { ...family, metrics }
 }
 
 /** The metrics with the times of a group's last successful and last failed push. */
 export function timesOf({ labels, pushedMs, failedMs }: Group): PushedFamily[] {
-  const gauge = (name: string, help: string, ms: number): PushedFamily =>
-    inGroup({ name, help, unit: '', type: 'GAUGE', metrics: [gaugeMetric(ms / 1000)] }, labels)
+  const gauge = (name: string, help: string, timeMs: number): PushedFamily =>
+    withGroupLabels({ name, help, unit: '', type: 'GAUGE', metrics: [gaugeMetric(timeMs / 1000)] }, labels)
   return [
     gauge(pushFailureName, 'Last Unix time when changing this group in the Pushgateway failed.', failedMs),
     gauge(pushTimeName, 'Last Unix time when changing this group in the Pushgateway succeeded.', pushedMs),
@@ -354,9 +372,14 @@ export function timesOf({ labels, pushedMs, failedMs }: Group): PushedFamily[] {
 
 /** A metric without labels. Its `rest` is the protobuf message Metric {gauge {value}}, one character for each byte. */
 function gaugeMetric(value: number): PushedMetric {
-  const rest = Buffer.alloc(11)
-  // The tag of `gauge`, its length, and the tag of `value`
-  rest.set([18, 9, 9])
-  rest.writeDoubleLE(value, 3)
-  return { labels: [], rest: rest.toString('latin1') }
+  const gaugeTag = 18
+  const valueTag = 9
+  const valueBytes = 8
+  const gaugeLength = 1 + valueBytes
+  const header = [gaugeTag, gaugeLength, valueTag]
+
+  const message = Buffer.alloc(header.length + valueBytes)
+  message.set(header)
+  message.writeDoubleLE(value, header.length)
+  return { labels: [], rest: message.toString('latin1') }
 }

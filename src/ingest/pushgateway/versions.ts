@@ -29,15 +29,14 @@ const nodeFactor = 1024
 const versionAt = (timeMs: number, node: number): number => Math.floor(timeMs) * nodeFactor + (node % nodeFactor)
 
 export const lastVersion = ({ names, replaced }: GroupVersions): number =>
-  names.reduce((most, [, version]) => Math.max(most, version), replaced)
+  names.reduce((highest, [, version]) => Math.max(highest, version), replaced)
 
 export const lastChangeMs = (versions: GroupVersions): number => Math.floor(lastVersion(versions) / nodeFactor)
 
 /** Reduces a group to the families and push times that a node has written with at least this version. */
 export function writtenBy({ group, versions }: VersionedGroup, node: number, versionMin: number): VersionedGroup {
-  const names = versions.names.filter(
-    ([, version]) => version % nodeFactor === node % nodeFactor && version >= versionMin,
-  )
+  const isFromNode = (version: number): boolean => version % nodeFactor === node % nodeFactor
+  const names = versions.names.filter(([, version]) => isFromNode(version) && version >= versionMin)
   // Merging with an empty group leaves only the families and times that are in `names`.
   return mergeGroups(
     { group, versions: { ...versions, names } },
@@ -67,30 +66,41 @@ export const noVersions = (labels: GroupLabels): GroupVersions => ({
  */
 export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs: number, node: number): GroupVersions {
   const version = versionAt(Math.max(nowMs, lastChangeMs(before) + 1), node)
-  const names = 'names' in change ? [...change.names, pushTimeName] : change.kind === 'refused' ? [pushFailureName] : []
+  const removesFamilies = change.kind === 'replaced' || change.kind === 'deleted'
   return mergeVersions(before, {
-    names: names.map((name) => [name, version]),
-    replaced: change.kind === 'replaced' || change.kind === 'deleted' ? version : 0,
+    names: changedNames(change).map((name) => [name, version]),
+    replaced: removesFamilies ? version : 0,
     deleted: change.kind === 'deleted' ? version : 0,
   })
 }
 
-function mergeVersions(own: GroupVersions, other: Omit<GroupVersions, 'labels'>): GroupVersions {
-  const replaced = Math.max(own.replaced, other.replaced)
-  const deleted = Math.max(own.deleted, other.deleted)
-  const newest = new Map(own.names)
-  for (const [name, version] of other.names) newest.set(name, Math.max(version, newest.get(name) ?? 0))
-  const names = [...newest].filter(([name, version]) => version >= (name === pushFailureName ? deleted : replaced))
-  return { labels: own.labels, names: names.sort(([a], [b]) => (a < b ? -1 : 1)), replaced, deleted }
+/** The families and push times that a change writes. */
+function changedNames(change: GroupChange): string[] {
+  if ('names' in change) return [...change.names, pushTimeName]
+  return change.kind === 'refused' ? [pushFailureName] : []
 }
 
-export function mergeGroups(own: VersionedGroup, other: VersionedGroup): VersionedGroup {
-  const versions = mergeVersions(own.versions, other.versions)
+function mergeVersions(local: GroupVersions, other: Omit<GroupVersions, 'labels'>): GroupVersions {
+  const replaced = Math.max(local.replaced, other.replaced)
+  const deleted = Math.max(local.deleted, other.deleted)
+  const newest = new Map(local.names)
+  for (const [name, version] of other.names) newest.set(name, Math.max(version, newest.get(name) ?? 0))
+
+  const names = [...newest].filter(([name, version]) => {
+    const removedBefore = name === pushFailureName ? deleted : replaced
+    return version >= removedBefore
+  })
+  return { labels: local.labels, names: names.sort(([a], [b]) => (a < b ? -1 : 1)), replaced, deleted }
+}
+
+export function mergeGroups(local: VersionedGroup, other: VersionedGroup): VersionedGroup {
+  const versions = mergeVersions(local.versions, other.versions)
   if (versions.names.length === 0) return { group: null, versions }
-  const ownVersions = new Map(own.versions.names)
+
+  const localVersions = new Map(local.versions.names)
   // For each name, the group of the side that has its newest version.
   const winners = new Map(
-    versions.names.map(([name, version]) => [name, ownVersions.get(name) === version ? own.group : other.group]),
+    versions.names.map(([name, version]) => [name, localVersions.get(name) === version ? local.group : other.group]),
   )
   const families = [...winners].flatMap(([name, winner]) => {
     const family = winner?.families.get(name)

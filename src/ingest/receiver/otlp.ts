@@ -34,7 +34,12 @@ export type OtlpReceiverDependencies = Readonly<{
 
 const { json, protobuf } = otlpTypes
 const accepted: OtlpOutcome = { status: 200, message: '', rejected: 0, retryAfterSeconds: 0 }
-const refused = (message: string): OtlpOutcome => ({ ...accepted, status: 400, message })
+const badRequest = (message: string): OtlpOutcome => ({ ...accepted, status: 400, message })
+
+/** The size of the series cache, unless the memory for series is small. */
+const usualCacheSize = { bytesMax: 256 << 20, entriesMax: 2_000_000 }
+const retrySecondsAfterExpectedError = 5
+const retrySecondsAfterOtherError = 30
 
 export class OtlpReceiver {
   readonly #deps: OtlpReceiverDependencies
@@ -46,7 +51,7 @@ export class OtlpReceiver {
    */
   readonly #streams = new DeltaStreams()
   #decoder: OtlpDecoder | null = null
-  #options: OtlpOptions | null = null
+  #decoderOptions: OtlpOptions | null = null
   /** Messages are handled one at a time, because they share the decoder's columns. */
   #lock: Promise<void> | null = null
 
@@ -70,7 +75,7 @@ export class OtlpReceiver {
    */
   async receive(contentType: string, body: Uint8Array, scope: Scope | null = null): Promise<OtlpOutcome> {
     if (contentType !== json && contentType !== protobuf) {
-      return refused(`unsupported content type: ${contentType}, supported: [${json}, ${protobuf}]`)
+      return badRequest(`unsupported content type: ${contentType}, supported: [${json}, ${protobuf}]`)
     }
     if (contentType === json && body.length > limits.otlpJsonBytesMax) {
       return {
@@ -79,28 +84,31 @@ export class OtlpReceiver {
         message: `a request in JSON may have ${limits.otlpJsonBytesMax} bytes, and this one has ${body.length}`,
       }
     }
+
     while (this.#lock !== null) await this.#lock
     noteWork('otlp')
     const lock = Promise.withResolvers<void>()
     this.#lock = lock.promise
+
+    // The lock is held until the append has started, and not until it is durable.
     let appending: Promise<OtlpOutcome>
     try {
       // Throws UNAVAILABLE if the storage is behind.
       this.#deps.appender.admit?.()
       const bytes = contentType === json ? protobufOfJson(body) : body
-      const decoder = this.#current()
+      const decoder = this.#currentDecoder()
       decoder.restrictTo(scope)
+
+      // Decodes in slices of time, between which other work can run.
       const { clock } = this.#deps
       const steps = decoder.steps(bytes, clock.nowMs())
       while (takeSlice(steps, clock) === null) await clock.sleep(0)
-      this.#warn(decoder)
+
+      this.#reportWarnings(decoder)
       appending = this.#append(decoder)
     } catch (thrown) {
-      appending = Promise.resolve(
-        thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE'
-          ? refused(thrown.message)
-          : this.#failed(thrown),
-      )
+      const isSendersFault = thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE'
+      appending = Promise.resolve(isSendersFault ? badRequest(thrown.message) : this.#storageFailure(thrown))
     } finally {
       this.#lock = null
       lock.resolve()
@@ -125,63 +133,68 @@ export class OtlpReceiver {
    * The decoder for the current configuration. Another configuration converts the same data to other series, so it
    * needs a new decoder.
    */
-  #current(): OtlpDecoder {
+  #currentDecoder(): OtlpDecoder {
     const options = this.#deps.options()
-    if (this.#decoder === null || options !== this.#options) {
+    if (this.#decoder === null || options !== this.#decoderOptions) {
       this.close()
-      const size = cacheSize({ bytesMax: 256 << 20, entriesMax: 2_000_000 }, this.#deps.headBytes)
+      const size = cacheSize(usualCacheSize, this.#deps.headBytes)
       const cache = { ...size, idleMs: receivedIdleMs, seed: this.#deps.seed }
       this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options, this.#streams)
       this.#decoder.metadata = this.#deps.metadata ?? null
-      this.#options = options
+      this.#decoderOptions = options
     }
     return this.#decoder
   }
 
   async #append(decoder: OtlpDecoder): Promise<OtlpOutcome> {
+    // `points` counts the request's data points, and `pointsTaken` those that the decoder has converted to samples.
     const { problems, points, pointsTaken } = decoder
-    let rejected = points - pointsTaken
+    let rejectedPoints = points - pointsTaken
     // The message about the first refused sample, if that was too old or out of order.
     let lateRefusal: string | undefined
-    const more = decoder.problemCount - problems.length
+    const unlistedProblems = decoder.problemCount - problems.length
+
     try {
       const { appender } = this.#deps
-      // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and
-      // rejects this one.
-      const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
+      // The samples of target_info are appended separately, so that their rejection is not reported. Batches of one
+      // resource may arrive in any order, so the storage often has a newer sample of that series.
+      const appendingInfos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
       // Appends the samples, together with the zeros that were added at the start times of counters.
       const appending = decoder.zeros.append(appender, decoder.columns)
       // Releases the handles of series that the cache does not keep. The append has copied the batch already.
       decoder.releaseLoose()
-      const [result, ofInfos] = await Promise.all([appending, infos])
-      // `limited` gives the message for the sender if a series limit has refused series, otherwise ''.
-      const limited = [result, ofInfos]
-        .map((one) => (one === null ? '' : decoder.limited(one)))
-        .find((text) => text !== '')
-      if (limited !== undefined) problems.push(limited)
+      const [result, infosResult] = await Promise.all([appending, appendingInfos])
+
+      // `limited` must see each result. It returns a message if a limit has refused series, otherwise ''.
+      const limitMessages = [result, infosResult]
+        .filter((appendResult) => appendResult !== null)
+        .map((appendResult) => decoder.limited(appendResult))
+      const limitMessage = limitMessages.find((text) => text !== '')
+      if (limitMessage !== undefined) problems.push(limitMessage)
+
       if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {
         if (result.firstError !== '') problems.push(result.firstError)
         if (result.isFirstErrorLate) lateRefusal = result.firstError
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
+        const rejectedSamples = outOfOrder + duplicate + outOfBounds + tooOld + overLimit
         // A request of which anything was stored must not count as wholly rejected, which would give status 400.
         const rejectedMax = result.appended > 0 ? points - 1 : points
-        rejected = Math.min(
-          rejectedMax,
-          rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld + overLimit),
-        )
+        rejectedPoints = Math.min(rejectedMax, rejectedPoints + Math.max(1, rejectedSamples))
       }
       this.#exemplarsOutOfOrder.inc(result?.exemplarsOutOfOrder ?? 0)
     } catch (thrown) {
-      return this.#failed(thrown)
+      return this.#storageFailure(thrown)
     }
-    if (more > 0) problems.push(`and ${more} more`)
+
+    if (unlistedProblems > 0) problems.push(`and ${unlistedProblems} more`)
     const message = problems.join('\n')
-    const outcome = rejected === points && points > 0 ? refused(message) : { ...accepted, message, rejected }
+    const isWhollyRejected = rejectedPoints === points && points > 0
+    const outcome = isWhollyRejected ? badRequest(message) : { ...accepted, message, rejected: rejectedPoints }
     return { ...outcome, lateRefusal }
   }
 
-  #warn({ naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds }: OtlpDecoder): void {
+  #reportWarnings({ naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds }: OtlpDecoder): void {
     const warnings = [...naming.collisions.values()]
     if (warnings.length > 0) this.#warnings.labels('label_name_collision').inc(warnings.length)
     if (emptyWithSum > 0) {
@@ -201,10 +214,12 @@ export class OtlpReceiver {
     if (warnings.length > 0) this.#deps.logger.warn({ warnings }, 'Warnings translating OTLP metrics')
   }
 
-  #failed(thrown: unknown): OtlpOutcome {
-    const isKnown = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
+  #storageFailure(thrown: unknown): OtlpOutcome {
+    const isExpected =
+      thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
     this.#deps.logger.error({ err: messageOf(thrown) }, 'Error while storing OTLP metrics')
-    // not 500, because senders discard the data after that
-    return { ...accepted, status: 503, message: messageOf(thrown), retryAfterSeconds: isKnown ? 5 : 30 }
+    const retryAfterSeconds = isExpected ? retrySecondsAfterExpectedError : retrySecondsAfterOtherError
+    // The status is not 500, because senders discard the data after a 500.
+    return { ...accepted, status: 503, message: messageOf(thrown), retryAfterSeconds }
   }
 }

@@ -10,6 +10,7 @@ import { limits } from '../../core/base/limits.ts'
 import { messageOf, PromhiveError } from '../../core/base/errors.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { MetricFamily, MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import { failure, success, type Result } from '../../core/base/result.ts'
 import { noteWork } from '../../core/base/thread/work.ts'
 import { Transaction, type AppendResult, type Appender } from '../../core/model/appender.ts'
 import type { Scope } from '../../core/model/scope.ts'
@@ -78,46 +79,56 @@ const partBytes = 128 << 10
  */
 export const wholeBytesMax = 1 << 20
 
-const nothing = { samples: 0, histograms: 0, exemplars: 0 }
+const initialBufferBytes = 1 << 16
+/** A larger buffer is released when the next request does not need it. */
+const keptBufferBytesMax = 8 << 20
+/** The size of each version's series cache, unless the memory for series is small. */
+const usualCacheBytes = 512 << 20
+const usualCacheEntries = 4_000_000
+const retrySecondsWhenUnavailable = 5
+
+const nothingWritten = { samples: 0, histograms: 0, exemplars: 0 }
 
 export class WriteReceiver {
   readonly #options: WriteReceiverOptions
   /** Chooses between the servers of HA pairs; null if they are not recognized. */
-  readonly #replicas: PairAppender | null
+  readonly #pairAppender: PairAppender | null
   readonly #appender: Appender
   readonly #v1: WriteV1Decoder
   readonly #v2: WriteV2Decoder
   /** The buffer for decompressed messages, which requests reuse. */
-  #memory = new Uint8Array(1 << 16)
-  #view = new DataView(this.#memory.buffer)
-  readonly #invalid: Numbers
-  readonly #withoutMetadata: Numbers
+  #buffer = new Uint8Array(initialBufferBytes)
+  #view = new DataView(this.#buffer.buffer)
+  readonly #invalidLabelsCounter: Numbers
+  readonly #withoutMetadataCounter: Numbers
 
   constructor(options: WriteReceiverOptions) {
     this.#options = options
-    const cache = {
-      ...cacheSize({ bytesMax: 512 << 20, entriesMax: options.cacheEntriesMax ?? 4_000_000 }, options.headBytes),
-      idleMs: receivedIdleMs,
-      seed: options.seed,
-    }
+    const usualSize = { bytesMax: usualCacheBytes, entriesMax: options.cacheEntriesMax ?? usualCacheEntries }
+    const cache = { ...cacheSize(usualSize, options.headBytes), idleMs: receivedIdleMs, seed: options.seed }
+
+    const heldSamplesMax = 2 * cache.entriesMax
     const targetsMax = electedTargetsMax(options.headBytes ?? Infinity)
-    this.#replicas = options.replicas
-      ? new PairAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax)
+    this.#pairAppender = options.replicas
+      ? new PairAppender(options.appender, options.replicas, heldSamplesMax, targetsMax)
       : null
-    const appender = (this.#appender = this.#replicas ?? options.appender)
-    this.#v1 = new WriteV1Decoder(appender, cache)
-    this.#v2 = new WriteV2Decoder(appender, cache, {
+    this.#appender = this.#pairAppender ?? options.appender
+
+    this.#v1 = new WriteV1Decoder(this.#appender, cache)
+    this.#v2 = new WriteV2Decoder(this.#appender, cache, {
       typeAndUnitLabels: options.typeAndUnitLabels,
       startZeros: options.startTimestampZeros,
       startTimes: options.startTimestamps ?? false,
     })
-    this.#v1.metadata = this.#v2.metadata = options.metadata ?? null
+    this.#v1.metadata = options.metadata ?? null
+    this.#v2.metadata = options.metadata ?? null
+
     const { metrics } = options
-    this.#invalid = metrics.counter(
+    this.#invalidLabelsCounter = metrics.counter(
       'prometheus_api_remote_write_invalid_labels_samples_total',
       'The total number of received remote write samples and histogram samples which were rejected due to invalid labels.',
     )
-    this.#withoutMetadata = metrics.counter(
+    this.#withoutMetadataCounter = metrics.counter(
       'prometheus_api_remote_write_without_metadata_appended_samples_total',
       'The total number of received remote write samples (and histogram samples) which were ingested without corresponding metadata.',
     )
@@ -150,21 +161,21 @@ export class WriteReceiver {
    * mean version 1 and snappy.
    */
   accept(contentType: string, contentEncoding: string): WriteMessage | WriteOutcome {
-    const named = messageOfType(contentType === '' ? 'application/x-protobuf' : contentType)
-    if (typeof named !== 'string') return refused(415, named.problem)
-    if (!this.#options.accepted.includes(named)) {
-      return refused(
+    const { value: message, problem } = parseContentType(contentType === '' ? 'application/x-protobuf' : contentType)
+    if (problem !== null) return errorOutcome(415, problem)
+    if (!this.#options.accepted.includes(message)) {
+      return errorOutcome(
         415,
-        `${named} protobuf message is not accepted by this server; only accepts ${this.#options.accepted.join(', ')}`,
+        `${message} protobuf message is not accepted by this server; only accepts ${this.#options.accepted.join(', ')}`,
       )
     }
     if (contentEncoding !== '' && contentEncoding !== 'snappy') {
-      return refused(
+      return errorOutcome(
         415,
         `${contentEncoding} encoding (compression) is not accepted by this server; only snappy is acceptable`,
       )
     }
-    return named
+    return message
   }
 
   /** Never rejects. The caller may reuse `body` as soon as the call returns. */
@@ -176,35 +187,38 @@ export class WriteReceiver {
       // Throws UNAVAILABLE if the storage is behind.
       this.#options.appender.admit?.()
       // If the handling of replica labels was switched on or off, all cached series must be opened again.
-      if (this.#replicas?.refresh() === true) this.#releaseAll()
-      const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
+      if (this.#pairAppender?.refresh() === true) this.#releaseAll()
+
+      const { length, body: compressedStart } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
-      decodeSnappy(body, start, length, this.#memory)
+      decodeSnappy(body, compressedStart, length, this.#buffer)
+
       if (!isV2 && length > wholeBytesMax) return this.#receiveInParts(length, scope)
-      this.#restrict(decoder, scope)
-      decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
+      this.#restrictToScope(decoder, scope)
+      decoder.decode(this.#buffer, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE')
-        return Promise.resolve(this.#failed(thrown, isV2 ? 'v2' : 'v1'))
+        return Promise.resolve(this.#storageFailure(thrown, isV2 ? 'v2' : 'v1'))
       return Promise.resolve({
         status: 400,
         message: thrown.message,
         retryAfterSeconds: 0,
-        written: isV2 ? nothing : null,
+        written: isV2 ? nothingWritten : null,
       })
     }
+
     this.#countInvalid(decoder)
     return isV2 ? this.#appendV2() : this.#appendV1()
   }
 
-  #restrict(decoder: WriteDecoder, scope: Scope | null): void {
+  #restrictToScope(decoder: WriteDecoder, scope: Scope | null): void {
     decoder.restrictTo(scope)
-    if (this.#replicas !== null) this.#replicas.scope = scope
+    if (this.#pairAppender !== null) this.#pairAppender.scope = scope
   }
 
   #countInvalid({ invalidLabels, firstInvalid }: WriteDecoder): void {
     if (invalidLabels === 0) return
-    this.#invalid.inc(invalidLabels)
+    this.#invalidLabelsCounter.inc(invalidLabels)
     this.#options.logger.warn({ count: invalidLabels, first: firstInvalid }, 'Invalid labels in remote write request')
   }
 
@@ -214,45 +228,49 @@ export class WriteReceiver {
    */
   async #receiveInParts(length: number, scope: Scope | null): Promise<WriteOutcome> {
     // This request keeps the buffer while it pauses, so other requests get a new one.
-    const memory = this.#memory
+    const buffer = this.#buffer
     const view = this.#view
-    this.#memory = new Uint8Array(1 << 16)
-    this.#view = new DataView(this.#memory.buffer)
+    this.#buffer = new Uint8Array(initialBufferBytes)
+    this.#view = new DataView(this.#buffer.buffer)
+
     const appends: Promise<WriteOutcome>[] = []
     // Makes all parts visible to queries together.
     const transaction = new Transaction()
-    let broken: WriteOutcome | null = null
+    let decodeFailure: WriteOutcome | null = null
     try {
       const nowMs = this.#options.nowMs()
       let start = 0
-      for (const end of partEnds(memory, length)) {
+      for (const end of partEnds(buffer, length)) {
         await this.#options.pause?.()
         noteWork('remote write')
         // another request may have used the decoder during the pause
-        this.#restrict(this.#v1, scope)
-        this.#v1.decode(memory, view, end, nowMs, start)
+        this.#restrictToScope(this.#v1, scope)
+        this.#v1.decode(buffer, view, end, nowMs, start)
         this.#countInvalid(this.#v1)
         appends.push(this.#appendV1(transaction))
         start = end
       }
     } catch (thrown) {
-      broken = thrown instanceof PromhiveError ? refused(400, thrown.message) : this.#failed(thrown, 'v1')
+      decodeFailure =
+        thrown instanceof PromhiveError ? errorOutcome(400, thrown.message) : this.#storageFailure(thrown, 'v1')
     }
     transaction.leave()
+
     const outcomes = await Promise.all(appends)
-    if (memory.length > this.#memory.length) {
-      this.#memory = memory
+    if (buffer.length > this.#buffer.length) {
+      this.#buffer = buffer
       this.#view = view
     }
-    // errors after which the sender should retry take precedence over errors of the sender
-    const worst =
-      outcomes.find(({ status }) => status >= 500) ?? broken ?? outcomes.find(({ status }) => status !== 204)
-    return worst ?? outcomes[0]!
+
+    // Errors after which the sender should retry take precedence over errors of the sender.
+    const serverError = outcomes.find(({ status }) => status >= 500)
+    const firstError = outcomes.find(({ status }) => status !== 204)
+    return serverError ?? decodeFailure ?? firstError ?? outcomes[0]!
   }
 
   /** Continues the journal of HA pairs. Must be called when the storage is open, before the first request. */
   async resume(log: JournalLog): Promise<void> {
-    await this.#replicas?.resume(log)
+    await this.#pairAppender?.resume(log)
   }
 
   /** Releases ended, idle and refused series. Must be called every `refusedRetryMs`. */
@@ -263,7 +281,7 @@ export class WriteReceiver {
   /** Releases all series handles, and stores the samples of HA pairs that still wait for an election. */
   async close(): Promise<void> {
     this.#releaseAll()
-    await this.#replicas?.close()
+    await this.#pairAppender?.close()
   }
 
   #releaseAll(): void {
@@ -275,79 +293,92 @@ export class WriteReceiver {
 
   async #appendV1(transaction?: Transaction): Promise<WriteOutcome> {
     const { columns, problems, firstInvalid } = this.#v1
-    let refusal = problems[0] ?? (firstInvalid === '' ? '' : `invalid labels for series: ${firstInvalid}`)
+    // The messages of the decoder and of the storage are '' if they have found no problem.
+    const invalidLabelsMessage = firstInvalid === '' ? '' : `invalid labels for series: ${firstInvalid}`
+    let refusal = problems[0] ?? invalidLabelsMessage
     let lateRefusal: string | undefined
-    const samples = columns.length + columns.histograms.length
+    const sampleCount = columns.length + columns.histograms.length
+
     try {
-      if (samples + columns.exemplars.length > 0) {
+      if (sampleCount > 0 || columns.exemplars.length > 0) {
         // one batch, which the log makes durable as a whole
         const appending = this.#appender.append({ ...columns.batch(), transaction })
         // Releases the handles of series that the cache does not keep. The append has copied the batch already.
         this.#v1.releaseLoose()
         const result = await appending
         if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError
-        refusal = [refusal || result.firstError, this.#v1.limited(result)].filter((text) => text !== '').join('\n')
-        this.#withoutMetadata.inc(result.pending ? samples : result.appended)
+        const firstProblem = refusal || result.firstError
+        const limitMessage = this.#v1.limited(result)
+        refusal = [firstProblem, limitMessage].filter((text) => text !== '').join('\n')
+        this.#withoutMetadataCounter.inc(result.pending ? sampleCount : result.appended)
       }
     } catch (thrown) {
-      return this.#failed(thrown, 'v1')
+      return this.#storageFailure(thrown, 'v1')
     }
+
     if (refusal === '') return { status: 204, message: '', retryAfterSeconds: 0, written: null }
-    return { ...refused(400, refusal), lateRefusal }
+    return { ...errorOutcome(400, refusal), lateRefusal }
   }
 
   async #appendV2(): Promise<WriteOutcome> {
     const { columns, zeros, problems, withoutMetadata } = this.#v2
-    const more = this.#v2.problemCount - problems.length
+    const unlistedProblems = this.#v2.problemCount - problems.length
     let lateRefusal: string | undefined
-    // The zeros that were added at start times are in the columns too, but the sender has not sent them.
+    // The columns also have zeros that were inserted at start times (`between`), which the sender has not sent.
     const written = {
       samples: columns.length - zeros.between,
       histograms: columns.histograms.length - zeros.histogramsBetween,
       exemplars: columns.exemplars.length,
     }
+
     try {
       const appending = zeros.append(this.#appender, columns)
       this.#v2.releaseLoose()
       const result = await appending
-      // Series that a limit has rejected earlier are known even while the append is still pending
-      const limited = result === null ? '' : this.#v2.limited(result)
-      if (limited !== '') problems.push(limited)
-      if (result !== null && (!result.pending || limited !== '')) {
-        written.samples -= refusedIn(result) - result.histogramsRefused
+
+      const limitMessage = result === null ? '' : this.#v2.limited(result)
+      if (limitMessage !== '') problems.push(limitMessage)
+      // A pending append has no counts yet, except those of series that a limit has rejected earlier.
+      const hasCounts = result !== null && (!result.pending || limitMessage !== '')
+      if (hasCounts) {
+        written.samples -= refusedSampleCount(result) - result.histogramsRefused
         written.histograms -= result.histogramsRefused
         written.exemplars -= result.exemplarsOutOfOrder
         if (result.firstError !== '') problems.push(result.firstError)
         if (result.isFirstErrorLate) lateRefusal = result.firstError
       }
-      this.#withoutMetadata.inc(Math.min(withoutMetadata, written.samples + written.histograms))
+      this.#withoutMetadataCounter.inc(Math.min(withoutMetadata, written.samples + written.histograms))
     } catch (thrown) {
-      return this.#failed(thrown, 'v2')
+      return this.#storageFailure(thrown, 'v2')
     }
-    if (more > 0) problems.push(`and ${more} more`)
+
+    if (unlistedProblems > 0) problems.push(`and ${unlistedProblems} more`)
     if (problems.length === 0) return { status: 204, message: '', retryAfterSeconds: 0, written }
     return { status: 400, message: problems.join('\n'), lateRefusal, retryAfterSeconds: 0, written }
   }
 
-  #failed(thrown: unknown, version: 'v1' | 'v2'): WriteOutcome {
-    const known = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
+  #storageFailure(thrown: unknown, version: 'v1' | 'v2'): WriteOutcome {
+    const isTemporary =
+      thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
     this.#options.logger.error({ err: messageOf(thrown) }, 'Error while storing a remote write request')
     return {
-      status: known ? 503 : 500,
+      status: isTemporary ? 503 : 500,
       message: messageOf(thrown),
-      retryAfterSeconds: known ? 5 : 0,
-      written: version === 'v2' ? nothing : null,
+      retryAfterSeconds: isTemporary ? retrySecondsWhenUnavailable : 0,
+      written: version === 'v2' ? nothingWritten : null,
     }
   }
 
+  /** Makes room in the buffer. It grows by doubling, and shrinks again after an unusually large request. */
   #reserve(length: number): void {
-    const kept = Math.min(8 << 20, threadCaches.spareBytesMax)
-    if (length <= this.#memory.length && (this.#memory.length <= kept || length > kept)) return
-    // memory grows by doubling, and is released after an unusually large request
-    let size = 1 << 16
+    const keptBytesMax = Math.min(keptBufferBytesMax, threadCaches.spareBytesMax)
+    const isNeedlesslyLarge = this.#buffer.length > keptBytesMax && length <= keptBytesMax
+    if (length <= this.#buffer.length && !isNeedlesslyLarge) return
+
+    let size = initialBufferBytes
     while (size < length) size *= 2
-    this.#memory = new Uint8Array(size)
-    this.#view = new DataView(this.#memory.buffer)
+    this.#buffer = new Uint8Array(size)
+    this.#view = new DataView(this.#buffer.buffer)
   }
 }
 
@@ -358,51 +389,58 @@ function partEnds(bytes: Uint8Array, length: number): number[] {
   let start = 0
   while (reader.at < length) {
     reader.skip(reader.tag())
-    if (reader.at - start < partBytes && reader.at < length) continue
+    const isPartComplete = reader.at - start >= partBytes || reader.at >= length
+    if (!isPartComplete) continue
     ends.push(reader.at)
     start = reader.at
   }
   return ends
 }
 
-function refused(status: number, message: string): WriteOutcome {
+function errorOutcome(status: number, message: string): WriteOutcome {
   return { status, message, retryAfterSeconds: 0, written: null }
 }
 
-function refusedIn(result: AppendResult): number {
+function refusedSampleCount(result: AppendResult): number {
   return result.outOfOrder + result.duplicate + result.outOfBounds + result.tooOld + result.overLimit
 }
 
-function messageOfType(contentType: string): WriteMessage | { problem: string } {
-  const parts = contentType.trim().split(';')
-  if (parts[0]!.trim().toLowerCase() !== 'application/x-protobuf') {
-    return { problem: `expected application/x-protobuf as the first (media) part, got ${contentType} content-type` }
+function parseContentType(contentType: string): Result<WriteMessage> {
+  const [mediaType, ...parameters] = contentType.trim().split(';')
+  if (mediaType!.trim().toLowerCase() !== 'application/x-protobuf') {
+    return failure(`expected application/x-protobuf as the first (media) part, got ${contentType} content-type`)
   }
+
   let message: WriteMessage = 'prometheus.WriteRequest'
-  for (const part of parts.slice(1)) {
-    const pair = part.split('=')
+  for (const parameter of parameters) {
+    const pair = parameter.split('=')
     if (pair.length !== 2) {
-      return {
-        problem: `as per https://www.rfc-editor.org/rfc/rfc9110#parameter expected parameters to be key-values, got ${part} in ${contentType} content-type`,
-      }
+      return failure(
+        'as per https://www.rfc-editor.org/rfc/rfc9110#parameter expected parameters to be key-values, ' +
+          `got ${parameter} in ${contentType} content-type`,
+      )
     }
-    const key = pair[0]!.trim().toLowerCase()
-    const name = pair[1]!.trim().replace(/^"(.*)"$/, '$1')
-    if (key === 'mode' && !writeModes.includes(name)) {
-      return {
-        problem: `got ${contentType} content type; unknown remote write mode "${name}", supported: ${writeModes.join(', ')}`,
-      }
+    const [rawKey, rawValue] = pair
+    const key = rawKey!.trim().toLowerCase()
+    const value = rawValue!.trim().replace(/^"(.*)"$/, '$1')
+
+    if (key === 'mode' && !writeModes.includes(value)) {
+      return failure(
+        `got ${contentType} content type; unknown remote write mode "${value}", supported: ${writeModes.join(', ')}`,
+      )
     }
     if (key !== 'proto') continue
-    const known = writeMessages.find((one) => one === name)
-    if (known === undefined) {
-      return {
-        problem: `got ${contentType} content type; unknown type for remote write protobuf message ${name}, supported: ${writeMessages.join(', ')}`,
-      }
+
+    const announced = writeMessages.find((candidate) => candidate === value)
+    if (announced === undefined) {
+      return failure(
+        `got ${contentType} content type; unknown type for remote write protobuf message ${value}, ` +
+          `supported: ${writeMessages.join(', ')}`,
+      )
     }
-    message = known
+    message = announced
   }
-  return message
+  return success(message)
 }
 
 /** The guarantees that senders of version 2 can announce for their series. They make no difference here. */

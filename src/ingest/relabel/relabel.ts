@@ -27,28 +27,28 @@ export interface Relabeling {
 export type RelabelStep = Readonly<{ rule: RelabelRule; labels: Labels; keep: boolean }>
 
 /** Changes the working labels. Returns false to drop them. */
-type Step = (working: WorkingLabels) => boolean
+type CompiledRule = (working: WorkingLabels) => boolean
 
 /**
  * Throws PromhiveError BAD_REQUEST if a regular expression does not compile. Rules from the configuration have been
  * checked before.
  */
 export function compileRelabel(rules: readonly RelabelRule[]): Relabeling {
-  const steps = rules.map((rule) => compileRule(rule))
+  const compiledRules = rules.map((rule) => compileRule(rule))
   const working = new WorkingLabels()
   return {
-    empty: steps.length === 0,
+    empty: compiledRules.length === 0,
     apply(labels) {
-      if (steps.length === 0) return labels
+      if (compiledRules.length === 0) return labels
       working.reset(labels)
-      for (let i = 0; i < steps.length; i++) if (!steps[i]!(working)) return null
+      for (let i = 0; i < compiledRules.length; i++) if (!compiledRules[i]!(working)) return null
       return working.result()
     },
     steps(labels) {
       const out: RelabelStep[] = []
       working.reset(labels)
-      for (let i = 0; i < steps.length; i++) {
-        const keep = steps[i]!(working)
+      for (let i = 0; i < compiledRules.length; i++) {
+        const keep = compiledRules[i]!(working)
         out.push({ rule: rules[i]!, labels: keep ? working.result() : [], keep })
         if (!keep) break
       }
@@ -63,7 +63,7 @@ export type MetadataRelabeling = (
 ) => Readonly<{ labels: Labels; metadata: Metadata }> | null
 
 const helpLabel = '__help__'
-const describing: ReadonlySet<string> = new Set([metricTypeLabel, metricUnitLabel, helpLabel])
+const metadataLabels: ReadonlySet<string> = new Set([metricTypeLabel, metricUnitLabel, helpLabel])
 
 /**
  * For --enable-feature=metadata-relabeling: rules see type, unit and help text of a metric as the labels `__type__`,
@@ -71,26 +71,26 @@ const describing: ReadonlySet<string> = new Set([metricTypeLabel, metricUnitLabe
  * The three labels are not part of the result.
  */
 export function compileMetadataRelabel(rules: readonly RelabelRule[]): MetadataRelabeling {
-  const steps = rules.map((rule) => compileRule(rule, describing))
+  const compiledRules = rules.map((rule) => compileRule(rule, metadataLabels))
   const working = new WorkingLabels()
   return (labels, metadata) => {
-    working.reset(withoutLabels(labels, describing))
+    working.reset(withoutLabels(labels, metadataLabels))
     working.set(metricTypeLabel, metadata.type === 'unknown' ? '' : metadata.type)
     working.set(metricUnitLabel, metadata.unit)
     working.set(helpLabel, metadata.help)
-    for (let i = 0; i < steps.length; i++) {
-      if (!steps[i]!(working)) return null
+    for (let i = 0; i < compiledRules.length; i++) {
+      if (!compiledRules[i]!(working)) return null
       // An unknown type counts as a missing label
       if (working.get(metricTypeLabel) === 'unknown') working.delete(metricTypeLabel)
     }
     const type = working.get(metricTypeLabel)
-    const changed = {
+    const relabelledMetadata = {
       type: isMetricType(type) ? type : 'unknown',
       unit: working.get(metricUnitLabel),
       help: working.get(helpLabel),
     } as const
-    for (const name of describing) working.delete(name)
-    return { labels: working.result(), metadata: changed }
+    for (const name of metadataLabels) working.delete(name)
+    return { labels: working.result(), metadata: relabelledMetadata }
   }
 }
 
@@ -99,46 +99,48 @@ export function isTemplate(text: string): boolean {
   return text.includes('$')
 }
 
-const none: ReadonlySet<string> = new Set()
+const noLabels: ReadonlySet<string> = new Set()
 
-/** @param apart labels that are ignored by rules that affect many labels. */
-function compileRule(rule: RelabelRule, apart = none): Step {
-  const source = sourceOf(rule)
+/** @param ignoredLabels labels that are ignored by rules that affect many labels. */
+function compileRule(rule: RelabelRule, ignoredLabels = noLabels): CompiledRule {
+  const readSource = compileSource(rule)
   const { targetLabel } = rule
   switch (rule.action) {
     case 'keep': {
       const test = compileTest(rule.regex)
-      return (working) => test(source(working))
+      return (working) => test(readSource(working))
     }
     case 'drop': {
       const test = compileTest(rule.regex)
-      return (working) => !test(source(working))
+      return (working) => !test(readSource(working))
     }
     case 'keepequal':
-      return (working) => working.get(targetLabel) === source(working)
+      return (working) => working.get(targetLabel) === readSource(working)
     case 'dropequal':
-      return (working) => working.get(targetLabel) !== source(working)
+      return (working) => working.get(targetLabel) !== readSource(working)
     case 'replace':
-      return compileReplace(rule, source)
+      return compileReplace(rule, readSource)
     case 'lowercase':
       return (working) => {
-        working.set(targetLabel, toLowerText(source(working)))
+        working.set(targetLabel, toLowerText(readSource(working)))
         return true
       }
     case 'uppercase':
       return (working) => {
-        working.set(targetLabel, toUpperText(source(working)))
+        working.set(targetLabel, toUpperText(readSource(working)))
         return true
       }
     case 'hashmod':
-      return hashmod(rule, source)
+      return compileHashmod(rule, readSource)
     case 'labelmap': {
       const rename = compileRename(rule)
       return (working) => {
         const pairs = working.pairs()
         for (let i = 0; i < pairs.length; i += 2) {
-          const name = apart.has(pairs[i]!) ? null : rename(pairs[i]!)
-          if (name !== null && !apart.has(name)) working.set(name, pairs[i + 1]!)
+          const name = pairs[i]!
+          if (ignoredLabels.has(name)) continue
+          const newName = rename(name)
+          if (newName !== null && !ignoredLabels.has(newName)) working.set(newName, pairs[i + 1]!)
         }
         return true
       }
@@ -146,32 +148,36 @@ function compileRule(rule: RelabelRule, apart = none): Step {
     case 'labeldrop':
     case 'labelkeep': {
       const test = compileTest(rule.regex)
-      const dropWhere = rule.action === 'labeldrop'
+      const dropsMatches = rule.action === 'labeldrop'
       return (working) => {
         const pairs = working.pairs()
-        for (let i = 0; i < pairs.length; i += 2)
-          if (!apart.has(pairs[i]!) && test(pairs[i]!) === dropWhere) working.delete(pairs[i]!)
+        for (let i = 0; i < pairs.length; i += 2) {
+          const name = pairs[i]!
+          if (!ignoredLabels.has(name) && test(name) === dropsMatches) working.delete(name)
+        }
         return true
       }
     }
   }
 }
 
-function hashmod(rule: RelabelRule, source: (working: WorkingLabels) => string): Step {
-  const hash = remember((text) => String(md5Modulo(text, rule.modulus)))
+function compileHashmod(rule: RelabelRule, readSource: (working: WorkingLabels) => string): CompiledRule {
+  const hash = memoize((text) => String(md5Modulo(text, rule.modulus)))
   return (working) => {
-    working.set(rule.targetLabel, hash(source(working)))
+    working.set(rule.targetLabel, hash(readSource(working)))
     return true
   }
 }
 
-function compileReplace(rule: RelabelRule, source: (working: WorkingLabels) => string): Step {
+function compileReplace(rule: RelabelRule, readSource: (working: WorkingLabels) => string): CompiledRule {
   const { targetLabel, replacement } = rule
   const isValidName = rule.nameValidation === 'legacy' ? isLegacyLabelName : isUtf8Name
-  const fixedTarget = !isTemplate(targetLabel)
-  if (fixedTarget && !isValidName(targetLabel)) return () => true
-  if (rule.regex === defaultRelabelRule.regex && fixedTarget) {
-    // (.*) matches any text: the whole match and group 1 are the text itself
+  const isTargetFixed = !isTemplate(targetLabel)
+  // A rule with an invalid target label changes nothing.
+  if (isTargetFixed && !isValidName(targetLabel)) return () => true
+
+  if (rule.regex === defaultRelabelRule.regex && isTargetFixed) {
+    // The default, (.*), matches any text, and its group 1 is the text itself. So it need not be run.
     if (!isTemplate(replacement)) {
       return (working) => {
         working.set(targetLabel, replacement)
@@ -180,39 +186,42 @@ function compileReplace(rule: RelabelRule, source: (working: WorkingLabels) => s
     }
     if (replacement === '$1' || replacement === '${1}') {
       return (working) => {
-        working.set(targetLabel, source(working))
+        working.set(targetLabel, readSource(working))
         return true
       }
     }
   }
+
   const regex = compileRegex(rule.regex, { anchored: true, isTrusted: true })
-  if (fixedTarget && !isTemplate(replacement)) {
+  if (isTargetFixed && !isTemplate(replacement)) {
     const test = compileTest(rule.regex)
     return (working) => {
-      if (test(source(working))) working.set(targetLabel, replacement)
+      if (test(readSource(working))) working.set(targetLabel, replacement)
       return true
     }
   }
-  const rewrite = remember((text) => {
+
+  const rewrite = memoize((text) => {
     const match = regex.match(text)
     if (match === null) return null
-    const target = fixedTarget ? targetLabel : regex.expand(targetLabel, match)
-    return fixedTarget || isValidName(target) ? { target, value: regex.expand(replacement, match) } : null
+    const target = isTargetFixed ? targetLabel : regex.expand(targetLabel, match)
+    if (!isTargetFixed && !isValidName(target)) return null
+    return { target, value: regex.expand(replacement, match) }
   })
   return (working) => {
-    const rewritten = rewrite(source(working))
+    const rewritten = rewrite(readSource(working))
     if (rewritten !== null) working.set(rewritten.target, rewritten.value)
     return true
   }
 }
 
 /** Returns a function that joins the values of the source labels. */
-function sourceOf(rule: RelabelRule): (working: WorkingLabels) => string {
+function compileSource(rule: RelabelRule): (working: WorkingLabels) => string {
   const { sourceLabels, separator } = rule
   if (sourceLabels.length === 0) return () => ''
   if (sourceLabels.length === 1) {
-    const only = sourceLabels[0]!
-    return (working) => working.get(only)
+    const sourceLabel = sourceLabels[0]!
+    return (working) => working.get(sourceLabel)
   }
   return (working) => {
     let text = working.get(sourceLabels[0]!)
@@ -221,42 +230,45 @@ function sourceOf(rule: RelabelRule): (working: WorkingLabels) => string {
   }
 }
 
-/**
- * Returns a function that tests whether a whole text matches.
- * Plain words joined by | are looked up, and a plain word followed by .* or .+ is compared.
- */
-function compileTest(source: string): (text: string) => boolean {
-  if (/^[\w:/ -]+(\|[\w:/ -]+)*$/.test(source)) {
-    const words = source.split('|')
-    if (words.length === 1) return (text) => text === source
+/** Matches patterns such as `a` and `a|b`: plain words joined by |. */
+const plainAlternatives = /^[\w:/ -]+(\|[\w:/ -]+)*$/
+/** Matches patterns such as `a.*` and `a.+`: a plain word followed by any text. */
+const plainPrefix = /^([\w:/ -]*)\.([*+])$/
+
+/** Returns a function that tests whether a whole text matches. Simple patterns are tested by comparing strings. */
+function compileTest(pattern: string): (text: string) => boolean {
+  if (plainAlternatives.test(pattern)) {
+    const words = pattern.split('|')
+    if (words.length === 1) return (text) => text === pattern
     const set = new Set(words)
     return (text) => set.has(text)
   }
-  const prefixed = /^([\w:/ -]*)\.([*+])$/.exec(source)
-  if (prefixed !== null) {
-    const prefix = prefixed[1]!
-    const least = prefixed[2] === '+' ? prefix.length + 1 : 0
-    return (text) => text.length >= least && text.startsWith(prefix)
+
+  const [, prefix, quantifier] = plainPrefix.exec(pattern) ?? []
+  if (prefix !== undefined) {
+    const lengthMin = quantifier === '+' ? prefix.length + 1 : 0
+    return (text) => text.length >= lengthMin && text.startsWith(prefix)
   }
-  const regex: Regex = compileRegex(source, { anchored: true, isTrusted: true })
-  return remember((text) => regex.test(text))
+
+  const regex: Regex = compileRegex(pattern, { anchored: true, isTrusted: true })
+  return memoize((text) => regex.test(text))
 }
 
 function compileRename(rule: RelabelRule): (name: string) => string | null {
   const regex = compileRegex(rule.regex, { anchored: true, isTrusted: true })
-  return remember((name) => (regex.test(name) ? regex.replaceAll(name, rule.replacement) : null))
+  return memoize((name) => (regex.test(name) ? regex.replaceAll(name, rule.replacement) : null))
 }
 
 /** A result has at most a few strings, made of parts of the text. */
 const resultBytes = 64
 
 /** Remembers results, because texts repeat: the series of a target share most of their labels. */
-function remember<T>(compute: (text: string) => T): (text: string) => T {
-  const known = new Map<string, T>()
+function memoize<T>(compute: (text: string) => T): (text: string) => T {
+  const cache = new Map<string, T>()
   return (text) => {
-    const before = known.get(text)
-    if (before !== undefined) return before
-    // Stores the result in `known`, within a memory limit that the thread's caches share, and returns it.
-    return threadCaches.results.keep(known, text, compute(text), resultBytes + text.length)
+    const cached = cache.get(text)
+    if (cached !== undefined) return cached
+    // Stores the result in `cache`, within a memory limit that the thread's caches share, and returns it.
+    return threadCaches.results.keep(cache, text, compute(text), resultBytes + text.length)
   }
 }

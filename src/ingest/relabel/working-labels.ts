@@ -9,72 +9,89 @@ import type { Labels } from '../../core/model/labels.ts'
  */
 export class WorkingLabels {
   #base: Labels = []
-  /** The labels that were set, oldest first. `#values` has their values at the same indexes. */
-  readonly #names: string[] = []
-  readonly #values: string[] = []
-  readonly #deleted: string[] = []
+  /** The labels that were set, oldest first. `#setValues` has their values at the same indexes. */
+  readonly #setNames: string[] = []
+  readonly #setValues: string[] = []
+  readonly #deletedNames: string[] = []
 
   reset(base: Labels): void {
     this.#base = base
-    this.#names.length = 0
-    this.#values.length = 0
-    this.#deleted.length = 0
+    this.#setNames.length = 0
+    this.#setValues.length = 0
+    this.#deletedNames.length = 0
   }
+
+  /** Returns '' for a missing label. */
   get(name: string): string {
-    const i = this.#names.indexOf(name)
-    if (i >= 0) return this.#values[i]!
-    return this.#deleted.length > 0 && this.#deleted.includes(name) ? '' : labelValue(this.#base, name)
+    const i = this.#setNames.indexOf(name)
+    if (i >= 0) return this.#setValues[i]!
+    const isDeleted = this.#deletedNames.length > 0 && this.#deletedNames.includes(name)
+    return isDeleted ? '' : labelValue(this.#base, name)
   }
+
   /** Sets a label. An empty value deletes it. */
   set(name: string, value: string): void {
     if (value === '') return this.delete(name)
-    const i = this.#names.indexOf(name)
+    const i = this.#setNames.indexOf(name)
     if (i >= 0) {
-      this.#values[i] = value
+      this.#setValues[i] = value
     } else {
-      this.#names.push(name)
-      this.#values.push(value)
+      this.#setNames.push(name)
+      this.#setValues.push(value)
     }
   }
+
   delete(name: string): void {
-    const i = this.#names.indexOf(name)
+    const i = this.#setNames.indexOf(name)
     if (i >= 0) {
-      this.#names.splice(i, 1)
-      this.#values.splice(i, 1)
+      this.#setNames.splice(i, 1)
+      this.#setValues.splice(i, 1)
     }
-    if (!this.#deleted.includes(name)) this.#deleted.push(name)
+    if (!this.#deletedNames.includes(name)) this.#deletedNames.push(name)
   }
-  /** A copy of the present labels as pairs. */
+
+  /** A copy of the present labels, with names and values alternating. */
   pairs(): string[] {
     const out: string[] = []
     for (let i = 0; i < this.#base.length; i += 2) {
       const name = this.#base[i]!
-      if (!this.#names.includes(name) && !this.#deleted.includes(name)) out.push(name, this.#base[i + 1]!)
+      if (!this.#setNames.includes(name) && !this.#deletedNames.includes(name)) out.push(name, this.#base[i + 1]!)
     }
-    for (let i = 0; i < this.#names.length; i++) out.push(this.#names[i]!, this.#values[i]!)
+    for (let i = 0; i < this.#setNames.length; i++) out.push(this.#setNames[i]!, this.#setValues[i]!)
     return out
   }
-  /** The present labels. Returns the base itself if nothing has changed. */
+
+  /** The present labels, sorted by name. Returns the base itself if nothing has changed. */
   result(): Labels {
-    if (this.#names.length === 0 && this.#deleted.length === 0) return this.#base
-    // The indexes into `#names`, sorted by name. The loop merges these labels with the sorted base.
-    const added =
-      this.#names.length > 1
-        ? this.#names.map((_, i) => i).sort((a, b) => compareText(this.#names[a]!, this.#names[b]!))
-        : [0]
+    const names = this.#setNames
+    const values = this.#setValues
+    if (names.length === 0 && this.#deletedNames.length === 0) return this.#base
+
+    // Sorts the indexes of the labels that were set. A single label, at index 0, needs no sorting.
+    const order = names.length > 1 ? names.map((_, i) => i).sort((a, b) => compareText(names[a]!, names[b]!)) : [0]
+
+    // Merges these labels with the sorted base. `next` is the position in `order` of the first that is not yet merged.
     const out: string[] = []
     let next = 0
     for (let i = 0; i < this.#base.length; i += 2) {
-      const name = this.#base[i]!
-      while (next < this.#names.length && compareText(this.#names[added[next]!]!, name) < 0) {
-        out.push(this.#names[added[next]!]!, this.#values[added[next]!]!)
-        next++
+      const baseName = this.#base[i]!
+      let isReplaced = false
+      for (; next < names.length; next++) {
+        const index = order[next]!
+        const name = names[index]!
+        if (compareText(name, baseName) >= 0) {
+          isReplaced = name === baseName
+          break
+        }
+        out.push(name, values[index]!)
       }
-      if (this.#deleted.length > 0 && this.#deleted.includes(name)) continue
-      if (next < this.#names.length && this.#names[added[next]!] === name) continue
-      out.push(name, this.#base[i + 1]!)
+      const isDeleted = this.#deletedNames.length > 0 && this.#deletedNames.includes(baseName)
+      if (!isDeleted && !isReplaced) out.push(baseName, this.#base[i + 1]!)
     }
-    for (; next < this.#names.length; next++) out.push(this.#names[added[next]!]!, this.#values[added[next]!]!)
+    for (; next < names.length; next++) {
+      const index = order[next]!
+      out.push(names[index]!, values[index]!)
+    }
     return out
   }
 }

@@ -8,37 +8,37 @@ const partLength = 1 << 15
 
 /**
  * Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided,
- * because their order among the floats matters.
+ * because their order among the floats matters. The generator yields between two parts, so that other work can run.
  */
-export function* appendSteps(appender: Appender, whole: SampleBatch, appends: Promise<AppendResult>[]): Steps {
-  if (whole.length <= partLength || whole.histograms !== undefined) {
-    appends.push(appender.append(whole))
+export function* appendSteps(appender: Appender, batch: SampleBatch, appends: Promise<AppendResult>[]): Steps {
+  if (batch.length <= partLength || batch.histograms !== undefined) {
+    appends.push(appender.append(batch))
     return
   }
-  const { handles, values, times, startTimes = null, exemplars, length, ...common } = whole
+  const { handles, values, times, startTimes = null, exemplars, length, ...sharedFields } = batch
   // The parts become visible to queries together, once `leave` has been called and all have been appended.
   const transaction = new Transaction()
   try {
     for (let from = 0; from < length; from += partLength) {
       const to = Math.min(from + partLength, length)
-      appends.push(
-        appender.append({
-          ...common,
-          length: to - from,
-          handles: handles.subarray(from, to),
-          values: values.subarray(from, to),
-          times: times === null ? null : times.subarray(from, to),
-          transaction,
-          startTimes: startTimes === null ? null : startTimes.subarray(from, to),
-          ...(to === length && exemplars !== undefined && { exemplars }),
-        }),
-      )
-      // The caller handles a failure only after the last step, if at all
-      appends.at(-1)!.catch(() => {})
-      if (to < length) yield
+      const isLastPart = to === length
+      const appending = appender.append({
+        ...sharedFields,
+        length: to - from,
+        handles: handles.subarray(from, to),
+        values: values.subarray(from, to),
+        times: times === null ? null : times.subarray(from, to),
+        transaction,
+        startTimes: startTimes === null ? null : startTimes.subarray(from, to),
+        ...(isLastPart && exemplars !== undefined && { exemplars }),
+      })
+      appends.push(appending)
+      // Prevents an unhandled rejection: the caller handles a failure only after the last step, if at all.
+      appending.catch(() => {})
+      if (!isLastPart) yield
     }
   } finally {
-    // Also if the target is removed between two steps
+    // This also runs if the generator is ended between two steps, because the target was removed.
     transaction.leave()
   }
 }

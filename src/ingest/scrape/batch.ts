@@ -17,16 +17,15 @@ export class BatchBuilder {
   timeMs = 0
   /** The time of each sample; null while all have the time of the scrape. */
   times: Float64Array | null = null
-  /** The memory of `times`, kept for reuse while that is null. */
-  #timesKept: Float64Array = new Float64Array(0)
+  /** The memory of `times`, kept for reuse while `times` is null. */
+  #reusedTimes: Float64Array = new Float64Array(0)
   /** The start time of each sample, 0 if it has none; null while no sample has one. */
   #startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   /** Memory for the buckets of `histograms`. */
   readonly buckets = new ReusedBuckets()
   exemplars: ExemplarSample[] = []
-  /** Whether `pushStale` has added a marker. */
-  hasEnded = false
+  hasStaleMarkers = false
 
   begin(timeMs: number): void {
     this.timeMs = timeMs
@@ -41,17 +40,21 @@ export class BatchBuilder {
     this.histograms = []
     this.buckets.reset()
     this.exemplars = []
-    this.hasEnded = false
+    this.hasStaleMarkers = false
   }
 
-  reserve(more: number): void {
-    const need = this.length + more
-    if (need <= this.handles.length) return
-    const capacity = Math.max(need, this.handles.length * 2)
+  reserve(sampleCount: number): void {
+    const neededCapacity = this.length + sampleCount
+    if (neededCapacity <= this.handles.length) return
+
+    const capacity = Math.max(neededCapacity, this.handles.length * 2)
     this.handles = growTo(this.handles, capacity)
     this.bits = growTo(this.bits, capacity * 2)
     this.values = new Float64Array(this.bits.buffer)
-    if (this.times !== null) this.times = this.#timesKept = growTo(this.times, capacity)
+    if (this.times !== null) {
+      this.times = growTo(this.times, capacity)
+      this.#reusedTimes = this.times
+    }
     if (this.#startTimes !== null) this.#startTimes = growTo(this.#startTimes, capacity)
   }
 
@@ -67,8 +70,8 @@ export class BatchBuilder {
   pushAt(handle: SeriesHandle, value: number, timeMs: number): void {
     if (this.length === this.handles.length) this.reserve(1)
     if (this.times === null) {
-      if (this.#timesKept.length < this.handles.length) this.#timesKept = new Float64Array(this.handles.length)
-      this.times = this.#timesKept
+      if (this.#reusedTimes.length < this.handles.length) this.#reusedTimes = new Float64Array(this.handles.length)
+      this.times = this.#reusedTimes
       this.times.fill(this.timeMs, 0, this.length)
     }
     const i = this.length++
@@ -78,15 +81,22 @@ export class BatchBuilder {
   }
 
   /** Sets the start time of the newest sample. */
-  startedAt(startTimeMs: number): void {
+  setStartTime(startTimeMs: number): void {
     this.#startTimes ??= new Float64Array(this.handles.length)
     this.#startTimes[this.length - 1] = startTimeMs
   }
 
-  /** Adds a staleness marker, as its exact bits. @param histogram the marker for a series of native histograms. */
+  /**
+   * Adds a staleness marker, as its exact bits.
+   * @param histogram the marker for a series of native histograms; null for a series of floats.
+   */
   pushStale(handle: SeriesHandle, histogram: Histogram | null = null): void {
-    this.hasEnded = true
-    if (histogram !== null) return void this.histograms.push({ handle, timeMs: this.timeMs, histogram })
+    this.hasStaleMarkers = true
+    if (histogram !== null) {
+      this.histograms.push({ handle, timeMs: this.timeMs, histogram })
+      return
+    }
+
     if (this.length === this.handles.length) this.reserve(1)
     const i = this.length++
     this.handles[i] = handle
@@ -98,18 +108,18 @@ export class BatchBuilder {
   /** Removes the samples and staleness markers for which `isDropped` returns true. */
   drop(isDropped: (isMarker: boolean, handle: SeriesHandle) => boolean): void {
     const { handles, bits, times } = this
-    let n = 0
+    let keptCount = 0
     for (let i = 0; i < this.length; i++) {
       if (isDropped(isStaleAt(bits, i), handles[i]!)) continue
-      handles[n] = handles[i]!
-      bits[n * 2] = bits[i * 2]!
-      bits[n * 2 + 1] = bits[i * 2 + 1]!
-      if (times !== null) times[n] = times[i]!
-      if (this.#startTimes !== null) this.#startTimes[n] = this.#startTimes[i]!
-      n++
+      handles[keptCount] = handles[i]!
+      bits[keptCount * 2] = bits[i * 2]!
+      bits[keptCount * 2 + 1] = bits[i * 2 + 1]!
+      if (times !== null) times[keptCount] = times[i]!
+      if (this.#startTimes !== null) this.#startTimes[keptCount] = this.#startTimes[i]!
+      keptCount++
     }
-    this.#startTimes?.fill(0, n, this.length)
-    this.length = n
+    this.#startTimes?.fill(0, keptCount, this.length)
+    this.length = keptCount
     this.histograms = this.histograms.filter(({ handle, histogram }) => !isDropped(isStale(histogram.sum), handle))
   }
 

@@ -20,13 +20,13 @@ export type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
  */
 export function cacheKindFor(format: ExpositionFormat, target: Target, features: ScrapeFeatures): CacheKind {
   if (format === 'protobuf' || format === 'openmetrics2') return format
-  const keyed =
+  const needsKeyedCache =
     target.convertClassicHistogramsToNhcb ||
     features.typeAndUnitLabels ||
     features.metadataRelabeling ||
     features.synthesizesStarts ||
-    (format === 'openmetrics' && readsStarts(features))
-  return keyed ? 'keyed' : 'layout'
+    (format === 'openmetrics' && readsStartTimes(features))
+  return needsKeyedCache ? 'keyed' : 'layout'
 }
 
 /** Serializes all settings that the cache depends on. The cache can be reused as long as this text stays the same. */
@@ -43,6 +43,7 @@ export function cacheRulesText(kind: CacheKind, target: Target, options: ScrapeO
     options.metricNameValidationScheme,
     // JSON has no bigint
     options.metricRelabelRules.map((rule) => ({ ...rule, modulus: String(rule.modulus) })),
+    // The layout cache reads no native histograms, so their settings do not affect it.
     kind !== 'layout' && [
       options.nativeHistogramBucketLimit,
       options.nativeHistogramMinBucketFactor,
@@ -60,16 +61,13 @@ export function newCache(
   { appender, features, metrics }: ScrapeDependencies,
 ): SeriesCache {
   const { options, sampleRelabeling } = job
-  const labels = new SampleLabels(
-    target.labels,
-    options,
-    sampleRelabeling,
-    () => metrics.exceededLabelLimits.inc(),
-    (why) => {
-      metrics.seriesTooLarge.inc()
-      job.logger.warn({ target: target.url, err: why }, 'Series refused')
-    },
-  )
+  const onLabelLimit = (): void => metrics.exceededLabelLimits.inc()
+  const onTooLarge = (reason: string): void => {
+    metrics.seriesTooLarge.inc()
+    job.logger.warn({ target: target.url, err: reason }, 'Series refused')
+  }
+  const labels = new SampleLabels(target.labels, options, sampleRelabeling, onLabelLimit, onTooLarge)
+
   const rules = {
     honorTimestamps: options.honorTimestamps,
     trackTimestampsStaleness: options.trackTimestampsStaleness,
@@ -77,14 +75,15 @@ export function newCache(
     exemplars: features.exemplarStorage,
   }
   if (kind === 'layout') return new LayoutScrape(labels, appender, rules)
+
   const reading = {
     nativeHistograms: target.scrapeNativeHistograms,
     keepClassic: target.alwaysScrapeClassicHistograms,
     convertClassic: target.convertClassicHistogramsToNhcb,
-    startTimes: readsStarts(features),
+    startTimes: readsStartTimes(features),
     typeAndUnitLabels: features.typeAndUnitLabels,
   }
-  const keyed = {
+  const keyedRules = {
     ...rules,
     schemaMax: schemaOfFactor(options.nativeHistogramMinBucketFactor),
     bucketLimit: options.nativeHistogramBucketLimit,
@@ -93,16 +92,13 @@ export function newCache(
     keepsStarts: features.startTimes,
     synthesizesStarts: features.synthesizesStarts,
   }
-  if (!features.metadataRelabeling) return new KeyedScrape(labels, appender, keyed)
-  return new KeyedScrape(
-    labels,
-    appender,
-    keyed,
-    new DescribedSeries(labels, job.metadataRelabeling(), features.typeAndUnitLabels),
-  )
+  if (!features.metadataRelabeling) return new KeyedScrape(labels, appender, keyedRules)
+
+  const describedSeries = new DescribedSeries(labels, job.metadataRelabeling(), features.typeAndUnitLabels)
+  return new KeyedScrape(labels, appender, keyedRules, describedSeries)
 }
 
 /** Whether a feature needs the start times of counters from the response. */
-function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
+function readsStartTimes({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
   return createdTimestampZeroIngestion || startTimes
 }

@@ -2,13 +2,14 @@
 // series have their labels decoded. It is used for protobuf, for the conversion of classic histograms, and for feature
 // flags that need more than one line at a time (start times, type and unit labels). LayoutScrape reads the plain text
 // formats faster.
-// Each known series is a row in `#series`. A synthesis gives a start time to a counter that has none, and counts from
-// its first sample.
+//
+// Each known series is a row in `#series`. A synthesis (start-synthesis.ts) gives a start time to a counter that has
+// none, and subtracts the counter's first value from all later ones.
 import { PromhiveError } from '../../core/base/errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { exemplarFits, type Appender, type SeriesHandle } from '../../core/model/appender.ts'
 import { unpooled } from '../../core/model/bucket-pool.ts'
-import type { Histogram } from '../../core/model/histogram.ts'
+import { counterReset, type Histogram } from '../../core/model/histogram.ts'
 import { checkHistogram } from '../../core/model/histogram-check.ts'
 import { labelValue } from '../../core/model/labels.ts'
 import type { MetricType } from '../../core/model/metadata.ts'
@@ -28,6 +29,7 @@ import { isCumulative, StartSynthesis } from './start-synthesis.ts'
 import {
   aheadMsMax,
   countedBeyondLimit,
+  resetCounts,
   type FamilyMetadata,
   type MetadataSize,
   type ScrapeCounts,
@@ -51,8 +53,13 @@ export type KeyedRules = Readonly<{
   synthesizesStarts: boolean
 }>
 
-/** Entries read in one step. */
-const stepLength = 256
+/** After this many entries of a response, the thread may do other work. */
+const entriesPerStep = 256
+const noRow = -1
+/** Fills the column of handles for a dropped series. */
+const noHandle = 0
+const noFlags = 0
+const noStartTimeMs = 0
 
 const flag = {
   /** Metric relabelling has dropped the series, or it is too large. It has no handle. */
@@ -64,29 +71,28 @@ const flag = {
   /** The current response has the series. */
   seen: 8,
   /** The value for `tracked` once the current scrape has succeeded. */
-  trackedNow: 16,
+  pendingTracked: 16,
 } as const
+/** The flags that outlast a scrape. */
 const lastingFlags = flag.dropped | flag.tracked | flag.histogram
 
-/**
- * The additional state of a series for start times and for the relabelling of metadata. `startTimeMs` is the start time
- * in the last successful scrape, or 0 for none.
- */
-type Extra = {
+/** The additional state of a series for start times and for the relabelling of metadata. */
+type ExtraState = {
+  /** The start time in the last successful scrape, or `noStartTimeMs`. */
   startTimeMs: number
   /** The start time in the current scrape. */
-  startTimeMsNow: number
+  pendingStartTimeMs: number
   /** Null if the target gives a start time, or if the series has none. */
   synthesis: StartSynthesis | null
   metadata: FamilyMetadata | undefined
 }
 const noHashes: Uint32Array = new Uint32Array(0)
 
-/** `round` is the number of the last scrape that had the family. */
-type Family = { type: MetricType; help: string; unit: string; round: number }
+/** `lastScrape` is the number of the last scrape that had the family. */
+type Family = { type: MetricType; help: string; unit: string; lastScrape: number }
 
 /** Metadata is kept for this many scrapes after its family has disappeared. */
-const metadataRoundsMax = 10
+const metadataScrapesMax = 10
 
 const staleHistogram: Histogram = {
   isFloat: false,
@@ -100,42 +106,41 @@ const staleHistogram: Histogram = {
   positiveBuckets: new Float64Array(0),
   negativeBuckets: new Float64Array(0),
   customBounds: null,
-  counterReset: 0,
+  counterReset: counterReset.unknown,
 }
 
 export class KeyedScrape implements SeriesCache {
-  readonly #labels: SampleLabels
+  readonly #sampleLabels: SampleLabels
   readonly #described: DescribedSeries | null
   readonly #appender: Appender
   #rules: KeyedRules
   /** Samples of value 0 at start times, of the current scrape. */
-  #starts: BatchBuilder | null = null
-  readonly #series = new KeyedSeries<Extra>()
+  #startZeros: BatchBuilder | null = null
+  readonly #series = new KeyedSeries<ExtraState>()
   readonly #hasExtras: boolean
   readonly #families = new Map<string, Family>()
-  /** The current family. */
-  readonly #lastType = { name: '', type: 'unknown' as MetricType }
-  /** The number of the current scrape. */
-  #round = 0
+  /** The name and type in the last `# TYPE` that was read. */
+  readonly #currentFamily = { name: '', type: 'unknown' as MetricType }
+  #scrapeNumber = 0
   /** False while all series already have their staleness marker, as after a failed scrape. */
-  #live = false
+  #isLive = false
   /** The handles of ended series, until `releaseVanished` releases them. */
-  #vanished: SeriesHandle[] = []
-  /** The number of samples of the current scrape that count for the sample limit. */
-  #taken = 0
+  #vanishedHandles: SeriesHandle[] = []
+  /** The number of samples of the current scrape, for the sample limit. */
+  #sampleCount = 0
   /** The number of series for which this scrape has memory. */
   #seriesMax = Infinity
-  /** Histograms in `#taken` that have too many buckets. As in Prometheus, they do not count for the sample limit. */
+  /** Histograms in `#sampleCount` with too many buckets. As in Prometheus, they do not count for the sample limit. */
   #overBucketLimit = 0
   /**
    * Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again.
    */
-  #counted = noHashes
+  #countedHashes = noHashes
 
   /** @param described with metadata-relabeling: makes the labels from a series and its metadata. */
   constructor(labels: SampleLabels, appender: Appender, rules: KeyedRules, described: DescribedSeries | null = null) {
     this.#described = described
-    this.#labels = labels
+    this.#sampleLabels = labels
     this.#appender = appender
     this.#rules = rules
     this.#hasExtras = rules.zeroAtStart || rules.synthesizesStarts || described !== null
@@ -144,52 +149,53 @@ export class KeyedScrape implements SeriesCache {
   *ingest(
     body: Uint8Array,
     format: ExpositionFormat,
-    { batch, starts, scratch }: ScrapeBuffers,
+    { batch, startZeros, scratch }: ScrapeBuffers,
     nowMs: number,
     counts: ScrapeCounts,
     seriesMax = Infinity,
   ): Steps {
     this.#seriesMax = seriesMax
-    this.#starts = this.#rules.zeroAtStart ? starts : null
-    counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
-    this.#round++
-    this.#taken = 0
+    this.#startZeros = this.#rules.zeroAtStart ? startZeros : null
+    resetCounts(counts)
+    this.#scrapeNumber++
+    this.#sampleCount = 0
     this.#overBucketLimit = 0
-    const known = this.#series.length
-    let good = false
+
+    const previousRowCount = this.#series.length
+    let hasSucceeded = false
     try {
       const cursor = openCursor(body, format, this.#rules.reading, scratch.hashSeed, batch.buckets)
-      while (this.#readSome(cursor, batch, nowMs + aheadMsMax, counts)) yield
+      const latestMs = nowMs + aheadMsMax
+      while (this.#readStep(cursor, batch, latestMs, counts)) yield
       this.#checkLimits()
-      good = true
+      hasSucceeded = true
     } finally {
-      if (!good) this.#undo(batch, known)
+      if (!hasSucceeded) this.#undo(batch, previousRowCount)
     }
-    this.#endMissing(batch, known)
+
+    this.#endMissing(batch, previousRowCount)
     this.#commit(batch)
   }
 
   #checkLimits(): void {
     const { sampleLimit, bucketLimit } = this.#rules
-    if (sampleLimit > 0 && this.#taken - this.#overBucketLimit > sampleLimit)
-      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#taken })
+    if (sampleLimit > 0 && this.#sampleCount - this.#overBucketLimit > sampleLimit)
+      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#sampleCount })
     if (this.#overBucketLimit > 0)
       throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
   }
 
-  /**
-   * Adds staleness markers for the series that are missing from the response, and removes their rows.
-   * @param known the number of rows before this scrape.
-   */
-  #endMissing(batch: BatchBuilder, known: number): void {
+  /** Adds staleness markers for the series that are missing from the response, and removes their rows. */
+  #endMissing(batch: BatchBuilder, previousRowCount: number): void {
     const { flags, handles } = this.#series
-    let first = 0
-    while (first < known && (flags[first]! & flag.seen) !== 0) first++
-    if (first === known) return
-    for (let row = first; row < known; row++) {
+    let firstMissing = 0
+    while (firstMissing < previousRowCount && (flags[firstMissing]! & flag.seen) !== 0) firstMissing++
+    if (firstMissing === previousRowCount) return
+
+    for (let row = firstMissing; row < previousRowCount; row++) {
       if ((flags[row]! & (flag.seen | flag.dropped)) !== 0) continue
-      if (this.#live && (flags[row]! & flag.tracked) !== 0) this.#pushStale(batch, row)
-      this.#vanished.push(handles[row]!)
+      if (this.#isLive && (flags[row]! & flag.tracked) !== 0) this.#pushStale(batch, row)
+      this.#vanishedHandles.push(handles[row]!)
     }
     this.#series.retain((row) => (flags[row]! & flag.seen) !== 0)
   }
@@ -198,27 +204,32 @@ export class KeyedScrape implements SeriesCache {
   #commit(batch: BatchBuilder): void {
     const { flags, extras, length } = this.#series
     for (let row = 0; row < length; row++) {
-      const isTracked = (flags[row]! & flag.trackedNow) !== 0
-      if (!isTracked && (flags[row]! & flag.tracked) !== 0 && this.#live) this.#pushStale(batch, row)
-      flags[row] = (flags[row]! & (flag.dropped | flag.histogram)) | (isTracked ? flag.tracked : 0)
+      const isTracked = (flags[row]! & flag.pendingTracked) !== 0
+      const wasTracked = (flags[row]! & flag.tracked) !== 0
+      if (wasTracked && !isTracked && this.#isLive) this.#pushStale(batch, row)
+      flags[row] = (flags[row]! & (flag.dropped | flag.histogram)) | (isTracked ? flag.tracked : noFlags)
     }
-    for (const extra of extras) extra.startTimeMs = extra.startTimeMsNow
-    this.#families.forEach(({ round }, name) => this.#round - round > metadataRoundsMax && this.#families.delete(name))
-    this.#live = true
-    this.#counted = noHashes
+
+    for (const extra of extras) extra.startTimeMs = extra.pendingStartTimeMs
+    this.#families.forEach(({ lastScrape }, name) => {
+      if (this.#scrapeNumber - lastScrape > metadataScrapesMax) this.#families.delete(name)
+    })
+    this.#isLive = true
+    this.#countedHashes = noHashes
   }
 
-  /** Undoes the changes of a failed or interrupted scrape. @param known the number of rows before it. */
-  #undo(batch: BatchBuilder, known: number): void {
+  /** Undoes the changes of a failed or interrupted scrape. */
+  #undo(batch: BatchBuilder, previousRowCount: number): void {
     const series = this.#series
     batch.truncate()
-    this.#starts?.truncate()
-    this.#counted = mergeHashes(
-      this.#counted,
-      Uint32Array.from({ length: series.length - known }, (_, i) => series.hashOf(known + i)),
-    )
-    this.#releaseWhere((row) => row >= known)
-    for (let row = 0; row < known; row++) series.flags[row]! &= lastingFlags
+    this.#startZeros?.truncate()
+
+    const newRowCount = series.length - previousRowCount
+    const newHashes = Uint32Array.from({ length: newRowCount }, (_, i) => series.hashOf(previousRowCount + i))
+    this.#countedHashes = mergeHashes(this.#countedHashes, newHashes)
+
+    this.#releaseWhere((row) => row >= previousRowCount)
+    for (let row = 0; row < previousRowCount; row++) series.flags[row]! &= lastingFlags
   }
 
   #releaseWhere(isReleased: (row: number) => boolean): void {
@@ -235,15 +246,15 @@ export class KeyedScrape implements SeriesCache {
   }
 
   markStale(batch: BatchBuilder): void {
-    if (!this.#live) return
-    this.#live = false
+    if (!this.#isLive) return
+    this.#isLive = false
     const { flags, length } = this.#series
     for (let row = 0; row < length; row++) if ((flags[row]! & flag.tracked) !== 0) this.#pushStale(batch, row)
   }
 
   releaseVanished(): void {
-    for (const handle of this.#vanished) this.#appender.release(handle)
-    this.#vanished = []
+    for (const handle of this.#vanishedHandles) this.#appender.release(handle)
+    this.#vanishedHandles = []
   }
 
   forgetRefused(): void {
@@ -254,16 +265,16 @@ export class KeyedScrape implements SeriesCache {
   release(): void {
     this.#releaseWhere(() => true)
     this.#families.clear()
-    this.#live = false
+    this.#isLive = false
   }
 
   metadata(): readonly FamilyMetadata[] {
     if (this.#described !== null) {
       const described = this.#series.extras.flatMap(({ metadata }) => metadata ?? [])
-      return [...new Map(described.map((one) => [one.family, one])).values()]
+      return [...new Map(described.map((metadata) => [metadata.family, metadata])).values()]
     }
     const families = Array.from(this.#families, ([family, { type, help, unit }]) => ({ family, type, help, unit }))
-    return this.#labels.names?.apply(families) ?? families
+    return this.#sampleLabels.storedNames?.apply(families) ?? families
   }
 
   metadataSize(): MetadataSize {
@@ -272,88 +283,119 @@ export class KeyedScrape implements SeriesCache {
     return { entries: this.#families.size, bytes }
   }
 
-  /** Reads for one step. @returns whether more is to be read. */
-  #readSome(cursor: ExpositionCursor, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): boolean {
+  /**
+   * Reads the entries of one step, and returns whether more are to be read.
+   * @param latestMs samples after this time are too far in the future.
+   */
+  #readStep(cursor: ExpositionCursor, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): boolean {
     const series = this.#series
-    for (let left = stepLength; left > 0; left--) {
-      const found = cursor.next()
-      if (found === 'end') return false
-      if (found === 'metadata') {
-        this.#describe(cursor.metadata)
+    for (let entriesLeft = entriesPerStep; entriesLeft > 0; entriesLeft--) {
+      const entryKind = cursor.next()
+      if (entryKind === 'end') return false
+      if (entryKind === 'metadata') {
+        this.#recordMetadata(cursor.metadata)
         continue
       }
+
       counts.scraped++
-      this.#described?.extend(cursor.fingerprint, cursor.labels())
+      this.#described?.extendFingerprint(cursor.fingerprint, cursor.labels())
       let row = series.find(cursor.fingerprint)
-      if (row < 0) row = this.#open(cursor, counts)
-      // A new series beyond the sample limit has no row. The scrape will fail, so its sample is only counted.
-      if (row >= 0) this.#take(cursor, row, batch, latestMs, counts)
-      else {
-        counts.kept++
-        const { histogram } = cursor
-        const isSound = histogram !== null && checkHistogram(histogram) === null
-        if (isSound && limitHistogram(histogram, this.#rules.schemaMax, this.#rules.bucketLimit) === null)
-          this.#overBucketLimit++
-        if (++this.#taken > this.#rules.sampleLimit + countedBeyondLimit) return false
+      if (row === noRow) row = this.#openSeries(cursor, counts)
+      if (row !== noRow) {
+        this.#addSample(cursor, row, batch, latestMs, counts)
+        continue
       }
+
+      // A new series beyond the sample limit has no row. The scrape will fail, so its sample is only counted.
+      counts.kept++
+      const { histogram } = cursor
+      const isValidHistogram = histogram !== null && checkHistogram(histogram) === null
+      if (isValidHistogram && limitHistogram(histogram, this.#rules.schemaMax, this.#rules.bucketLimit) === null)
+        this.#overBucketLimit++
+      this.#sampleCount++
+      if (this.#sampleCount > this.#rules.sampleLimit + countedBeyondLimit) return false
     }
     return true
   }
 
-  /** @returns the row of a new series; −1 if it is beyond the sample limit. */
-  #open(cursor: ExpositionCursor, counts: ScrapeCounts): number {
+  /** @returns the row of a new series; `noRow` if it is beyond the sample limit. */
+  #openSeries(cursor: ExpositionCursor, counts: ScrapeCounts): number {
     if (counts.scraped > this.#seriesMax)
       throw new PromhiveError(
         'SCRAPE',
         `the response is too large for the memory limit: stopped after ${counts.scraped} series`,
       )
-    const series = this.#series
+
+    // `described` is undefined without metadata relabelling. It and `labels` are null if the series is dropped.
+    const described = this.#described?.relabel(cursor.labels())
+    const labels = described === undefined ? this.#sampleLabels.of(cursor.labels()) : (described?.labels ?? null)
     const { sampleLimit } = this.#rules
-    const described = this.#described?.of(cursor.labels())
-    const labels = described === undefined ? this.#labels.of(cursor.labels()) : (described?.labels ?? null)
-    if (labels !== null && sampleLimit > 0 && this.#taken >= sampleLimit) return -1
+    const isAtSampleLimit = sampleLimit > 0 && this.#sampleCount >= sampleLimit
+    if (labels !== null && isAtSampleLimit) return noRow
+
+    const series = this.#series
     const row =
       labels === null
-        ? series.add(cursor.fingerprint, 0, flag.dropped)
-        : series.add(cursor.fingerprint, this.#appender.open(labels), 0)
+        ? series.add(cursor.fingerprint, noHandle, flag.dropped)
+        : series.add(cursor.fingerprint, this.#appender.open(labels), noFlags)
     if (this.#hasExtras)
-      series.extras.push({ startTimeMs: 0, startTimeMsNow: 0, synthesis: null, metadata: described?.metadata })
-    if (labels !== null && !hasHash(this.#counted, series.hashOf(row))) counts.added++
+      series.extras.push({
+        startTimeMs: noStartTimeMs,
+        pendingStartTimeMs: noStartTimeMs,
+        synthesis: null,
+        metadata: described?.metadata,
+      })
+    if (labels !== null && !hasHash(this.#countedHashes, series.hashOf(row))) counts.added++
     return row
   }
 
-  #take(cursor: ExpositionCursor, row: number, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): void {
+  #addSample(cursor: ExpositionCursor, row: number, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): void {
     const rules = this.#rules
     const { flags, handles, extras } = this.#series
-    const before = flags[row]!
-    flags[row] = before | flag.seen
-    if ((before & flag.dropped) !== 0) return
+    const previousFlags = flags[row]!
+    flags[row] = previousFlags | flag.seen
+    if ((previousFlags & flag.dropped) !== 0) return
     counts.kept++
-    // Whether the sample has a timestamp of its own.
-    const own = rules.honorTimestamps && cursor.timeMs !== null
-    if ((before & flag.seen) !== 0 && !own) return void counts.duplicates++
-    const synthesis = rules.synthesizesStarts ? this.#synthesisOf(cursor, extras[row]!) : null
+
+    const hasOwnTime = rules.honorTimestamps && cursor.timeMs !== null
+    const isRepeated = (previousFlags & flag.seen) !== 0
+    if (isRepeated && !hasOwnTime) {
+      counts.duplicates++
+      return
+    }
+
+    const synthesis = rules.synthesizesStarts ? this.#updateSynthesis(cursor, extras[row]!) : null
     // The first sample of a synthesis is only the base for later ones. It is not stored, so it needs no marker and
     // counts for no limit
-    const isBase = synthesis?.startTimeMs === 0
-    if (!isBase) this.#taken++
-    const timeMs = own ? cursor.timeMs : batch.timeMs
-    if (timeMs > latestMs) return void counts.outOfBounds++
-    const isTracked = !own || rules.trackTimestampsStaleness || synthesis !== null
-    if (isTracked && (!isBase || (before & flag.tracked) !== 0)) flags[row] |= flag.trackedNow
+    const isBase = synthesis?.startTimeMs === noStartTimeMs
+    if (!isBase) this.#sampleCount++
+
+    const timeMs = hasOwnTime ? cursor.timeMs : batch.timeMs
+    if (timeMs > latestMs) {
+      counts.outOfBounds++
+      return
+    }
+
+    const isTracked = !hasOwnTime || rules.trackTimestampsStaleness || synthesis !== null
+    const wasTracked = (previousFlags & flag.tracked) !== 0
+    if (isTracked && (!isBase || wasTracked)) flags[row] |= flag.pendingTracked
+
     const handle = handles[row]!
+    // A counter reset changes the synthesis' start time, so `startTimeMs` is read only after the value.
+    const startSource = synthesis ?? cursor
     if (cursor.histogram === null) {
       flags[row] &= ~flag.histogram
       const value = synthesis === null ? cursor.value : synthesis.float(cursor.value, timeMs)
       if (value === null) return
-      if (own) batch.pushAt(handle, value, timeMs)
+      if (hasOwnTime) batch.pushAt(handle, value, timeMs)
       else batch.push(handle, value)
-      if (rules.keepsStarts && (synthesis ?? cursor).startTimeMs > 0) batch.startedAt((synthesis ?? cursor).startTimeMs)
+      if (rules.keepsStarts && startSource.startTimeMs > 0) batch.setStartTime(startSource.startTimeMs)
     } else this.#pushHistogram(batch, row, cursor, synthesis, timeMs)
     if (isBase) return
-    const histogram = cursor.histogram && (batch.histograms.at(-1)?.histogram ?? null)
-    if (this.#starts !== null)
-      pushStart(this.#starts, handle, extras[row]!, (synthesis ?? cursor).startTimeMs, timeMs, histogram)
+
+    const storedHistogram = cursor.histogram === null ? null : (batch.histograms.at(-1)?.histogram ?? null)
+    if (this.#startZeros !== null)
+      pushStartZero(this.#startZeros, handle, extras[row]!, startSource.startTimeMs, timeMs, storedHistogram)
     if (rules.exemplars) pushExemplars(batch, handle, cursor, timeMs)
   }
 
@@ -366,17 +408,23 @@ export class KeyedScrape implements SeriesCache {
   ): void {
     const problem = checkHistogram(cursor.histogram!)
     if (problem !== null) throw new PromhiveError('SCRAPE', problem)
+
     const { flags, handles } = this.#series
-    const counted = synthesis === null ? cursor.histogram : synthesis.histogram(unpooled(cursor.histogram!), timeMs)
-    if (counted === null) return
-    const histogram = limitHistogram(counted, this.#rules.schemaMax, this.#rules.bucketLimit)
-    if (histogram === null) return void this.#overBucketLimit++
+    const sinceStart = synthesis === null ? cursor.histogram : synthesis.histogram(unpooled(cursor.histogram!), timeMs)
+    if (sinceStart === null) return
+    const histogram = limitHistogram(sinceStart, this.#rules.schemaMax, this.#rules.bucketLimit)
+    if (histogram === null) {
+      this.#overBucketLimit++
+      return
+    }
+
     flags[row]! |= flag.histogram
     batch.histograms.push({ handle: handles[row]!, timeMs, histogram, startTimeMs: (synthesis ?? cursor).startTimeMs })
   }
 
-  #synthesisOf(cursor: ExpositionCursor, extra: Extra): StartSynthesis | null {
-    const { name, type } = this.#lastType
+  /** Starts or ends the synthesis of a series, and returns it. A start time from the target ends it. */
+  #updateSynthesis(cursor: ExpositionCursor, extra: ExtraState): StartSynthesis | null {
+    const { name, type } = this.#currentFamily
     if (cursor.startTimeMs > 0 && this.#rules.reading.startTimes) extra.synthesis = null
     else if (extra.synthesis === null && isCumulative(labelValue(cursor.labels(), '__name__'), name, type))
       extra.synthesis = new StartSynthesis()
@@ -385,48 +433,65 @@ export class KeyedScrape implements SeriesCache {
 
   #pushStale(batch: BatchBuilder, row: number): void {
     const { handles, flags } = this.#series
-    batch.pushStale(handles[row]!, (flags[row]! & flag.histogram) === 0 ? null : staleHistogram)
+    const isHistogram = (flags[row]! & flag.histogram) !== 0
+    batch.pushStale(handles[row]!, isHistogram ? staleHistogram : null)
   }
 
-  #describe({ family: name, type, help, unit }: ExpositionCursor['metadata']): void {
+  #recordMetadata({ family: name, type, help, unit }: ExpositionCursor['metadata']): void {
     let family = this.#families.get(name)
-    if (family === undefined) this.#families.set(name, (family = { type: 'unknown', help: '', unit: '', round: 0 }))
-    family.round = this.#round
+    if (family === undefined) {
+      family = { type: 'unknown', help: '', unit: '', lastScrape: this.#scrapeNumber }
+      this.#families.set(name, family)
+    }
+    family.lastScrape = this.#scrapeNumber
+
     if (type !== undefined) {
-      this.#lastType.name = name
-      this.#lastType.type = family.type = type
+      this.#currentFamily.name = name
+      this.#currentFamily.type = type
+      family.type = type
     }
     family.help = help ?? family.help
     family.unit = unit ?? family.unit
-    this.#described?.enter(name, family)
+    this.#described?.beginFamily(name, family)
   }
 }
 
 /**
  * Adds a sample of value 0 at the start time of a counter, once for each start time.
- * @param stored null for a float.
+ * @param storedHistogram null for a float.
  */
-function pushStart(
-  starts: BatchBuilder,
+function pushStartZero(
+  startZeros: BatchBuilder,
   handle: SeriesHandle,
-  extra: Extra,
+  extra: ExtraState,
   startTimeMs: number,
   timeMs: number,
-  stored: Histogram | null,
+  storedHistogram: Histogram | null,
 ): void {
-  extra.startTimeMsNow = startTimeMs
-  if (startTimeMs <= 0 || startTimeMs >= timeMs || startTimeMs === extra.startTimeMs) return
-  if (stored === null) return starts.pushAt(handle, 0, startTimeMs)
-  const { isFloat, schema, zeroThreshold, customBounds, counterReset } = stored
-  const histogram = { ...staleHistogram, sum: 0, isFloat, schema, zeroThreshold, customBounds, counterReset }
-  starts.histograms.push({ handle, timeMs: startTimeMs, histogram })
+  extra.pendingStartTimeMs = startTimeMs
+  if (startTimeMs <= noStartTimeMs || startTimeMs >= timeMs) return
+  const hasZeroAlready = startTimeMs === extra.startTimeMs
+  if (hasZeroAlready) return
+
+  if (storedHistogram === null) return startZeros.pushAt(handle, 0, startTimeMs)
+  // An empty histogram with the same kind of buckets. `staleHistogram` supplies the empty counts.
+  const { isFloat, schema, zeroThreshold, customBounds, counterReset: resetHint } = storedHistogram
+  const histogram = { ...staleHistogram, sum: 0, isFloat, schema, zeroThreshold, customBounds, counterReset: resetHint }
+  startZeros.histograms.push({ handle, timeMs: startTimeMs, histogram })
 }
 
 function pushExemplars(batch: BatchBuilder, handle: SeriesHandle, cursor: ExpositionCursor, timeMs: number): void {
   const exemplars = cursor.exemplars()
   if (exemplars.length === 0) return
-  const taken = exemplars
+  const fitting = exemplars
     .filter(({ labels }) => exemplarFits(labels))
-    .map(({ labels, value, timeMs: at }) => ({ handle, labels, value, timeMs: at ?? timeMs, hasTime: at !== null }))
-  for (const exemplar of taken.sort((a, b) => a.timeMs - b.timeMs || a.value - b.value)) batch.exemplars.push(exemplar)
+    .map(({ labels, value, timeMs: exemplarTimeMs }) => ({
+      handle,
+      labels,
+      value,
+      timeMs: exemplarTimeMs ?? timeMs,
+      hasTime: exemplarTimeMs !== null,
+    }))
+  fitting.sort((a, b) => a.timeMs - b.timeMs || a.value - b.value)
+  for (const exemplar of fitting) batch.exemplars.push(exemplar)
 }

@@ -4,6 +4,9 @@ import { firstCapacity, growTo } from '../../core/base/grow-column.ts'
 import type { SeriesHandle } from '../../core/model/appender.ts'
 import type { Fingerprint } from '../../../protocols/exposition/fingerprint.ts'
 
+/** The slot of a fingerprint mixes its high half with the low half, shifted by this many bits. */
+const lowHalfShift = 11
+
 export class KeyedSeries<Extra> {
   length = 0
   handles = new Uint32Array(firstCapacity)
@@ -14,10 +17,10 @@ export class KeyedSeries<Extra> {
   /** The two halves of each row's fingerprint. */
   #highs = new Int32Array(firstCapacity)
   #lows = new Int32Array(firstCapacity)
-  /** Rows plus one, with linear probing; 0: empty. */
+  /** A hash table with linear probing. Each slot holds a row plus one, so that 0 means empty. */
   #table = new Uint32Array(firstCapacity * 2)
   /** The row after the last one found. */
-  #next = 0
+  #expectedRow = 0
 
   /** Half of the row's fingerprint. */
   hashOf(row: number): number {
@@ -26,10 +29,10 @@ export class KeyedSeries<Extra> {
 
   /** The row of a series; −1 if it has none. */
   find({ high, low }: Fingerprint): number {
-    let row = this.#next
-    if (row >= this.length || this.#lows[row] !== low || this.#highs[row] !== high)
-      row = this.#table[this.#slotOf(high, low)]! - 1
-    if (row >= 0) this.#next = row + 1
+    let row = this.#expectedRow
+    const isExpected = row < this.length && this.#lows[row] === low && this.#highs[row] === high
+    if (!isExpected) row = this.#table[this.#findSlot(high, low)]! - 1
+    if (row >= 0) this.#expectedRow = row + 1
     return row
   }
 
@@ -41,7 +44,7 @@ export class KeyedSeries<Extra> {
     this.#lows[row] = low
     this.handles[row] = handle
     this.flags[row] = flags
-    this.#table[this.#slotOf(high, low)] = row + 1
+    this.#table[this.#findSlot(high, low)] = row + 1
     return row
   }
 
@@ -59,21 +62,26 @@ export class KeyedSeries<Extra> {
       length++
     }
     if (length === this.length) return
+
     this.length = length
     if (extras.length > 0) extras.length = length
+
+    // Shrinks the columns until at least a quarter of them is used.
     let capacity = handles.length
     while (capacity > Math.max(firstCapacity, length * 4)) capacity /= 2
     if (capacity < handles.length) this.#resize(capacity)
-    else this.#index()
+    else this.#rebuildTable()
   }
 
   /** The slot with this fingerprint, or the empty one where it belongs. */
-  #slotOf(high: number, low: number): number {
+  #findSlot(high: number, low: number): number {
     const table = this.#table
     const mask = table.length - 1
-    for (let slot = (high ^ (low >>> 11)) & mask; ; slot = (slot + 1) & mask) {
+    const firstSlot = (high ^ (low >>> lowHalfShift)) & mask
+    for (let slot = firstSlot; ; slot = (slot + 1) & mask) {
       const row = table[slot]! - 1
-      if (row < 0 || (this.#lows[row] === low && this.#highs[row] === high)) return slot
+      if (row < 0) return slot
+      if (this.#lows[row] === low && this.#highs[row] === high) return slot
     }
   }
 
@@ -85,12 +93,14 @@ export class KeyedSeries<Extra> {
     this.handles = growTo(this.handles.subarray(0, length), capacity)
     this.flags = growTo(this.flags.subarray(0, length), capacity)
     this.#table = new Uint32Array(capacity * 2)
-    this.#index()
+    this.#rebuildTable()
   }
 
-  /** Rebuilds the hash table from the rows. */
-  #index(): void {
+  #rebuildTable(): void {
     this.#table.fill(0)
-    for (let row = 0; row < this.length; row++) this.#table[this.#slotOf(this.#highs[row]!, this.#lows[row]!)] = row + 1
+    for (let row = 0; row < this.length; row++) {
+      const slot = this.#findSlot(this.#highs[row]!, this.#lows[row]!)
+      this.#table[slot] = row + 1
+    }
   }
 }

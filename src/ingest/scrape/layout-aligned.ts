@@ -1,11 +1,11 @@
 // The hot path of scraping: reads lines that equal those of the previous response (its layout, see layout.ts) except
 // for the value. Nothing is allocated or hashed for them.
-// The layout has an entry for each line, with its prefix: the text up to the value. Entry `k` shares its first
-// `shared[k]` bytes with the line before, and the rest is in `suffixes`, up to `ends[k]`. The byte 10 is a line feed.
+//
+// The layout has an entry for each line, with its prefix: the text up to the value. A prefix is stored in two parts:
+// the number of leading bytes that it shares with the line before (`shared`), and the remaining bytes (its suffix).
 import { readSimpleNumber } from '../../../protocols/exposition/numbers.ts'
 import type { BatchBuilder } from './batch.ts'
 import { flag, type Layout } from './layout.ts'
-
 import { endsPrefix, SPACE, type LayoutScan } from './layout-scan.ts'
 
 /**
@@ -13,126 +13,142 @@ import { endsPrefix, SPACE, type LayoutScan } from './layout-scan.ts'
  * more are left. `changed`: a line differs.
  */
 export const aligned = { whole: 0, more: 1, changed: 2 } as const
-/** Lines in one step, which takes a millisecond or two. */
-const alignedLines = 1 << 15
+/** A step takes a millisecond or two. After it, the thread may do other work. */
+const linesPerStep = 1 << 15
+/** Room in the batch for the samples that follow those of the response, such as `up`. */
+const spareSamples = 16
 /** The flags of an ordinary stored series. `tracked` means that it gets a staleness marker when it ends. */
 const plainSample = flag.sample | flag.tracked
+const LINE_FEED = 10
+/** What `readSimpleNumber` returns in place of the number's end if the number needs the full parser. */
+const notSimple = -1
 
 /**
- * Reads lines that are in the same position as in the previous response, starting at `scan.at`. Stops at the first line
- * that differs, or after one step's worth of lines.
+ * Reads lines that are in the same position as in the previous response, starting at `scan.cursor`. Stops at the first
+ * line that differs, or after one step's worth of lines.
  */
 export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilder): number {
-  const { count, shared, ends, suffixes, handles: known, flags } = layout
-  const { bytes, view, end, at } = scan
+  const { count, shared, ends: suffixEnds, suffixes, handles: layoutHandles, flags } = layout
+  const { bytes, view, end, cursor } = scan
   const { honorTimestamps } = scan.rules
   const reader = scan.scratch.readers[scan.dialect]
-  const number = scan.scratch.number
-  const stop = Math.min(count, at.entry + alignedLines)
-  batch.reserve(count - at.entry + 16)
+  const discardedValue = scan.scratch.discardedValue
+  const stepEnd = Math.min(count, cursor.entry + linesPerStep)
+  batch.reserve(count - cursor.entry + spareSamples)
   const suffixView = new DataView(suffixes.buffer, suffixes.byteOffset, suffixes.byteLength)
+
+  // For speed, the loop works on local copies of the batch's and the cursor's fields.
   let { handles, values } = batch
   let scraped = 0
   let dropped = 0
-  let quick = batch.times === null // false once a sample has its own time, because the batch then has another column
-  let n = batch.length
-  // `position` and `before` are the offsets of this line and the one before in the response, and `from` is the offset
-  // of the entry's suffix.
-  let position = at.line
-  let before = at.lineBefore
-  let from = at.suffix
-  let k = at.entry
-  let ended = false
-  for (; k < stop; k++) {
-    const to = ends[k]!
-    const take = shared[k]!
-    const prefixEnd = position + take + (to - from)
-    const f = flags[k]!
-    if (
-      prefixEnd > end ||
-      !same(view, before, view, position, take) ||
-      !same(suffixView, from, view, position + take, to - from)
-    )
-      break
-    if (f === plainSample) {
-      // Writes the number to `values[n]`. The end is negative if the number needs the full parser.
-      const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, values, n) : -1
-      if (numberEnd >= 0 && bytes[numberEnd] === 10 && quick) {
-        handles[n++] = known[k]!
+  // Once a sample has its own time, the batch has a column of times, which the fast path does not fill.
+  let hasOnlyScrapeTime = batch.times === null
+  let sampleCount = batch.length
+  let lineStart = cursor.lineStart
+  let previousLineStart = cursor.previousLineStart
+  let suffixStart = cursor.suffixStart
+  let entry = cursor.entry
+  let hasReachedEof = false
+
+  for (; entry < stepEnd; entry++) {
+    // Stop if the line does not begin with the entry's prefix.
+    const suffixEnd = suffixEnds[entry]!
+    const sharedLength = shared[entry]!
+    const prefixEnd = lineStart + sharedLength + (suffixEnd - suffixStart)
+    const entryFlags = flags[entry]!
+    if (prefixEnd > end) break
+    if (!bytesEqual(view, previousLineStart, view, lineStart, sharedLength)) break
+    if (!bytesEqual(suffixView, suffixStart, view, lineStart + sharedLength, suffixEnd - suffixStart)) break
+
+    // The fast paths: a simple number and nothing after it, or a line of metadata or comment.
+    if (entryFlags === plainSample) {
+      // Writes the number directly to `values[sampleCount]`.
+      const numberEnd =
+        bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, values, sampleCount) : notSimple
+      if (numberEnd >= 0 && bytes[numberEnd] === LINE_FEED && hasOnlyScrapeTime) {
+        handles[sampleCount++] = layoutHandles[entry]!
         scraped++
-        before = position
-        position = numberEnd + 1
-        from = to
+        previousLineStart = lineStart
+        lineStart = numberEnd + 1
+        suffixStart = suffixEnd
         continue
       }
-    } else if (f === flag.text || f === (flag.text | flag.type)) {
-      before = position
-      position = prefixEnd
-      from = to
+    } else if (entryFlags === flag.text || entryFlags === (flag.text | flag.type)) {
+      previousLineStart = lineStart
+      lineStart = prefixEnd
+      suffixStart = suffixEnd
       continue
-    } else if (f === flag.dropped) {
-      const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, number, 0) : -1
-      if (numberEnd >= 0 && bytes[numberEnd] === 10) {
+    } else if (entryFlags === flag.dropped) {
+      const numberEnd =
+        bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, discardedValue, 0) : notSimple
+      if (numberEnd >= 0 && bytes[numberEnd] === LINE_FEED) {
         scraped++
         dropped++
-        before = position
-        position = numberEnd + 1
-        from = to
+        previousLineStart = lineStart
+        lineStart = numberEnd + 1
+        suffixStart = suffixEnd
         continue
       }
     }
-    if ((f & flag.eof) !== 0) {
+
+    if ((entryFlags & flag.eof) !== 0) {
       if (prefixEnd !== end) break
-      position = prefixEnd
-      ended = true
-      k++
+      lineStart = prefixEnd
+      hasReachedEof = true
+      entry++
       break
     }
-    // Unusual numbers, times, exemplars and repeated series are read by the slower code
-    reader.start = position
+
+    // The full parser reads unusual numbers, times, exemplars and repeated series.
+    reader.start = lineStart
     if (!endsPrefix(bytes, prefixEnd) || !reader.readTail(prefixEnd)) break
-    if ((f & flag.sample) !== 0) {
-      // Whether the sample has a timestamp of its own.
-      const own = honorTimestamps && reader.hasTime
-      if (((f & flag.tracked) !== 0) !== scan.isTracked(reader, own)) break
-      batch.length = n
-      if (own || (f & flag.duplicate) === 0) scan.push(batch, known[k]!, reader, own)
+    if ((entryFlags & flag.sample) !== 0) {
+      const hasOwnTime = honorTimestamps && reader.hasTime
+      const wasTracked = (entryFlags & flag.tracked) !== 0
+      if (wasTracked !== scan.isTracked(reader, hasOwnTime)) break
+
+      batch.length = sampleCount
+      if (hasOwnTime || (entryFlags & flag.duplicate) === 0) scan.push(batch, layoutHandles[entry]!, reader, hasOwnTime)
       else scan.duplicates++
-      n = batch.length
+      // `push` may have replaced the batch's columns.
+      sampleCount = batch.length
       handles = batch.handles
       values = batch.values
-      quick = batch.times === null
+      hasOnlyScrapeTime = batch.times === null
     } else dropped++
     scraped++
-    before = position
-    position = reader.position
-    from = to
+    previousLineStart = lineStart
+    lineStart = reader.position
+    suffixStart = suffixEnd
   }
-  batch.length = n
+
+  batch.length = sampleCount
   scan.scraped += scraped
   scan.kept += scraped - dropped
-  scan.taken = n + scan.outOfBounds
-  at.entry = k
-  at.line = position
-  at.lineBefore = before
-  at.suffix = from
-  if (k === stop && stop < count && !ended) return aligned.more
-  return k === count && (ended || (scan.dialect === 'text' && position >= end && count > 0))
-    ? aligned.whole
-    : aligned.changed
+  scan.samplesForLimit = sampleCount + scan.outOfBounds
+  cursor.entry = entry
+  cursor.lineStart = lineStart
+  cursor.previousLineStart = previousLineStart
+  cursor.suffixStart = suffixStart
+
+  if (entry === stepEnd && stepEnd < count && !hasReachedEof) return aligned.more
+  if (entry !== count) return aligned.changed
+  // OpenMetrics ends with `# EOF`, and the text format simply with its last line.
+  const isAtEndOfText = scan.dialect === 'text' && lineStart >= end && count > 0
+  return hasReachedEof || isAtEndOfText ? aligned.whole : aligned.changed
 }
 
-/** Whether x[a, a + length) equals y[b, b + length). Compares eight bytes at a time, then four. */
-function same(x: DataView, a: number, y: DataView, b: number, length: number): boolean {
+/** Whether `a` and `b` have the same `length` bytes from their starts. Compares eight bytes at a time, then four. */
+function bytesEqual(a: DataView, aStart: number, b: DataView, bStart: number, length: number): boolean {
   let i = 0
   for (const last = length - 8; i <= last; i += 8) {
-    // Optimized code compares these as machine words, without making a BigInt
-    if (x.getBigInt64(a + i, true) !== y.getBigInt64(b + i, true)) return false
+    // Optimized code compares these as machine words, without making a BigInt. `true` means little-endian.
+    if (a.getBigInt64(aStart + i, true) !== b.getBigInt64(bStart + i, true)) return false
   }
   if (i <= length - 4) {
-    if (x.getInt32(a + i, true) !== y.getInt32(b + i, true)) return false
+    if (a.getInt32(aStart + i, true) !== b.getInt32(bStart + i, true)) return false
     i += 4
   }
-  for (; i < length; i++) if (x.getUint8(a + i) !== y.getUint8(b + i)) return false
+  for (; i < length; i++) if (a.getUint8(aStart + i) !== b.getUint8(bStart + i)) return false
   return true
 }

@@ -1,5 +1,7 @@
 // The state of comparing one response with the layout of the previous one (layout.ts): the position in both, and the
 // counts. It also adds samples to the batch.
+// A layout has an entry for each line, with the line's prefix: its text up to the value. Of each prefix it stores only
+// the suffix that differs from the line before.
 import { PromhiveError } from '../../core/base/errors.ts'
 import { exemplarFits, type SeriesHandle } from '../../core/model/appender.ts'
 import { readExemplar } from '../../../protocols/exposition/entries.ts'
@@ -16,6 +18,8 @@ export type LayoutRules = Readonly<{
 }>
 
 export const SPACE = 32
+const TAB = 9
+const CLOSING_BRACE = 125
 
 export class LayoutScan {
   readonly dialect: Dialect
@@ -28,7 +32,7 @@ export class LayoutScan {
    * The current position. In the layout: the next entry, and the offset of its suffix. In the response: the offsets of
    * the current line and of the line before it.
    */
-  readonly at = { entry: 0, suffix: 0, line: 0, lineBefore: 0 }
+  readonly cursor = { entry: 0, suffixStart: 0, lineStart: 0, previousLineStart: 0 }
   /** The handles of new series, and of those that have ended. */
   readonly opened: SeriesHandle[] = []
   readonly vanished: SeriesHandle[] = []
@@ -36,12 +40,12 @@ export class LayoutScan {
   openedEnd = 0
   /** Lines with samples. */
   scraped = 0
-  /** Those that metric relabelling has not dropped. */
+  /** Lines with samples that metric relabelling has not dropped. */
   kept = 0
   /** New series. */
   added = 0
   /** Samples that count for the sample limit. */
-  taken = 0
+  samplesForLimit = 0
   /** Lines that repeat a series without a timestamp of their own. */
   duplicates = 0
   /** Samples that are too far in the future, which is after `#latestMs`. */
@@ -62,43 +66,43 @@ export class LayoutScan {
   /** Records a newly opened series, whose line becomes the next entry of the new layout. */
   noteOpened(handle: SeriesHandle): void {
     this.opened.push(handle)
-    this.openedEnd = this.scratch.after.count + 1
+    this.openedEnd = this.scratch.newLayout.count + 1
   }
 
   /**
    * Whether the line's series needs a staleness marker when it ends. A sample that is too far in the future is dropped,
    * and so does not keep its series alive.
-   * @param own whether the sample has its own timestamp.
    */
-  isTracked(reader: LineReader, own: boolean): boolean {
-    return !own || (this.rules.trackTimestampsStaleness && reader.time <= this.#latestMs)
+  isTracked(reader: LineReader, hasOwnTime: boolean): boolean {
+    return !hasOwnTime || (this.rules.trackTimestampsStaleness && reader.time <= this.#latestMs)
   }
 
   /** Like `push`, and counts the sample for the sample limit. */
-  take(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
-    this.taken++
-    this.push(batch, handle, reader, own)
+  countAndPush(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, hasOwnTime: boolean): void {
+    this.samplesForLimit++
+    this.push(batch, handle, reader, hasOwnTime)
   }
 
-  /** Adds the sample and the exemplar that the reader has just read. `own`: the sample has its own timestamp. */
-  push(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
-    if (own && reader.time > this.#latestMs) {
+  /** Adds the sample and the exemplar that the reader has just read. */
+  push(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, hasOwnTime: boolean): void {
+    if (hasOwnTime && reader.time > this.#latestMs) {
       this.outOfBounds++
       return
     }
-    if (own) batch.pushAt(handle, reader.value, reader.time)
+    if (hasOwnTime) batch.pushAt(handle, reader.value, reader.time)
     else batch.push(handle, reader.value)
+
     if (!reader.hasExemplar || !this.rules.exemplars) return
     const { labels, value, timeMs } = readExemplar(reader)
     if (!exemplarFits(labels)) return
-    const at = own ? reader.time : batch.timeMs
-    batch.exemplars.push({ handle, labels, value, timeMs: timeMs ?? at, hasTime: timeMs !== null })
+    const sampleTimeMs = hasOwnTime ? reader.time : batch.timeMs
+    batch.exemplars.push({ handle, labels, value, timeMs: timeMs ?? sampleTimeMs, hasTime: timeMs !== null })
   }
 
   checkSampleLimit(): void {
     const { sampleLimit } = this.rules
-    if (sampleLimit > 0 && this.taken > sampleLimit)
-      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.taken })
+    if (sampleLimit > 0 && this.samplesForLimit > sampleLimit)
+      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.samplesForLimit })
   }
 }
 
@@ -106,7 +110,6 @@ export class LayoutScan {
  * Whether the name and labels of a line end at this offset, so that a match is not just the beginning of a longer name.
  * That is the case if white space follows, or if the last character is a closing brace.
  */
-export function endsPrefix(bytes: Uint8Array, at: number): boolean {
-  // 9 is a tab, and 125 is `}`.
-  return bytes[at] === SPACE || bytes[at] === 9 || bytes[at - 1] === 125
+export function endsPrefix(bytes: Uint8Array, offset: number): boolean {
+  return bytes[offset] === SPACE || bytes[offset] === TAB || bytes[offset - 1] === CLOSING_BRACE
 }

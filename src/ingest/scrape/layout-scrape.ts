@@ -1,11 +1,11 @@
-// Reads a text response by comparing it with the layout of the previous one.
+// Reads a text response by comparing it with the layout of the previous one. A layout has an entry for each line of a
+// response: its text up to the value, and the handle of its series.
 //
 //   line k = entry k?  ──yes──▶ the handle is known, only the number is read   (layout-aligned.ts)
 //          └──no──▶ the rest is read in full, and a new layout is made         (layout-changes.ts)
 //
 // Nothing outside changes until the whole response has proved valid.
 // A failed scrape releases the series that it opened, and leaves the layout as it was.
-// A layout has an entry for each line of a response: its text up to the value, and the handle of its series.
 import type { Steps } from '../../core/base/steps.ts'
 import type { Appender, SeriesHandle } from '../../core/model/appender.ts'
 import type { Dialect } from '../../../protocols/exposition/line-reader.ts'
@@ -41,20 +41,20 @@ export class LayoutScrape implements SeriesCache {
   #rules: LayoutRules
   #layout: Layout = emptyLayout
   /** False after a failed scrape, when all series have their staleness marker already. */
-  #live = false
+  #isLive = false
   #metadataSize: MetadataSize = noMetadata
   /**
-   * Metadata from failed scrapes. Like Prometheus, reports the metadata that was read before the error, although no
-   * sample is stored.
+   * Metadata from failed scrapes. As in Prometheus, the metadata that was read before the error is reported, although
+   * no sample is stored.
    */
   #failedMetadata: MetadataLines | null = null
   /**
    * Sorted hashes of series that failed scrapes have counted as added, so that the next scrape does not count them
    * again.
    */
-  #counted = noHashes
+  #countedHashes = noHashes
   /** The handles of ended series, until `releaseVanished` releases them. */
-  #vanished: SeriesHandle[] = []
+  #vanishedHandles: SeriesHandle[] = []
 
   constructor(labels: SampleLabels, appender: Appender, rules: LayoutRules) {
     this.#labels = labels
@@ -73,30 +73,33 @@ export class LayoutScrape implements SeriesCache {
     const dialect = format === 'openmetrics' ? 'openmetrics' : 'text'
     const scan = new LayoutScan(body, dialect, this.#rules, scratch, nowMs)
     scratch.readers[dialect].open(scan.bytes, body.length)
-    let good = false
+
+    let hasSucceeded = false
     let isChanged = false
     try {
-      let state = dialect === this.#layoutDialect ? readAligned(scan, this.#layout, batch) : aligned.changed
-      while (state === aligned.more) {
+      let alignment = dialect === this.#layoutDialect ? readAligned(scan, this.#layout, batch) : aligned.changed
+      while (alignment === aligned.more) {
         yield
-        state = readAligned(scan, this.#layout, batch)
+        alignment = readAligned(scan, this.#layout, batch)
       }
-      isChanged = state === aligned.changed
+      isChanged = alignment === aligned.changed
       if (isChanged) yield* this.#replaceLayout(scan, batch)
       else scan.checkSampleLimit()
-      good = true
-      this.#live = true
+
+      hasSucceeded = true
+      this.#isLive = true
       this.#layoutDialect = dialect
-      this.#counted = noHashes
+      this.#countedHashes = noHashes
       this.#failedMetadata = null
     } catch (thrown) {
-      if (isChanged) this.#failedMetadata = { bytes: metadataLines(scratch.after), dialect }
+      if (isChanged) this.#failedMetadata = { bytes: metadataLines(scratch.newLayout), dialect }
       // Remembers the new series that this failed scrape has opened and counted.
-      if (scan.added > 0) this.#counted = mergeHashes(this.#counted, scratch.fresh.hashesBefore(scan.openedEnd))
+      if (scan.added > 0)
+        this.#countedHashes = mergeHashes(this.#countedHashes, scratch.newSeriesIndex.hashesBefore(scan.openedEnd))
       throw thrown
     } finally {
-      // Also if the target is removed between two steps
-      if (!good) {
+      // This also runs if the generator is ended between two steps, because the target was removed.
+      if (!hasSucceeded) {
         batch.truncate()
         for (const handle of scan.opened) this.#appender.release(handle)
       }
@@ -111,14 +114,22 @@ export class LayoutScrape implements SeriesCache {
   }
 
   *#replaceLayout(scan: LayoutScan, batch: BatchBuilder): Steps {
-    const known = { layout: this.#layout, dialect: this.#layoutDialect, isLive: this.#live, counted: this.#counted }
-    yield* readChanged(scan, { ...known, labels: this.#labels, appender: this.#appender }, batch)
-    const { after } = scan.scratch
-    const metadataSize = yield* measureMetadata(after, scan.dialect)
-    this.#layout = yield* after.compress()
+    const previous = {
+      layout: this.#layout,
+      dialect: this.#layoutDialect,
+      isLive: this.#isLive,
+      countedHashes: this.#countedHashes,
+      labels: this.#labels,
+      appender: this.#appender,
+    }
+    yield* readChanged(scan, previous, batch)
+
+    const { newLayout } = scan.scratch
+    const metadataSize = yield* measureMetadata(newLayout, scan.dialect)
+    this.#layout = yield* newLayout.compress()
     this.#metadataSize = metadataSize
-    // Until here, the old layout owns the series that end
-    this.#vanished = this.#vanished.concat(scan.vanished)
+    // The ended series may be released only now, because the old layout has still referred to them.
+    this.#vanishedHandles = this.#vanishedHandles.concat(scan.vanished)
   }
 
   limitSamples(sampleLimit: number): void {
@@ -126,18 +137,21 @@ export class LayoutScrape implements SeriesCache {
   }
 
   markStale(batch: BatchBuilder): void {
-    if (!this.#live) return
-    this.#live = false
-    this.#layout.forEachSeries((handle, tracked) => {
-      if (tracked) batch.pushStale(handle)
+    if (!this.#isLive) return
+    this.#isLive = false
+    // Only tracked series get a staleness marker. By default, series with their own timestamps are not tracked.
+    this.#layout.forEachSeries((handle, isTracked) => {
+      if (isTracked) batch.pushStale(handle)
     })
   }
 
   forgetRefused(): void {
     const appender = this.#appender
-    const before = this.#layout
-    this.#layout = before.without((handle) => appender.isRefused(handle))
-    before.forEachSeries((handle) => appender.isRefused(handle) && appender.release(handle))
+    const oldLayout = this.#layout
+    this.#layout = oldLayout.without((handle) => appender.isRefused(handle))
+    oldLayout.forEachSeries((handle) => {
+      if (appender.isRefused(handle)) appender.release(handle)
+    })
   }
 
   release(): void {
@@ -145,7 +159,7 @@ export class LayoutScrape implements SeriesCache {
     this.#layout = emptyLayout
     this.#metadataSize = noMetadata
     this.#failedMetadata = null
-    this.#live = false
+    this.#isLive = false
   }
 
   get bytes(): number {
@@ -154,8 +168,8 @@ export class LayoutScrape implements SeriesCache {
 
   metadata(): readonly FamilyMetadata[] {
     const families = readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
-    // `names` renames families as metric relabelling has renamed their series. It is null without rules.
-    return this.#labels.names?.apply(families) ?? families
+    // `storedNames` renames families as metric relabelling has renamed their series. It is null without rules.
+    return this.#labels.storedNames?.apply(families) ?? families
   }
 
   metadataSize(): MetadataSize {
@@ -164,7 +178,7 @@ export class LayoutScrape implements SeriesCache {
 
   /** Releases the handles of series that ended with this scrape. Their staleness markers are in the batch. */
   releaseVanished(): void {
-    for (const handle of this.#vanished) this.#appender.release(handle)
-    this.#vanished = []
+    for (const handle of this.#vanishedHandles) this.#appender.release(handle)
+    this.#vanishedHandles = []
   }
 }

@@ -15,8 +15,13 @@ import { firstCapacity } from '../../core/base/grow-column.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import type { SeriesHandle } from '../../core/model/appender.ts'
 
-/** Entries copied in one step. */
-const stepLength = 1 << 13
+/** After copying this many entries, a generator yields, so that the thread can do other work. */
+const entriesPerStep = 1 << 13
+/** The size of an entry in the columns `shared`, `ends`, `handles` and `flags`. */
+const bytesPerEntry = 2 + 4 + 4 + 1
+/** The largest number that the column `shared` can hold. */
+const sharedBytesMax = 0xffff
+const indexCapacityMin = 64
 
 export const flag = {
   /** A stored series; handles[k] is its handle. */
@@ -58,64 +63,76 @@ export class Layout {
     this.prefixBytesMax = columns.prefixBytesMax
   }
 
-  /** Calls `each` once for every stored series. */
-  forEachSeries(each: (handle: SeriesHandle, tracked: boolean) => void): void {
-    for (let k = 0; k < this.count; k++) {
-      const f = this.flags[k]!
-      if ((f & (flag.sample | flag.duplicate)) === flag.sample) each(this.handles[k]!, (f & flag.tracked) !== 0)
+  /** Calls `visit` once for every stored series. */
+  forEachSeries(visit: (handle: SeriesHandle, isTracked: boolean) => void): void {
+    for (let entry = 0; entry < this.count; entry++) {
+      const entryFlags = this.flags[entry]!
+      const isFirstLineOfSeries = (entryFlags & (flag.sample | flag.duplicate)) === flag.sample
+      if (isFirstLineOfSeries) visit(this.handles[entry]!, (entryFlags & flag.tracked) !== 0)
     }
   }
 
   /**
-   * Calls `each` for every line of metadata or comment, with its line feed. The bytes are valid only during the call.
+   * Calls `visit` for every line of metadata or comment, with its line feed. The bytes are valid only during the call.
    */
-  forEachText(each: (line: Uint8Array) => void): void {
+  forEachText(visit: (line: Uint8Array) => void): void {
+    // Each entry's suffix overwrites the end of the previous entry's prefix.
     const prefix = new Uint8Array(this.prefixBytesMax)
-    let from = 0
-    for (let k = 0; k < this.count; k++) {
-      const to = this.ends[k]!
-      const shared = this.shared[k]!
-      prefix.set(this.suffixes.subarray(from, to), shared)
-      if ((this.flags[k]! & flag.text) !== 0) each(prefix.subarray(0, shared + to - from))
-      from = to
+    let suffixStart = 0
+    for (let entry = 0; entry < this.count; entry++) {
+      const suffixEnd = this.ends[entry]!
+      const sharedLength = this.shared[entry]!
+      prefix.set(this.suffixes.subarray(suffixStart, suffixEnd), sharedLength)
+      const prefixLength = sharedLength + suffixEnd - suffixStart
+      if ((this.flags[entry]! & flag.text) !== 0) visit(prefix.subarray(0, prefixLength))
+      suffixStart = suffixEnd
     }
   }
 
   /** The layout without the lines of some series. */
   without(isRemoved: (handle: SeriesHandle) => boolean): Layout {
-    const isKept = (k: number): boolean => (this.flags[k]! & flag.sample) === 0 || !isRemoved(this.handles[k]!)
+    const isKept = (entry: number): boolean =>
+      (this.flags[entry]! & flag.sample) === 0 || !isRemoved(this.handles[entry]!)
     const prefix = new Uint8Array(this.prefixBytesMax)
     const suffixes = new ByteWriter(firstCapacity)
     // The indexes of the kept entries. Mapping `ends` only serves to get a Uint32Array of the right length.
-    const kept = this.ends.map((_, k) => k).filter(isKept)
-    const shared = new Uint16Array(kept.length)
-    const ends = new Uint32Array(kept.length)
-    // An entry has as much in common with the last kept one as all entries between them have
-    let common = Infinity
-    for (let k = 0, n = 0, from = 0; n < kept.length; from = this.ends[k++]!) {
-      const own = this.shared[k]!
-      const to = this.ends[k]!
-      for (let i = from; i < to; i++) prefix[own + i - from] = this.suffixes[i]!
-      common = Math.min(common, own)
-      if (k !== kept[n]) continue
-      suffixes.part(prefix, common, own + to - from)
-      shared[n] = common
-      ends[n++] = suffixes.length
-      common = Infinity
+    const keptEntries = this.ends.map((_, entry) => entry).filter(isKept)
+    const shared = new Uint16Array(keptEntries.length)
+    const ends = new Uint32Array(keptEntries.length)
+
+    // An entry shares with the last kept one the fewest bytes that any entry since then shares with its predecessor.
+    let sharedWithLastKept = Infinity
+    let keptCount = 0
+    let suffixStart = 0
+    for (let entry = 0; keptCount < keptEntries.length; entry++) {
+      // Restore the entry's whole prefix.
+      const sharedLength = this.shared[entry]!
+      const suffixLength = this.ends[entry]! - suffixStart
+      for (let i = 0; i < suffixLength; i++) prefix[sharedLength + i] = this.suffixes[suffixStart + i]!
+      suffixStart += suffixLength
+      sharedWithLastKept = Math.min(sharedWithLastKept, sharedLength)
+      if (entry !== keptEntries[keptCount]) continue
+
+      suffixes.part(prefix, sharedWithLastKept, sharedLength + suffixLength)
+      shared[keptCount] = sharedWithLastKept
+      ends[keptCount] = suffixes.length
+      keptCount++
+      sharedWithLastKept = Infinity
     }
-    return new Layout(kept.length, {
+
+    return new Layout(keptEntries.length, {
       shared,
       ends,
       suffixes: suffixes.written().slice(),
-      handles: kept.map((k) => this.handles[k]!),
-      flags: Uint8Array.from(kept, (k) => this.flags[k]!),
+      handles: keptEntries.map((entry) => this.handles[entry]!),
+      flags: Uint8Array.from(keptEntries, (entry) => this.flags[entry]!),
       prefixBytesMax: this.prefixBytesMax,
     })
   }
 
   /** Memory in bytes. */
   get bytes(): number {
-    return this.suffixes.byteLength + this.count * 11
+    return this.suffixes.byteLength + this.count * bytesPerEntry
   }
 }
 
@@ -136,7 +153,7 @@ export class FlatLayout {
   count = 0
   bytes = new Uint8Array(firstCapacity)
   view = viewOf(this.bytes)
-  /** starts[count] is the end of the last prefix. */
+  /** The offset of each entry's prefix in `bytes`. starts[count] is the end of the last prefix. */
   starts = new Uint32Array(firstCapacity + 1)
   handles = new Uint32Array(firstCapacity)
   flags = new Uint8Array(firstCapacity)
@@ -147,9 +164,9 @@ export class FlatLayout {
   }
 
   reserve(entries: number, bytes: number): void {
-    const needEntries = this.count + entries
-    if (needEntries > this.flags.length) {
-      const capacity = Math.max(needEntries, this.flags.length * 2)
+    const neededEntries = this.count + entries
+    if (neededEntries > this.flags.length) {
+      const capacity = Math.max(neededEntries, this.flags.length * 2)
       const starts = new Uint32Array(capacity + 1)
       starts.set(this.starts.subarray(0, this.count + 1))
       const handles = new Uint32Array(capacity)
@@ -160,9 +177,10 @@ export class FlatLayout {
       this.handles = handles
       this.flags = flags
     }
-    const needBytes = this.starts[this.count]! + bytes
-    if (needBytes > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(needBytes, this.bytes.length * 2))
+
+    const neededBytes = this.starts[this.count]! + bytes
+    if (neededBytes > this.bytes.length) {
+      const grown = new Uint8Array(Math.max(neededBytes, this.bytes.length * 2))
       grown.set(this.bytes.subarray(0, this.starts[this.count]))
       this.bytes = grown
       this.view = viewOf(grown)
@@ -172,26 +190,27 @@ export class FlatLayout {
   push(source: DataView, start: number, end: number, handle: number, flags: number): void {
     const length = end - start
     this.reserve(1, length)
-    const k = this.count++
-    const at = this.starts[k]!
-    copyRange(source, start, this.view, at, length)
-    this.starts[k + 1] = at + length
-    this.handles[k] = handle
-    this.flags[k] = flags
+    const entry = this.count++
+    const prefixStart = this.starts[entry]!
+    copyRange(source, start, this.view, prefixStart, length)
+    this.starts[entry + 1] = prefixStart + length
+    this.handles[entry] = handle
+    this.flags[entry] = flags
   }
 
   /** Appends entries [from, to) of another layout. */
   pushRun(other: FlatLayout, from: number, to: number): void {
     if (from >= to) return
-    const first = other.starts[from]!
-    const length = other.starts[to]! - first
+    const sourceStart = other.starts[from]!
+    const length = other.starts[to]! - sourceStart
     this.reserve(to - from, length)
-    const k = this.count
-    const shift = this.starts[k]! - first
-    this.bytes.set(other.bytes.subarray(first, first + length), this.starts[k])
-    this.handles.set(other.handles.subarray(from, to), k)
-    this.flags.set(other.flags.subarray(from, to), k)
-    for (let i = from; i < to; i++) this.starts[k + i - from + 1] = other.starts[i + 1]! + shift
+
+    const entry = this.count
+    const offsetShift = this.starts[entry]! - sourceStart
+    this.bytes.set(other.bytes.subarray(sourceStart, sourceStart + length), this.starts[entry])
+    this.handles.set(other.handles.subarray(from, to), entry)
+    this.flags.set(other.flags.subarray(from, to), entry)
+    for (let i = from; i < to; i++) this.starts[entry + i - from + 1] = other.starts[i + 1]! + offsetShift
     this.count += to - from
   }
 
@@ -201,26 +220,32 @@ export class FlatLayout {
     this.reserve(layout.count, 0)
     this.handles.set(layout.handles)
     this.flags.set(layout.flags)
-    let total = 0
-    for (let k = 0, from = 0; k < layout.count; k++) {
-      const to = layout.ends[k]!
-      total += layout.shared[k]! + to - from
-      from = to
-      this.starts[k + 1] = total
+
+    // Compute where each prefix starts.
+    let totalBytes = 0
+    for (let entry = 0, suffixStart = 0; entry < layout.count; entry++) {
+      const suffixEnd = layout.ends[entry]!
+      totalBytes += layout.shared[entry]! + suffixEnd - suffixStart
+      suffixStart = suffixEnd
+      this.starts[entry + 1] = totalBytes
     }
-    this.reserve(0, total)
+    this.reserve(0, totalBytes)
+
+    // Build each prefix from the start of the previous one, and its own suffix.
     const { view, starts } = this
     const { shared, ends } = layout
     const suffixes = viewOf(layout.suffixes)
-    let before = 0
-    let from = 0
-    for (let k = 0; k < layout.count; k++) {
-      if (k % stepLength === stepLength - 1) yield
-      const to = ends[k]!
-      copyRange(view, before, view, starts[k]!, shared[k]!)
-      copyRange(suffixes, from, view, starts[k]! + shared[k]!, to - from)
-      from = to
-      before = starts[k]!
+    let previousStart = 0
+    let suffixStart = 0
+    for (let entry = 0; entry < layout.count; entry++) {
+      if (entry % entriesPerStep === entriesPerStep - 1) yield
+      const start = starts[entry]!
+      const sharedLength = shared[entry]!
+      const suffixEnd = ends[entry]!
+      copyRange(view, previousStart, view, start, sharedLength)
+      copyRange(suffixes, suffixStart, view, start + sharedLength, suffixEnd - suffixStart)
+      suffixStart = suffixEnd
+      previousStart = start
     }
     this.count = layout.count
   }
@@ -230,28 +255,37 @@ export class FlatLayout {
     const { count, view, starts } = this
     const shared = new Uint16Array(count)
     const ends = new Uint32Array(count)
-    let total = 0
+
+    // Measure what each prefix shares with the previous one.
+    let totalBytes = 0
     let prefixBytesMax = 0
-    for (let k = 0; k < count; k++) {
-      if (k % stepLength === stepLength - 1) yield
-      const start = starts[k]!
-      const length = starts[k + 1]! - start
+    for (let entry = 0; entry < count; entry++) {
+      if (entry % entriesPerStep === entriesPerStep - 1) yield
+      const start = starts[entry]!
+      const length = starts[entry + 1]! - start
       if (length > prefixBytesMax) prefixBytesMax = length
-      let same = 0
-      if (k > 0) {
-        const before = starts[k - 1]!
-        same = commonPrefix(view, before, view, start, Math.min(length, start - before, 0xffff))
+      let sharedLength = 0
+      if (entry > 0) {
+        const previousStart = starts[entry - 1]!
+        const comparedLength = Math.min(length, start - previousStart, sharedBytesMax)
+        sharedLength = commonPrefix(view, previousStart, view, start, comparedLength)
       }
-      shared[k] = same
-      total += length - same
-      ends[k] = total
+      shared[entry] = sharedLength
+      totalBytes += length - sharedLength
+      ends[entry] = totalBytes
     }
-    const suffixes = new Uint8Array(total)
-    const into = viewOf(suffixes)
-    for (let k = 0, at = 0; k < count; at = ends[k++]!) {
-      if (k % stepLength === stepLength - 1) yield
-      copyRange(view, starts[k]! + shared[k]!, into, at, ends[k]! - at)
+
+    // Copy the remaining bytes of each prefix.
+    const suffixes = new Uint8Array(totalBytes)
+    const suffixView = viewOf(suffixes)
+    let suffixStart = 0
+    for (let entry = 0; entry < count; entry++) {
+      if (entry % entriesPerStep === entriesPerStep - 1) yield
+      const suffixEnd = ends[entry]!
+      copyRange(view, starts[entry]! + shared[entry]!, suffixView, suffixStart, suffixEnd - suffixStart)
+      suffixStart = suffixEnd
     }
+
     return new Layout(count, {
       shared,
       ends,
@@ -269,49 +303,49 @@ export class PrefixIndex {
   #slots = new Uint32Array(0)
   #hashes = new Uint32Array(0)
   #mask = 0
-  #used = 0
+  #size = 0
 
   /** Empties the index, and makes room for this number of entries. */
   reset(entries: number): void {
-    let capacity = 64
+    let capacity = indexCapacityMin
     while (capacity < entries * 2) capacity *= 2
     if (capacity > this.#slots.length) {
       this.#slots = new Uint32Array(capacity)
       this.#hashes = new Uint32Array(capacity)
     } else this.#slots.fill(0, 0, capacity)
     this.#mask = capacity - 1
-    this.#used = 0
+    this.#size = 0
   }
 
   /** The entry of `layout` with these bytes; −1 if there is none. */
   find(layout: FlatLayout, hash: number, source: DataView, start: number, end: number): number {
     const mask = this.#mask
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const k = this.#slots[slot]! - 1
-      if (k < 0) return -1
-      if (this.#hashes[slot] === hash && prefixEquals(layout, k, source, start, end)) return k
+      const entry = this.#slots[slot]! - 1
+      if (entry < 0) return -1
+      if (this.#hashes[slot] === hash && prefixEquals(layout, entry, source, start, end)) return entry
     }
   }
 
   /** The hashes of the entries before `end`, in no particular order. */
   hashesBefore(end: number): Uint32Array {
-    const out = new Uint32Array(this.#used)
-    let n = 0
+    const out = new Uint32Array(this.#size)
+    let length = 0
     for (let slot = 0; slot <= this.#mask; slot++) {
-      const k = this.#slots[slot]! - 1
-      if (k >= 0 && k < end) out[n++] = this.#hashes[slot]!
+      const entry = this.#slots[slot]! - 1
+      if (entry >= 0 && entry < end) out[length++] = this.#hashes[slot]!
     }
-    return out.slice(0, n)
+    return out.slice(0, length)
   }
 
-  add(hash: number, k: number): void {
-    if (this.#used * 2 > this.#mask) this.#grow()
+  add(hash: number, entry: number): void {
+    if (this.#size * 2 > this.#mask) this.#grow()
     const mask = this.#mask
     let slot = hash & mask
     while (this.#slots[slot]! > 0) slot = (slot + 1) & mask
-    this.#slots[slot] = k + 1
+    this.#slots[slot] = entry + 1
     this.#hashes[slot] = hash
-    this.#used++
+    this.#size++
   }
 
   #grow(): void {
@@ -322,8 +356,10 @@ export class PrefixIndex {
   }
 }
 
-export function prefixEquals(layout: FlatLayout, k: number, source: DataView, start: number, end: number): boolean {
-  const at = layout.starts[k]!
+/** Whether an entry's prefix equals the bytes of `source` from `start` to `end`. */
+export function prefixEquals(layout: FlatLayout, entry: number, source: DataView, start: number, end: number): boolean {
+  const prefixStart = layout.starts[entry]!
   const length = end - start
-  return layout.starts[k + 1]! - at === length && commonPrefix(layout.view, at, source, start, length) === length
+  if (layout.starts[entry + 1]! - prefixStart !== length) return false
+  return commonPrefix(layout.view, prefixStart, source, start, length) === length
 }

@@ -3,7 +3,7 @@ import type { MetricsRegistry } from '../../core/base/metrics.ts'
 
 const quantiles = [0.01, 0.05, 0.5, 0.9, 0.99]
 /** The bucket bounds of the histograms of interval and sync lengths, in seconds. */
-const lengths = [0.01, 0.1, 1, 10]
+const lengthBuckets = [0.01, 0.1, 1, 10]
 
 type Observer = Readonly<{ observe: (value: number) => void }>
 
@@ -20,10 +20,10 @@ export function scrapeMetrics(registry: MetricsRegistry) {
   const intervalLengthHistogram = registry.histogram(
     'prometheus_target_interval_length_histogram_seconds',
     'Actual intervals between scrapes.',
-    lengths,
+    lengthBuckets,
     ['interval'],
   )
-  const intervals = new Map<number, Readonly<{ lengths: Observer; lengthHistogram: Observer }>>()
+  const observersByInterval = new Map<number, Readonly<{ lengths: Observer; lengthHistogram: Observer }>>()
   return {
     scrapePools: registry.counter(
       'prometheus_target_scrape_pools_total',
@@ -85,7 +85,7 @@ export function scrapeMetrics(registry: MetricsRegistry) {
     syncLengthHistogram: registry.histogram(
       'prometheus_target_sync_length_histogram_seconds',
       'Actual interval to sync the scrape pool.',
-      lengths,
+      lengthBuckets,
       ['scrape_job'],
     ),
     reloadLength: registry.summary(
@@ -96,13 +96,13 @@ export function scrapeMetrics(registry: MetricsRegistry) {
     ),
     /** Observers for the actual lengths of an interval with this configured length. */
     interval(intervalMs: number): Readonly<{ lengths: Observer; lengthHistogram: Observer }> {
-      let known = intervals.get(intervalMs)
-      if (known === undefined) {
+      let observers = observersByInterval.get(intervalMs)
+      if (observers === undefined) {
         const label = labelOfInterval(intervalMs)
-        known = { lengths: intervalLength.labels(label), lengthHistogram: intervalLengthHistogram.labels(label) }
-        intervals.set(intervalMs, known)
+        observers = { lengths: intervalLength.labels(label), lengthHistogram: intervalLengthHistogram.labels(label) }
+        observersByInterval.set(intervalMs, observers)
       }
-      return known
+      return observers
     },
     scrapeDuration: registry.histogram(
       'prometheus_target_scrape_duration_seconds',

@@ -27,8 +27,8 @@ export type ScrapeOptions = Readonly<{
   params: Readonly<Record<string, readonly string[]>>
   enableCompression: boolean
   /**
-   * Sorted by preference; never empty, without duplicates. Defaults: defaultScrapeProtocols /
-   * protoFirstScrapeProtocols.
+   * Sorted by preference; never empty, without duplicates. The default is `defaultScrapeProtocols` or
+   * `protoFirstScrapeProtocols`.
    */
   scrapeProtocols: readonly ScrapeProtocol[]
   /** The protocol for responses without a usable Content-Type. '' = none: such responses fail. */
@@ -91,9 +91,8 @@ export type ScrapeFeatures = Readonly<{
   /** `exemplar-storage`: without it exemplars are not looked at. */
   exemplarStorage: boolean
   /**
-   * How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a
-   * hundredth of the interval. Infinity: samples always get the time of the slot. The slot is the time for which the
-   * scrape is scheduled.
+   * Samples get the time for which their scrape was scheduled, if it begins within this tolerance of that time, and
+   * within a hundredth of the interval. With Infinity, they always get the scheduled time.
    */
   timestampToleranceMs: number
 }>

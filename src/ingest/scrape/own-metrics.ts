@@ -7,15 +7,15 @@ import type { Http, HttpClient } from '../../core/ports/http.ts'
 /** The job of --cluster.self-monitoring. */
 export const ownMetricsJob = 'promhive-self-monitoring'
 
-/** Wraps the port of all scrapes, whose clients are named after their jobs. */
+/** Wraps the HTTP port of scrapes. The job `ownMetricsJob` gets a client that responds with `metrics` directly. */
 export function withOwnMetrics(http: Http, metrics: Pick<MetricsRegistry, 'gather'>): Http {
   const writer = new FamilyWriter()
-  const own: HttpClient = {
+  const inProcessClient: HttpClient = {
     async request() {
       const body = writer.write(await metrics.gather(), 'text')
       return { status: 200, headers: { 'content-type': writtenContentTypes.text }, body, wireBytes: body.length }
     },
     close: async () => {},
   }
-  return { client: (options, job) => (job === ownMetricsJob ? own : http.client(options, job)) }
+  return { client: (options, job) => (job === ownMetricsJob ? inProcessClient : http.client(options, job)) }
 }

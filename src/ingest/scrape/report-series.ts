@@ -6,7 +6,7 @@ import { reportLabels } from './sample-labels.ts'
 import type { ScrapeCounts } from './series-cache.ts'
 import type { Target } from './target.ts'
 
-const names = [
+const reportNames = [
   'up',
   'scrape_duration_seconds',
   'scrape_samples_scraped',
@@ -14,10 +14,12 @@ const names = [
   'scrape_series_added',
 ]
 const extraNames = ['scrape_timeout_seconds', 'scrape_sample_limit', 'scrape_body_size_bytes']
+const allNames = [...reportNames, ...extraNames]
+const isExemptFromSeriesLimits = true
 
 export class ReportSeries {
   readonly #appender: Appender
-  /** Handles in the order of `names` and `extraNames`. The first scrape that needs them opens them. */
+  /** Handles in the order of `reportNames` and `extraNames`. The first scrape that needs them opens them. */
   #handles: SeriesHandle[] = []
   /** Whether the series have had samples since their last staleness markers. */
   #isLive = false
@@ -26,31 +28,33 @@ export class ReportSeries {
     this.#appender = appender
   }
 
-  push(batch: BatchBuilder, target: Target, ok: boolean, durationMs: number, counts: ScrapeCounts): void {
-    this.#open(names, 0, target)
-    const [up, duration, scraped, kept, added] = this.#handles
-    batch.push(up!, ok ? 1 : 0)
-    batch.push(duration!, durationMs / 1000)
-    batch.push(scraped!, counts.scraped)
-    batch.push(kept!, counts.kept)
-    batch.push(added!, counts.added)
+  push(batch: BatchBuilder, target: Target, isUp: boolean, durationMs: number, counts: ScrapeCounts): void {
+    this.#open(reportNames, target)
+    const [upHandle, durationHandle, scrapedHandle, keptHandle, addedHandle] = this.#handles
+    batch.push(upHandle!, isUp ? 1 : 0)
+    batch.push(durationHandle!, durationMs / 1000)
+    batch.push(scrapedHandle!, counts.scraped)
+    batch.push(keptHandle!, counts.kept)
+    batch.push(addedHandle!, counts.added)
     this.#isLive = true
   }
 
-  /** To be called after `push`. @param bodyBytes −1 for a body over its limit. */
+  /**
+   * To be called after `push`.
+   * @param bodyBytes −1 for a body over its limit, as in Prometheus.
+   */
   pushExtra(batch: BatchBuilder, target: Target, sampleLimit: number, bodyBytes: number): void {
-    this.#open(extraNames, names.length, target)
-    const [timeout, limit, body] = this.#handles.slice(names.length)
-    batch.push(timeout!, target.timeoutMs / 1000)
-    batch.push(limit!, sampleLimit)
-    batch.push(body!, bodyBytes)
+    this.#open(allNames, target)
+    const [timeoutHandle, limitHandle, bodySizeHandle] = this.#handles.slice(reportNames.length)
+    batch.push(timeoutHandle!, target.timeoutMs / 1000)
+    batch.push(limitHandle!, sampleLimit)
+    batch.push(bodySizeHandle!, bodyBytes)
   }
 
-  /** Opens those of these series that are not open yet. `from` is the index in `#handles` of the first of them. */
-  #open(wanted: readonly string[], from: number, target: Target): void {
-    // `true` exempts the series from series limits.
-    for (let i = this.#handles.length - from; i < wanted.length; i++)
-      this.#handles.push(this.#appender.open(reportLabels(wanted[i]!, target.labels), true))
+  /** Opens the series with these names, except those that `#handles` already has. */
+  #open(names: readonly string[], target: Target): void {
+    for (let i = this.#handles.length; i < names.length; i++)
+      this.#handles.push(this.#appender.open(reportLabels(names[i]!, target.labels), isExemptFromSeriesLimits))
   }
 
   /** Adds staleness markers for all report series, unless they have them already. */
@@ -61,11 +65,11 @@ export class ReportSeries {
 
   /** Ends the extra series, if there are any. `releaseExtra` must follow when the batch has been appended. */
   markExtraStale(batch: BatchBuilder): void {
-    for (let i = names.length; i < this.#handles.length; i++) batch.pushStale(this.#handles[i]!)
+    for (let i = reportNames.length; i < this.#handles.length; i++) batch.pushStale(this.#handles[i]!)
   }
 
   releaseExtra(): void {
-    for (const handle of this.#handles.splice(names.length)) this.#appender.release(handle)
+    for (const handle of this.#handles.splice(reportNames.length)) this.#appender.release(handle)
   }
 
   release(): void {

@@ -8,10 +8,10 @@ export function requestHeaders(
   target: Target,
   { userAgent, features }: Readonly<{ userAgent: string; features: ScrapeFeatures }>,
 ): Readonly<Record<string, string>> {
-  const packed = features.zstd ? 'zstd,gzip' : 'gzip'
+  const encodings = features.zstd ? 'zstd,gzip' : 'gzip'
   return {
     accept: acceptHeader(options.scrapeProtocols, options.metricNameEscapingScheme),
-    'accept-encoding': options.enableCompression ? packed : 'identity',
+    'accept-encoding': options.enableCompression ? encodings : 'identity',
     'user-agent': userAgent,
     'x-prometheus-scrape-timeout-seconds': String(target.timeoutMs / 1000),
   }

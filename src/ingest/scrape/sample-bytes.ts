@@ -2,7 +2,9 @@
 // lines of ordinary jobs. SampleLabels handles all others, and their errors: quoted names, escapes, repeated labels,
 // and labels that the target has too.
 //
-//   http_requests_total{code="200",method="get"} + instance="a:1", job="x"  ─▶  __name__ code instance job method, lengths before them
+//   the line      http_requests_total{code="200",method="get"}
+//   the target    instance="a:1", job="x"
+//   the result    __name__, code, instance, job, method, each followed by its value
 //
 // Canonical label bytes are the storage's encoding of labels: sorted names and values, each preceded by its length.
 import { limits } from '../../core/base/limits.ts'
@@ -17,30 +19,47 @@ import { latin1Text } from '../../../protocols/exposition/line-text.ts'
 
 const QUOTE = 34
 const BACKSLASH = 92
+const LOWER_E = 101
+const LOWER_L = 108
 const metricName = utf8Bytes('__name__')
 const metricNameView = viewOf(metricName)
+const quantile = utf8Bytes('quantile')
 /** Number of bucket bounds whose texts are remembered. Ordinary targets do not have more. */
 const boundsMax = 1000
 const boundBytesMax = 127
+/** Matches a backslash, and any character that is not printable ASCII. */
+const unusualCharacter = /[^\x20-\x5b\x5d-\x7e]/
+
+/** The reader's `labels` has four offsets for each label: the start and end of its name, and those of its value. */
+const offsetsPerLabel = 4
+const nameEndField = 1
+const valueStartField = 2
+const valueEndField = 3
+/** Stands for `__name__` among positions in the reader's `labels`, which does not have the metric name. */
+const metricNamePosition = -1
+
+// Masks for testing the four bytes of a word at once.
+const lowestBits = 0x01010101
+const highestBits = 0x80808080 | 0
 
 /**
- * Memory that all calls use. `order`: positions of the exposed labels in the reader's list, sorted by name; −1 is the
- * metric name.
+ * Memory that all calls use. `order` has the positions of the exposed labels in the reader's `labels`, sorted by name.
+ * `bounds` has the normalized form of bucket bounds and quantiles, by their exposed text.
  */
 const scratch = { order: new Int32Array(64), bounds: new Map<string, DataView>() }
 const out = new ByteWriter(1024)
 
 export class SampleBytes {
   /** Sorted labels of the target: the names, and the whole pairs as they are stored. */
-  readonly #names: readonly Uint8Array[]
-  readonly #pairs: readonly Uint8Array[]
+  readonly #targetNames: readonly Uint8Array[]
+  readonly #targetPairs: readonly Uint8Array[]
 
-  /** @param target the target's public labels, sorted. */
+  /** @param target the target's sorted labels, without those that begin with `__`. */
   constructor(target: Labels) {
     const pairs: Labels[] = []
     for (let i = 0; i < target.length; i += 2) pairs.push(target.slice(i, i + 2))
-    this.#names = pairs.map(([name]) => utf8Bytes(name!))
-    this.#pairs = pairs.map((pair) => labelBytes(pair).slice())
+    this.#targetNames = pairs.map(([name]) => utf8Bytes(name!))
+    this.#targetPairs = pairs.map((pair) => labelBytes(pair).slice())
   }
 
   /**
@@ -50,118 +69,130 @@ export class SampleBytes {
    */
   of(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
     const { bytes, labels, labelCount } = reader
-    if (bytes[reader.nameStart - 1] === QUOTE || labelCount + this.#names.length >= limits.labelsPerSeriesMax)
-      return null
+    const targetNames = this.#targetNames
+    const targetPairs = this.#targetPairs
+    const isNameQuoted = bytes[reader.nameStart - 1] === QUOTE
+    if (isNameQuoted || labelCount + targetNames.length >= limits.labelsPerSeriesMax) return null
     if (!sortNames(reader)) return null
-    const names = this.#names
-    const pairs = this.#pairs
+
+    // Merges the exposed labels and the metric name with the target's labels.
     out.length = 0
-    // Merges the exposed labels with the target's, of which `t` is the next. `labels` has four offsets for each exposed
-    // label: the start and end of its name and of its value. `own` is true for the metric name.
-    let t = 0
-    for (let k = 0; k <= labelCount; k++) {
-      const i = scratch.order[k]!
-      const own = i < 0
-      const source = own ? metricName : bytes
-      const from = own ? 0 : labels[i]!
-      const to = own ? metricName.length : labels[i + 1]!
-      for (; t < names.length; t++) {
-        const name = names[t]!
-        const order = compareBytes(name, 0, name.length, source, from, to)
-        if (order === 0) return null
-        if (order > 0) break
-        out.raw(pairs[t]!)
+    let targetIndex = 0
+    for (let rank = 0; rank <= labelCount; rank++) {
+      const position = scratch.order[rank]!
+      const isMetricName = position === metricNamePosition
+      const nameSource = isMetricName ? metricName : bytes
+      const nameStart = isMetricName ? 0 : labels[position]!
+      const nameEnd = isMetricName ? metricName.length : labels[position + nameEndField]!
+
+      // Writes the target's labels that sort before this one.
+      for (; targetIndex < targetNames.length; targetIndex++) {
+        const targetName = targetNames[targetIndex]!
+        const comparison = compareBytes(targetName, 0, targetName.length, nameSource, nameStart, nameEnd)
+        if (comparison === 0) return null
+        if (comparison > 0) break
+        out.raw(targetPairs[targetIndex]!)
       }
-      const valueFrom = own ? reader.nameStart : labels[i + 2]!
-      const valueTo = own ? reader.nameEnd : labels[i + 3]!
-      if (valueFrom === valueTo) continue // an empty label counts as missing
-      if (!putPart(own ? metricNameView : view, from, to)) return null
-      const bound =
-        !own && type === 'histogram'
-          ? isLe(bytes, from, to)
-          : !own && type === 'summary'
-            ? isQuantile(bytes, from, to)
-            : false
-      if (bound ? !putBound(bytes, valueFrom, valueTo, type) : !putPart(view, valueFrom, valueTo)) return null
+
+      const valueStart = isMetricName ? reader.nameStart : labels[position + valueStartField]!
+      const valueEnd = isMetricName ? reader.nameEnd : labels[position + valueEndField]!
+      if (valueStart === valueEnd) continue // an empty label counts as missing
+      const isNameWritten = writeText(isMetricName ? metricNameView : view, nameStart, nameEnd)
+      if (!isNameWritten) return null
+
+      let isBound = false
+      if (!isMetricName && type === 'histogram') isBound = isLe(bytes, nameStart, nameEnd)
+      else if (!isMetricName && type === 'summary') isBound = isQuantile(bytes, nameStart, nameEnd)
+      const isValueWritten = isBound
+        ? writeBound(bytes, valueStart, valueEnd, type)
+        : writeText(view, valueStart, valueEnd)
+      if (!isValueWritten) return null
     }
-    for (; t < names.length; t++) out.raw(pairs[t]!)
+    for (; targetIndex < targetNames.length; targetIndex++) out.raw(targetPairs[targetIndex]!)
+
     return out.length > limits.labelBytesPerSeriesMax ? null : out.written()
   }
 }
 
-function isLe(bytes: Uint8Array, from: number, to: number): boolean {
-  return to - from === 2 && bytes[from] === 108 && bytes[from + 1] === 101
+function isLe(bytes: Uint8Array, start: number, end: number): boolean {
+  return end - start === 2 && bytes[start] === LOWER_L && bytes[start + 1] === LOWER_E
 }
 
-const quantile = utf8Bytes('quantile')
-function isQuantile(bytes: Uint8Array, from: number, to: number): boolean {
-  return to - from === quantile.length && compareBytes(bytes, from, to, quantile, 0, quantile.length) === 0
+function isQuantile(bytes: Uint8Array, start: number, end: number): boolean {
+  return end - start === quantile.length && compareBytes(bytes, start, end, quantile, 0, quantile.length) === 0
 }
 
 /**
- * Sorts the names. An insertion sort is enough, because there are few and they are nearly sorted.
+ * Fills `scratch.order`. An insertion sort is enough, because there are few names and they are nearly sorted.
  * @returns false if a name is quoted or repeated.
  */
 function sortNames(reader: LineReader): boolean {
   const { bytes, labels, labelCount } = reader
   if (labelCount >= scratch.order.length) scratch.order = new Int32Array(labelCount * 2)
   const order = scratch.order
-  order[0] = -1
-  for (let k = 1; k <= labelCount; k++) {
-    const i = (k - 1) * 4
-    const from = labels[i]!
-    const to = labels[i + 1]!
-    if (bytes[from - 1] === QUOTE) return false
-    let j = k - 1
-    for (; j >= 0; j--) {
-      const other = order[j]!
-      const compared =
-        other < 0
-          ? compareBytes(metricName, 0, metricName.length, bytes, from, to)
-          : compareBytes(bytes, labels[other]!, labels[other + 1]!, bytes, from, to)
-      if (compared === 0) return false
-      if (compared < 0) break
-      order[j + 1] = other
+  order[0] = metricNamePosition
+
+  for (let label = 0; label < labelCount; label++) {
+    const position = label * offsetsPerLabel
+    const nameStart = labels[position]!
+    const nameEnd = labels[position + nameEndField]!
+    if (bytes[nameStart - 1] === QUOTE) return false
+
+    // Moves the greater names up by one.
+    let rank = label
+    for (; rank >= 0; rank--) {
+      const other = order[rank]!
+      const comparison =
+        other === metricNamePosition
+          ? compareBytes(metricName, 0, metricName.length, bytes, nameStart, nameEnd)
+          : compareBytes(bytes, labels[other]!, labels[other + nameEndField]!, bytes, nameStart, nameEnd)
+      if (comparison === 0) return false
+      if (comparison < 0) break
+      order[rank + 1] = other
     }
-    order[j + 1] = i
+    order[rank + 1] = position
   }
   return true
 }
 
-/** Appends a name or a value with its length. @returns false if it has an escape. */
-function putPart(source: DataView, from: number, to: number): boolean {
-  out.uvarint(to - from)
-  out.reserve(to - from)
+/** Appends a name or a value with its length. Returns false if it has an escape. */
+function writeText(source: DataView, start: number, end: number): boolean {
+  out.uvarint(end - start)
+  out.reserve(end - start)
   const { view } = out
-  let at = out.length
-  let i = from
-  for (; i + 4 <= to; i += 4, at += 4) {
-    const word = source.getInt32(i, true)
-    // a backslash becomes a zero byte here, and subtracting one from each byte finds a zero byte
-    const others = word ^ (BACKSLASH * 0x01010101)
-    if (((others - 0x01010101) & ~others & (0x80808080 | 0)) !== 0) return false
-    view.setInt32(at, word, true)
+  let writeOffset = out.length
+  let readOffset = start
+
+  // Copies four bytes at a time, as little-endian words.
+  for (; readOffset + 4 <= end; readOffset += 4, writeOffset += 4) {
+    const word = source.getInt32(readOffset, true)
+    // The XOR turns each backslash into a zero byte, and the subtraction is the usual bit trick that finds a zero byte.
+    const zeroAtBackslash = word ^ (BACKSLASH * lowestBits)
+    const hasBackslash = ((zeroAtBackslash - lowestBits) & ~zeroAtBackslash & highestBits) !== 0
+    if (hasBackslash) return false
+    view.setInt32(writeOffset, word, true)
   }
-  for (; i < to; i++) {
-    const c = source.getUint8(i)
-    if (c === BACKSLASH) return false
-    view.setUint8(at++, c)
+  for (; readOffset < end; readOffset++) {
+    const byte = source.getUint8(readOffset)
+    if (byte === BACKSLASH) return false
+    view.setUint8(writeOffset++, byte)
   }
-  out.length = at
+
+  out.length = writeOffset
   return true
 }
 
-/** Appends the bound of a bucket or a quantile, formatted as in OpenMetrics. */
-function putBound(bytes: Uint8Array, from: number, to: number, type: MetricType): boolean {
-  if (to - from > boundBytesMax) return false
-  const text = latin1Text(bytes, from, to)
+/** Appends the bound of a bucket or a quantile, formatted as in OpenMetrics. Returns false if its text is unusual. */
+function writeBound(bytes: Uint8Array, start: number, end: number, type: MetricType): boolean {
+  if (end - start > boundBytesMax) return false
+  const text = latin1Text(bytes, start, end)
   let bound = scratch.bounds.get(text)
   if (bound === undefined) {
-    // Only printable ASCII without a backslash is handled here.
-    if (/[^\x20-\x5b\x5d-\x7e]/.test(text)) return false
-    bound = viewOf(utf8Bytes(normalBound(type, type === 'histogram' ? 'le' : 'quantile', text)))
+    if (unusualCharacter.test(text)) return false
+    const labelName = type === 'histogram' ? 'le' : 'quantile'
+    bound = viewOf(utf8Bytes(normalBound(type, labelName, text)))
     if (scratch.bounds.size >= boundsMax) scratch.bounds.clear()
     scratch.bounds.set(text, bound)
   }
-  return putPart(bound, 0, bound.byteLength)
+  return writeText(bound, 0, bound.byteLength)
 }

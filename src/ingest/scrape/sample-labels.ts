@@ -25,68 +25,76 @@ export type LabelRules = Pick<
   'honorLabels' | 'labelLimit' | 'labelNameLengthLimit' | 'labelValueLengthLimit' | 'metricNameValidationScheme'
 >
 
+/** Error messages show at most this many characters of a name or value. */
+const shownLengthMax = 50
+
 export class SampleLabels {
-  readonly #target: Labels
+  readonly #targetLabels: Labels
   readonly #rules: LabelRules
   readonly #relabeling: Relabeling
-  readonly #limitHit: () => void
-  readonly #refused: (why: string) => void
-  /** Null if rules or limits need all labels of a series. */
-  readonly #bytes: SampleBytes | null
-  /** Null if rules cannot change names. */
-  readonly names: StoredNames | null
+  readonly #onLimitExceeded: () => void
+  readonly #onTooLarge: (reason: string) => void
+  /** The fast path that makes labels without strings. Null if rules or limits need all labels of a series. */
+  readonly #sampleBytes: SampleBytes | null
+  /** Records how relabelling has renamed metrics. Null if there are no rules. */
+  readonly storedNames: StoredNames | null
 
   /**
-   * @param target the target's public labels.
-   * @param limitHit called if a label limit fails the scrape.
-   * @param refused called if a series is too large for the storage. The other series are stored.
+   * @param targetLabels the target's labels, without those that begin with `__`.
+   * @param onLimitExceeded called if a label limit fails the scrape.
+   * @param onTooLarge called if a series is too large for the storage. The other series are stored.
    */
   constructor(
-    target: Labels,
+    targetLabels: Labels,
     rules: LabelRules,
     relabeling: Relabeling,
-    limitHit: () => void,
-    refused: (why: string) => void = () => {},
+    onLimitExceeded: () => void,
+    onTooLarge: (reason: string) => void = () => {},
   ) {
-    this.#target = target
+    this.#targetLabels = targetLabels
     this.#rules = rules
     this.#relabeling = relabeling
-    this.#limitHit = limitHit
-    this.#refused = refused
-    const limited = rules.labelLimit > 0 || rules.labelNameLengthLimit > 0 || rules.labelValueLengthLimit > 0
-    this.names = relabeling.empty ? null : new StoredNames()
-    this.#bytes = limited || !relabeling.empty ? null : new SampleBytes(target)
+    this.#onLimitExceeded = onLimitExceeded
+    this.#onTooLarge = onTooLarge
+    const hasLabelLimits = rules.labelLimit > 0 || rules.labelNameLengthLimit > 0 || rules.labelValueLengthLimit > 0
+    this.storedNames = relabeling.empty ? null : new StoredNames()
+    this.#sampleBytes = hasLabelLimits || !relabeling.empty ? null : new SampleBytes(targetLabels)
   }
 
   /**
-   * The result of `of` for the line that was read, as canonical label bytes; a view that is valid until the next call.
-   * Null: `of` has to be called.
+   * The labels to store for the line that was read, in the storage's encoding. The bytes are valid until the next call.
+   * Returns null if the fast path cannot handle the line. The caller must then call `of`.
    */
   bytesOf(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
-    return this.#bytes === null ? null : this.#bytes.of(reader, view, type)
+    return this.#sampleBytes === null ? null : this.#sampleBytes.of(reader, view, type)
   }
 
   /**
+   * The labels to store for a series that the target exposes.
    * @param exposed sorted labels. Empty values count as missing labels, but with honor_labels they also remove the
    * target's label.
    * @returns null if relabelling drops the series, or if it is too large. Throws PromhiveError SCRAPE if the whole
    * scrape must fail.
    */
   of(exposed: Labels): Labels | null {
-    // Readers keep one label more than a series may have, which is enough to notice this
-    if (exposed.length / 2 > limits.labelsPerSeriesMax) return this.#tooLarge(exposed)
+    // Parsers keep one label more than a series may have, which is enough to notice that there are too many.
+    if (exposed.length / 2 > limits.labelsPerSeriesMax) return this.#refuseAsTooLarge(exposed)
     for (let i = 2; i < exposed.length; i += 2) {
-      if (exposed[i] === exposed[i - 2]) throw failed(`label name ${quote(exposed[i]!)} is not unique: invalid sample`)
+      if (exposed[i] === exposed[i - 2])
+        throw scrapeError(`label name ${quote(exposed[i]!)} is not unique: invalid sample`)
     }
-    const labels = this.#relabeling.apply(this.merged(exposed))
+
+    const labels = this.#relabeling.apply(this.withTargetLabels(exposed))
     const isDropped = labels === null || labels.length === 0
-    this.names?.note(metricName(exposed), isDropped ? null : metricName(labels))
+    this.storedNames?.note(metricName(exposed), isDropped ? null : metricName(labels))
     return isDropped ? null : this.checked(labels)
   }
 
   /** Merges the labels of the target into the exposed ones. */
-  merged(exposed: Labels): Labels {
-    return this.#rules.honorLabels ? mergeHonoring(exposed, this.#target) : mergeOverriding(exposed, this.#target)
+  withTargetLabels(exposed: Labels): Labels {
+    return this.#rules.honorLabels
+      ? mergeHonoring(exposed, this.#targetLabels)
+      : mergeOverriding(exposed, this.#targetLabels)
   }
 
   /**
@@ -94,101 +102,114 @@ export class SampleLabels {
    * fail.
    */
   checked(labels: Labels): Labels | null {
-    this.#check(labels)
-    return labels.length / 2 > limits.labelsPerSeriesMax || storedBytes(labels) > limits.labelBytesPerSeriesMax
-      ? this.#tooLarge(labels)
-      : labels
+    this.#validate(labels)
+    const isTooLarge =
+      labels.length / 2 > limits.labelsPerSeriesMax || storedBytes(labels) > limits.labelBytesPerSeriesMax
+    return isTooLarge ? this.#refuseAsTooLarge(labels) : labels
   }
 
-  #tooLarge(labels: Labels): null {
+  #refuseAsTooLarge(labels: Labels): null {
     const name = metricName(labels)
     const { labelsPerSeriesMax, labelBytesPerSeriesMax } = limits
-    this.#refused(
-      `metric ${cut(name)}: more than ${labelsPerSeriesMax} labels or ${labelBytesPerSeriesMax} bytes of them`,
+    this.#onTooLarge(
+      `metric ${shorten(name)}: more than ${labelsPerSeriesMax} labels or ${labelBytesPerSeriesMax} bytes of them`,
     )
     return null
   }
 
-  #check(labels: Labels): void {
-    const legacy = this.#rules.metricNameValidationScheme === 'legacy'
+  #validate(labels: Labels): void {
+    const isLegacy = this.#rules.metricNameValidationScheme === 'legacy'
     const name = metricName(labels)
-    if (name === '') throw failed('missing metric name (__name__ label)')
-    let valid = legacy ? isLegacyMetricName(name) : isUtf8Name(name)
-    for (let i = 0; i < labels.length && valid; i += 2) {
-      valid = (legacy ? isLegacyLabelName(labels[i]!) : isUtf8Name(labels[i]!)) && labels[i + 1]!.isWellFormed()
+    if (name === '') throw scrapeError('missing metric name (__name__ label)')
+
+    const isValidLabelName = isLegacy ? isLegacyLabelName : isUtf8Name
+    let isValid = isLegacy ? isLegacyMetricName(name) : isUtf8Name(name)
+    for (let i = 0; i < labels.length && isValid; i += 2) {
+      isValid = isValidLabelName(labels[i]!) && labels[i + 1]!.isWellFormed()
     }
-    if (!valid) throw failed(`invalid metric name or label names: ${printLabels(labels)}`)
+    if (!isValid) throw scrapeError(`invalid metric name or label names: ${printLabels(labels)}`)
     this.#checkLimits(labels, name)
   }
 
   #checkLimits(labels: Labels, metric: string): void {
     const { labelLimit, labelNameLengthLimit, labelValueLengthLimit } = this.#rules
     if (labelLimit === 0 && labelNameLengthLimit === 0 && labelValueLengthLimit === 0) return
-    const name = cut(metric)
+
+    const name = shorten(metric)
     const count = labels.length / 2
     if (labelLimit > 0 && count > labelLimit) {
-      throw this.#limit(`label_limit exceeded (metric: ${name}, number of labels: ${count}, limit: ${labelLimit})`)
+      throw this.#limitError(`label_limit exceeded (metric: ${name}, number of labels: ${count}, limit: ${labelLimit})`)
     }
+
     for (let i = 0; i < labels.length; i += 2) {
       if (labelNameLengthLimit > 0) {
         const length = utf8Length(labels[i]!)
         if (length > labelNameLengthLimit) {
-          throw this.#limit(
-            `label_name_length_limit exceeded (metric: ${name}, label name: ${cut(labels[i]!)}, length: ${length}, limit: ${labelNameLengthLimit})`,
+          throw this.#limitError(
+            `label_name_length_limit exceeded (metric: ${name}, label name: ${shorten(labels[i]!)}, ` +
+              `length: ${length}, limit: ${labelNameLengthLimit})`,
           )
         }
       }
       if (labelValueLengthLimit > 0) {
         const length = utf8Length(labels[i + 1]!)
         if (length > labelValueLengthLimit) {
-          throw this.#limit(
-            `label_value_length_limit exceeded (metric: ${name}, label name: ${cut(labels[i]!)}, value: ${quote(cut(labels[i + 1]!))}, length: ${length}, limit: ${labelValueLengthLimit})`,
+          throw this.#limitError(
+            `label_value_length_limit exceeded (metric: ${name}, label name: ${shorten(labels[i]!)}, ` +
+              `value: ${quote(shorten(labels[i + 1]!))}, length: ${length}, limit: ${labelValueLengthLimit})`,
           )
         }
       }
     }
   }
 
-  #limit(message: string): PromhiveError {
-    this.#limitHit()
-    return failed(message)
+  #limitError(message: string): PromhiveError {
+    this.#onLimitExceeded()
+    return scrapeError(message)
   }
 }
 
-function failed(message: string): PromhiveError {
+function scrapeError(message: string): PromhiveError {
   return new PromhiveError('SCRAPE', message)
 }
 
 /** Shortens a text for an error message. */
-function cut(text: string): string {
-  return text.length <= 50 ? text : Array.from(text).slice(0, 50).join('')
+function shorten(text: string): string {
+  return text.length <= shownLengthMax ? text : Array.from(text).slice(0, shownLengthMax).join('')
 }
 
-/** Size of the canonical label bytes (src/core/model/label-bytes.ts). Exact only if it is near the limit. */
+/** The labels' size in the storage's encoding (src/core/model/label-bytes.ts). Exact only if it is near the limit. */
 function storedBytes(labels: Labels): number {
   // An upper bound first: UTF-8 takes at most three bytes for each character, and so does a text's length.
-  let most = 0
-  for (const part of labels) most += part.length * 3 + 3
-  if (most <= limits.labelBytesPerSeriesMax) return most
+  let upperBound = 0
+  for (const part of labels) upperBound += part.length * 3 + 3
+  if (upperBound <= limits.labelBytesPerSeriesMax) return upperBound
+
   let bytes = 0
   for (const part of labels) {
     const length = utf8Length(part)
-    bytes += length + (length < 0x80 ? 1 : length < 0x4000 ? 2 : 3)
+    // The length precedes the text as a varint, which has seven bits in each byte.
+    let lengthBytes = 3
+    if (length < 2 ** 7) lengthBytes = 1
+    else if (length < 2 ** 14) lengthBytes = 2
+    bytes += lengthBytes + length
   }
   return bytes
 }
 
 /** Exposed labels win. Labels of the target are added only if they are not exposed at all. */
-function mergeHonoring(exposed: Labels, target: Labels): Labels {
+function mergeHonoring(exposed: Labels, targetLabels: Labels): Labels {
   const out: string[] = []
-  let t = 0
+  let targetIndex = 0
   for (let i = 0; i < exposed.length; i += 2) {
     const name = exposed[i]!
-    for (; t < target.length && compareText(target[t]!, name) < 0; t += 2) out.push(target[t]!, target[t + 1]!)
-    if (t < target.length && target[t] === name) t += 2
+    for (; targetIndex < targetLabels.length && compareText(targetLabels[targetIndex]!, name) < 0; targetIndex += 2)
+      out.push(targetLabels[targetIndex]!, targetLabels[targetIndex + 1]!)
+    if (targetIndex < targetLabels.length && targetLabels[targetIndex] === name) targetIndex += 2
     if (exposed[i + 1] !== '') out.push(name, exposed[i + 1]!)
   }
-  for (; t < target.length; t += 2) out.push(target[t]!, target[t + 1]!)
+  for (; targetIndex < targetLabels.length; targetIndex += 2)
+    out.push(targetLabels[targetIndex]!, targetLabels[targetIndex + 1]!)
   return out
 }
 
@@ -196,49 +217,56 @@ function mergeHonoring(exposed: Labels, target: Labels): Labels {
  * Labels of the target win. An exposed label with the same name is renamed to `exported_<name>`, repeatedly until the
  * name is free.
  */
-function mergeOverriding(exposed: Labels, target: Labels): Labels {
+function mergeOverriding(exposed: Labels, targetLabels: Labels): Labels {
   const out: string[] = []
   let conflicts: string[] | null = null
-  let t = 0
+  let targetIndex = 0
   for (let i = 0; i < exposed.length; i += 2) {
     const name = exposed[i]!
-    for (; t < target.length && compareText(target[t]!, name) < 0; t += 2) out.push(target[t]!, target[t + 1]!)
+    for (; targetIndex < targetLabels.length && compareText(targetLabels[targetIndex]!, name) < 0; targetIndex += 2)
+      out.push(targetLabels[targetIndex]!, targetLabels[targetIndex + 1]!)
     if (exposed[i + 1] === '') continue
-    if (t < target.length && target[t] === name) (conflicts ??= []).push(name, exposed[i + 1]!)
-    else out.push(name, exposed[i + 1]!)
+    const isConflict = targetIndex < targetLabels.length && targetLabels[targetIndex] === name
+    if (isConflict) {
+      conflicts ??= []
+      conflicts.push(name, exposed[i + 1]!)
+    } else out.push(name, exposed[i + 1]!)
   }
-  for (; t < target.length; t += 2) out.push(target[t]!, target[t + 1]!)
+  for (; targetIndex < targetLabels.length; targetIndex += 2)
+    out.push(targetLabels[targetIndex]!, targetLabels[targetIndex + 1]!)
   return conflicts === null ? out : withExported(out, conflicts)
 }
 
 /** Renames shorter names first. So if both `a` and `exported_a` conflict, they get the same names as in Prometheus. */
 function withExported(merged: string[], conflicts: string[]): Labels {
-  const map = new Map<string, string>()
-  for (let i = 0; i < merged.length; i += 2) map.set(merged[i]!, merged[i + 1]!)
+  const valueByName = new Map<string, string>()
+  for (let i = 0; i < merged.length; i += 2) valueByName.set(merged[i]!, merged[i + 1]!)
   const pairs: [string, string][] = []
   for (let i = 0; i < conflicts.length; i += 2) pairs.push([conflicts[i]!, conflicts[i + 1]!])
-  for (const [name, value] of pairs.sort(([a], [b]) => a.length - b.length)) {
-    let free = `exported_${name}`
-    while (map.has(free)) free = `exported_${free}`
-    map.set(free, value)
+  pairs.sort(([a], [b]) => a.length - b.length)
+
+  for (const [name, value] of pairs) {
+    let freeName = `exported_${name}`
+    while (valueByName.has(freeName)) freeName = `exported_${freeName}`
+    valueByName.set(freeName, value)
   }
-  return [...map].sort(([a], [b]) => compareText(a, b)).flat()
+  return [...valueByName].sort(([a], [b]) => compareText(a, b)).flat()
 }
 
 /**
  * Labels of a report series (`up`, `scrape_duration_seconds` …): those of the target, with the metric name.
  * The target has no label `__name__`, because names that begin with `__` are not public.
  */
-export function reportLabels(name: string, target: Labels): Labels {
+export function reportLabels(name: string, targetLabels: Labels): Labels {
   const out: string[] = []
-  let placed = false
-  for (let i = 0; i < target.length; i += 2) {
-    if (!placed && compareText('__name__', target[i]!) < 0) {
+  let isNamePlaced = false
+  for (let i = 0; i < targetLabels.length; i += 2) {
+    if (!isNamePlaced && compareText('__name__', targetLabels[i]!) < 0) {
       out.push('__name__', name)
-      placed = true
+      isNamePlaced = true
     }
-    out.push(target[i]!, target[i + 1]!)
+    out.push(targetLabels[i]!, targetLabels[i + 1]!)
   }
-  if (!placed) out.push('__name__', name)
+  if (!isNamePlaced) out.push('__name__', name)
   return out
 }

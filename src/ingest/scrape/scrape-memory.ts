@@ -14,15 +14,26 @@ export const sampleLimitError = 'sample limit exceeded'
 
 /** Responses up to this size are never watched. */
 const unwatchedBytes = 1 << 20
+/** A response is not watched either if it is at most this many times as large as one that was stored before. */
+const growthAllowance = 1.25
+/** Repeated series and start times have lines, but are no samples. So more lines than `sample_limit` are tolerated. */
+const linesPerSampleMax = 2
 /** The memory for reading a response: for each of its bytes and lines, and for each series that KeyedScrape opens. */
-const cost = { byte: 2.5, line: 100, keyedSeries: 500 } as const
+const costBytes = { byte: 2.5, line: 100, keyedSeries: 500 } as const
 /** The memory that a target and the appender keep for a refused series. */
 const refusedSeriesBytes = 60
 /** The number of lines that are examined to name the source of too many series in the error message. */
-const sampleLength = 32
+const examinedLines = 32
+/** The number of leading bytes that tell text from protobuf. */
+const sniffedBytes = 1024
+/** For `readLabels`: adds no `__type__` and `__unit__` labels. */
+const noUnit = null
+const tab = 9
 const lineFeed = 10
-/** `#`, which begins a comment. */
-const hash = 35
+const carriageReturn = 13
+const space = 32
+/** `#` */
+const commentStart = 35
 
 export class ScrapeMemory {
   readonly #budget: MemoryBudget
@@ -51,11 +62,16 @@ export class ScrapeMemory {
   get bytesMax(): number {
     const { scrapeBytes, headBytes, queryBytes } = this.#budget
     if (headBytes === Infinity) return Infinity
-    // The limit while the head uses `usedBytes`: the share of scrapes, plus what they may borrow, which is at least
-    // that share again.
-    const besides = (usedBytes: number): number => scrapeBytes + Math.max(scrapeBytes, (headBytes - usedBytes) / 2)
+
+    const limitWhileHeadUses = (usedBytes: number): number => {
+      const borrowedBytes = Math.max(scrapeBytes, (headBytes - usedBytes) / 2)
+      return scrapeBytes + borrowedBytes
+    }
+    // The memory that the process has free without the watched responses, less a reserve for queries.
     const spareBytes = this.#freeBytes() + this.watchedBytes - queryBytes / 2
-    return Math.max(besides(this.#headBytes()), Math.min(besides(0), spareBytes))
+    const usualLimit = limitWhileHeadUses(this.#headBytes())
+    const emptyHeadLimit = limitWhileHeadUses(0)
+    return Math.max(usualLimit, Math.min(emptyHeadLimit, spareBytes))
   }
 
   /** The maximum size of the buffers that are kept for reuse by later responses. */
@@ -82,7 +98,7 @@ export class BodyWatch {
   readonly #body: BodyBuffer
   readonly #options: WatchOptions
   /** This response's share of `ScrapeMemory.watchedBytes`; 0 while it is not watched. */
-  #heldBytes = 0
+  #watchedBytes = 0
   /** The offset up to which lines have been counted. */
   #countedUntil = 0
   #lineStart = 0
@@ -98,7 +114,7 @@ export class BodyWatch {
   }
 
   get isWatched(): boolean {
-    return this.#heldBytes > 0
+    return this.#watchedBytes > 0
   }
 
   /**
@@ -106,7 +122,7 @@ export class BodyWatch {
    * needs more memory for a series.
    */
   get keyedSeriesMax(): number {
-    return this.isWatched ? (this.#memory.bytesMax - this.#heldBytes) / cost.keyedSeries : Infinity
+    return this.isWatched ? (this.#memory.bytesMax - this.#watchedBytes) / costBytes.keyedSeries : Infinity
   }
 
   /**
@@ -115,16 +131,18 @@ export class BodyWatch {
    */
   readonly accepts = (bytes: number): boolean => {
     const { provenBytes, sampleLimit } = this.#options
-    if (bytes <= Math.max(unwatchedBytes, provenBytes * 1.25)) return true
+    if (bytes <= Math.max(unwatchedBytes, provenBytes * growthAllowance)) return true
+
     const memory = this.#memory
-    memory.watchedBytes += bytes - this.#heldBytes
-    this.#heldBytes = bytes
+    memory.watchedBytes += bytes - this.#watchedBytes
+    this.#watchedBytes = bytes
     this.#countLines()
-    // Twice the limit, because repeated series and start times have lines, but are no samples
-    if (sampleLimit > 0 && this.lines > sampleLimit * 2) this.error = sampleLimitError
-    // Large responses are parsed one after the other, so the others only take their own size
-    else if (bytes * cost.byte + this.lines * cost.line + memory.watchedBytes - bytes > memory.bytesMax)
-      this.error = this.#memoryError()
+
+    const parsingBytes = bytes * costBytes.byte + this.lines * costBytes.line
+    // Large responses are parsed one after the other, so the others only take their own size.
+    const otherResponsesBytes = memory.watchedBytes - bytes
+    if (sampleLimit > 0 && this.lines > sampleLimit * linesPerSampleMax) this.error = sampleLimitError
+    else if (parsingBytes + otherResponsesBytes > memory.bytesMax) this.error = this.#memoryError()
     return this.error === ''
   }
 
@@ -132,14 +150,19 @@ export class BodyWatch {
     const bytes = this.#body.view()
     if (!isText(bytes)) return
     // The buffer begins again after a redirect
-    if (bytes.length < this.#countedUntil) this.#countedUntil = this.#lineStart = this.lines = 0
+    if (bytes.length < this.#countedUntil) {
+      this.#countedUntil = 0
+      this.#lineStart = 0
+      this.lines = 0
+    }
+
     // Byte by byte, because a call of `indexOf` for each line would take many seconds on a response of very short lines
     let lineStart = this.#lineStart
     let lines = 0
-    for (let at = this.#countedUntil; at < bytes.length; at++) {
-      if (bytes[at] !== lineFeed) continue
-      if (at > lineStart && bytes[lineStart] !== hash) lines++
-      lineStart = at + 1
+    for (let offset = this.#countedUntil; offset < bytes.length; offset++) {
+      if (bytes[offset] !== lineFeed) continue
+      if (offset > lineStart && bytes[lineStart] !== commentStart) lines++
+      lineStart = offset + 1
     }
     this.lines += lines
     this.#lineStart = lineStart
@@ -147,31 +170,38 @@ export class BodyWatch {
   }
 
   #memoryError(): string {
-    const source = this.lines === 0 ? null : sourceOf(sampleOfSeries(this.#body.view()))
-    const read = `${Math.round(this.#heldBytes / 2 ** 20)} MiB${this.lines === 0 ? '' : ` with ${this.lines.toLocaleString('en-US')} series`}`
-    return `the response is too large for the memory limit: stopped after ${read}${source === null ? '' : `; ${sourceText(source)}`}`
+    const source = this.lines === 0 ? null : sourceOf(sampleSeriesLabels(this.#body.view()))
+    const sizeText = `${Math.round(this.#watchedBytes / 2 ** 20)} MiB`
+    const seriesText = this.lines === 0 ? '' : ` with ${this.lines.toLocaleString('en-US')} series`
+    const causeText = source === null ? '' : `; ${sourceText(source)}`
+    return `the response is too large for the memory limit: stopped after ${sizeText}${seriesText}${causeText}`
   }
 
   end(): void {
-    this.#memory.watchedBytes -= this.#heldBytes
-    this.#heldBytes = 0
+    this.#memory.watchedBytes -= this.#watchedBytes
+    this.#watchedBytes = 0
   }
 }
 
 /** Tells the text formats from protobuf, which has control characters within its first metric family. */
 function isText(bytes: Uint8Array): boolean {
-  return bytes.subarray(0, 1024).every((byte) => byte >= 32 || byte === 9 || byte === lineFeed || byte === 13)
+  const isTextByte = (byte: number): boolean =>
+    byte >= space || byte === tab || byte === lineFeed || byte === carriageReturn
+  return bytes.subarray(0, sniffedBytes).every(isTextByte)
 }
 
 /** The labels of lines that are spread evenly over a text. */
-function sampleOfSeries(bytes: Uint8Array): Labels[] {
+function sampleSeriesLabels(bytes: Uint8Array): Labels[] {
   const reader = lineReaderFor('text')
   const sample: Labels[] = []
-  for (let i = 0; i < sampleLength; i++) {
-    const from = bytes.indexOf(lineFeed, Math.floor((bytes.length * i) / sampleLength)) + 1
-    const line = bytes.slice(from, from === 0 ? 0 : bytes.indexOf(lineFeed, from) + 1)
+  for (let i = 0; i < examinedLines; i++) {
+    // Takes the first complete line after this offset. The line is empty if there is none.
+    const offset = Math.floor((bytes.length * i) / examinedLines)
+    const lineStart = bytes.indexOf(lineFeed, offset) + 1
+    const lineEnd = lineStart === 0 ? 0 : bytes.indexOf(lineFeed, lineStart) + 1
+    const line = bytes.slice(lineStart, lineEnd)
     reader.open(line, line.length)
-    if (reader.next() === entry.series) sample.push(readLabels(reader, 'unknown', null))
+    if (reader.next() === entry.series) sample.push(readLabels(reader, 'unknown', noUnit))
   }
   return sample
 }

@@ -32,7 +32,7 @@ export interface SeriesCache {
   forgetRefused(): void
   /** Releases all handles. */
   release(): void
-  /** Made at each call, because it is rarely needed. */
+  /** The metadata of the target's families. It is computed at each call, because it is rarely needed. */
   metadata(): readonly FamilyMetadata[]
   metadataSize(): MetadataSize
 }
@@ -53,6 +53,14 @@ export type ScrapeCounts = {
   duplicates: number
   /** Samples too far in the future. */
   outOfBounds: number
+}
+
+export function resetCounts(counts: ScrapeCounts): void {
+  counts.scraped = 0
+  counts.kept = 0
+  counts.added = 0
+  counts.duplicates = 0
+  counts.outOfBounds = 0
 }
 
 /**

@@ -1,18 +1,25 @@
 // A set of series hashes as a sorted array.
 
+/** A set of up to this size is never discarded. */
+const smallSetSize = 1000
+
 /**
- * The sorted union of both sets. If `known` is much larger than `fresh`, it is discarded, so that the set does not grow
- * without bound for a target that always fails.
+ * The sorted union of both sets. If `existing` is much larger than `added`, it is discarded, so that the set does not
+ * grow without bound for a target that always fails.
  */
-export function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array {
-  if (known.length > fresh.length * 2 + 1000) return fresh.sort()
-  const out = new Uint32Array(known.length + fresh.length)
-  out.set(known)
-  out.set(fresh, known.length)
-  out.sort()
+export function mergeHashes(existing: Uint32Array, added: Uint32Array): Uint32Array {
+  const isMuchLarger = existing.length > added.length * 2 + smallSetSize
+  if (isMuchLarger) return added.sort()
+
+  const merged = new Uint32Array(existing.length + added.length)
+  merged.set(existing)
+  merged.set(added, existing.length)
+  merged.sort()
+
+  // Removes duplicates in place.
   let length = 0
-  for (let i = 0; i < out.length; i++) if (i === 0 || out[i] !== out[length - 1]) out[length++] = out[i]!
-  return out.slice(0, length)
+  for (let i = 0; i < merged.length; i++) if (i === 0 || merged[i] !== merged[length - 1]) merged[length++] = merged[i]!
+  return merged.slice(0, length)
 }
 
 export function hasHash(sorted: Uint32Array, hash: number): boolean {

@@ -13,6 +13,7 @@ import { nextWaitMs } from '../../core/base/back-off.ts'
 const firstRetryMs = 1_000
 /** A scrape counts as replacing the target's series if more than half of them, and more than this many, are new. */
 const replacedSeriesMin = 1_000
+const noRetryMs = Infinity
 
 export class TargetLimits {
   readonly #memory: ScrapeMemory
@@ -25,10 +26,10 @@ export class TargetLimits {
   #refusedSeries = 0
   /** The number of scrapes in a row that have replaced the target's series. */
   #replacingScrapes = 0
-  /** The time at which the refused series are tried again; Infinity if no retry is planned. */
-  #retryMs = Infinity
+  /** The time at which the refused series are tried again, or `noRetryMs`. */
+  #retryAtMs = noRetryMs
   /** The wait before the retry after that, which grows while series are refused. */
-  #waitMs = firstRetryMs
+  #retryWaitMs = firstRetryMs
   /** Why series of the last scrape were refused; '' if none were. */
   refusal = ''
 
@@ -43,9 +44,10 @@ export class TargetLimits {
     return watch
   }
 
-  /** Records the counts of a response that was read. */
-  read({ kept, added }: Readonly<{ kept: number; added: number }>): void {
-    this.#replacingScrapes = added > Math.max(replacedSeriesMin, kept / 2) ? this.#replacingScrapes + 1 : 0
+  /** Records the counts of a response that was read: its samples after relabelling (`kept`), and its new series. */
+  recordCounts({ kept, added }: Readonly<{ kept: number; added: number }>): void {
+    const replacesSeries = added > Math.max(replacedSeriesMin, kept / 2)
+    this.#replacingScrapes = replacesSeries ? this.#replacingScrapes + 1 : 0
   }
 
   /**
@@ -60,36 +62,36 @@ export class TargetLimits {
    * Records the result of a scrape's append.
    * @param watchedBytes the size of a watched response that was read successfully, or 0.
    */
-  appended({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
+  recordAppend({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
     if (firstOverLimit) {
       this.refusal = causeText(firstOverLimit.cause)
-      if (this.#retryMs === Infinity) {
-        this.#retryMs = nowMs + this.#waitMs
-        this.#waitMs = nextWaitMs(this.#waitMs, refusedRetryMs)
+      if (this.#retryAtMs === noRetryMs) {
+        this.#retryAtMs = nowMs + this.#retryWaitMs
+        this.#retryWaitMs = nextWaitMs(this.#retryWaitMs, refusedRetryMs)
       }
       this.#setRefused(overLimit)
     } else if (!pending) {
       this.refusal = ''
-      this.#waitMs = firstRetryMs
+      this.#retryWaitMs = firstRetryMs
       this.forget()
-      // Only the size of a watched response counts. A response within the allowance for growth is not watched, so the
-      // allowance does not compound.
+      // A response that is only slightly larger than `#provenBytes` is not watched, and so does not raise that size.
+      // Otherwise a target could grow without bound in small steps, and never be watched.
       if (watchedBytes > 0) this.#provenBytes = watchedBytes
     }
   }
 
-  /** Whether the refused series are to be forgotten now, so that the next scrape announces them again. */
+  /** Whether the refused series are to be forgotten now, so that the next scrape opens them again. */
   shouldForget(nowMs: number): boolean {
-    return this.#refusedSeries > 0 && (nowMs >= this.#retryMs || this.#memory.remembersTooMany)
+    return this.#refusedSeries > 0 && (nowMs >= this.#retryAtMs || this.#memory.remembersTooMany)
   }
 
   forget(): void {
-    this.#retryMs = Infinity
+    this.#retryAtMs = noRetryMs
     this.#setRefused(0)
   }
 
-  #setRefused(series: number): void {
-    this.#memory.refusedSeries += series - this.#refusedSeries
-    this.#refusedSeries = series
+  #setRefused(seriesCount: number): void {
+    this.#memory.refusedSeries += seriesCount - this.#refusedSeries
+    this.#refusedSeries = seriesCount
   }
 }

@@ -25,19 +25,24 @@ import { cacheKindFor, cacheRulesText, newCache, type CacheKind } from './cache-
 import { ReportSeries } from './report-series.ts'
 import { requestHeaders } from './request-headers.ts'
 import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.ts'
-import type { FamilyMetadata, MetadataSize, ScrapeCounts, SeriesCache } from './series-cache.ts'
+import {
+  resetCounts,
+  type FamilyMetadata,
+  type MetadataSize,
+  type ScrapeCounts,
+  type SeriesCache,
+} from './series-cache.ts'
 import { SeriesIdentities } from './series-identities.ts'
 import { statusText } from './status-text.ts'
 import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
 
-/**
- * The result of a request: a response or an error. `startMs` is on the monotonic clock. `bodyBytes` is −1 for a body
- * over its limit.
- */
+/** The result of a request: a response or an error. */
 type Fetched = Readonly<{
-  slotMs: number
+  /** The timestamp for the scrape's samples. */
+  sampleTimeMs: number
+  /** On the monotonic clock. */
   startMs: number
   response: HttpResponse | null
   fetchError: string
@@ -48,6 +53,17 @@ type Fetched = Readonly<{
 export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ScrapeOutcome = Readonly<{ ok: boolean; durationMs: number; error: string }>
 
+/** In place of the text of an error, as the API shows it for a healthy target. */
+const noError = ''
+/** What Prometheus reports as the size of a body over its limit. */
+const oversizedBodyBytes = -1
+const noSampleLimit = 0
+/** In place of the size of a response that was not watched, or not read successfully. */
+const noWatchedBytes = 0
+/** A scrape's time may differ from its slot by at most the interval divided by this number. */
+const toleranceDivisor = 100
+
+/** A scrape is overtaken if another node has scraped the next slot before its response has arrived. */
 const overtakenError = 'the response came after the next scrape was due, and another node may have done that one'
 /** After this many dropped scrapes in a row, the next slot is skipped. */
 const overtakenScrapesMax = 2
@@ -61,20 +77,20 @@ export class TargetScrape {
   #cacheKind: CacheKind = 'layout'
   /** The settings that `#cache` was made for, as text. */
   #cacheRules: string
-  /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
-  #retiring: SeriesCache[] = []
+  /** The series of these caches end with the next scrape, unless its response has them too. */
+  #replacedCaches: SeriesCache[] = []
   readonly #identities: SeriesIdentities
-  readonly #reports: ReportSeries
+  readonly #reportSeries: ReportSeries
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
-  #format: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
+  #lastFormat: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
   /** If set, every scrape fails with this text, and sends no request. */
   #forcedError: string | null = null
-  #released = false
+  #isReleased = false
   /** Whether `end` is appending staleness markers. */
   #isEnding = false
   /** The rest of a scrape that takes more than one time slice, from its body to the append. */
-  #slow: Steps<string> | null = null
+  #pausedSteps: Steps<string> | null = null
 
   /**
    * Whether another node may scrape the target for the same slot.
@@ -89,13 +105,13 @@ export class TargetScrape {
    */
   isHandedOver = false
   health: TargetHealth = 'unknown'
-  lastError = ''
+  lastError = noError
   /** 0: never. */
   lastScrapeMs = 0
   lastDurationMs = 0
   lastSamples = 0
-  /** When the last scrape began, on the monotonic clock; −1 before the first. */
-  #lastStartMs = -1
+  /** When the last scrape began, on the monotonic clock; null before the first. */
+  #lastStartMs: number | null = null
   /** How many scrapes in a row were dropped, because another node may have overtaken them. */
   #overtakenScrapes = 0
   /** Counts of the scrape under way. */
@@ -106,7 +122,7 @@ export class TargetScrape {
     this.#job = job
     this.#target = target
     this.#identities = SeriesIdentities.of(deps.appender, deps.buffers.hashSeed)
-    this.#reports = new ReportSeries(deps.appender)
+    this.#reportSeries = new ReportSeries(deps.appender)
     this.#limits = new TargetLimits(deps.memory ?? new ScrapeMemory())
     this.#headers = requestHeaders(job.options, target, deps)
     this.#cacheRules = cacheRulesText('layout', this.#target, this.#job.options)
@@ -130,12 +146,13 @@ export class TargetScrape {
     this.#target = target
     this.#headers = requestHeaders(job.options, target, this.#deps)
     // A response that is being read is finished with the rules that were valid when it began
-    if (this.#slow === null) this.#followRules()
+    if (this.#pausedSteps === null) this.#updateCache()
   }
 
-  #followRules(): void {
-    if (cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules)
-      this.#replaceCache(this.#cacheKind)
+  /** Adapts the cache to the current options and labels. */
+  #updateCache(): void {
+    const haveRulesChanged = cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules
+    if (haveRulesChanged) this.#replaceCache(this.#cacheKind)
     else this.#cache.limitSamples(this.#job.options.sampleLimit)
   }
 
@@ -162,33 +179,33 @@ export class TargetScrape {
     }
 
     const startMs = clock.monotonicMs()
-    const sampleMs = this.#sampleTime(slotMs)
+    const sampleTimeMs = this.#sampleTime(slotMs)
     this.#observeInterval(startMs)
     this.#forgetRefused()
-    const into = bodies.buffer()
+
+    const bodyBuffer = bodies.buffer()
     const { sampleLimit, metricRelabelRules } = this.#job.options
-    // The watch aborts a response that is clearly too large. It counts lines, so it gets no sample limit (0) if lines
+    // The watch aborts a response that is clearly too large. It counts lines, so it gets no sample limit if lines
     // may be dropped or merged.
-    const watch = this.#limits.watch(
-      into,
-      metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit,
-    )
+    const mayReduceLines = metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb
+    const watch = this.#limits.watch(bodyBuffer, mayReduceLines ? noSampleLimit : sampleLimit)
+
     let response: HttpResponse | null = null
-    let error = this.#forcedError ?? ''
+    let error = this.#forcedError ?? noError
     let bodyBytes = 0
-    if (error === '') {
+    if (error === noError) {
       try {
-        response = await this.#request(into, signal)
+        response = await this.#request(bodyBuffer, signal)
         bodyBytes = response.body.length
       } catch (thrown) {
-        error = watch.error || this.#fetchError(thrown)
-        into.free()
+        error = watch.error || this.#describeFetchError(thrown)
+        bodyBuffer.free()
         watch.end()
-        if (signal?.aborted === true || this.#released)
+        if (signal?.aborted === true || this.#isReleased)
           return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
         if (watch.error === sampleLimitError) metrics.exceededSampleLimit.inc()
-        else if (isCode(thrown, 'TOO_LARGE')) {
-          bodyBytes = -1
+        else if (hasErrorCode(thrown, 'TOO_LARGE')) {
+          bodyBytes = oversizedBodyBytes
           metrics.exceededBodySizeLimit.inc()
         }
         this.#job.failureLog?.write({
@@ -200,8 +217,9 @@ export class TargetScrape {
         })
       }
     }
+
     if (response !== null && this.#mayBeOvertaken(slotMs)) {
-      into.free()
+      bodyBuffer.free()
       watch.end()
       this.#overtakenScrapes++
       this.#job.logger.warn({ target: this.#target.url }, `Dropped a scrape: ${overtakenError}`)
@@ -209,26 +227,30 @@ export class TargetScrape {
     }
     this.#overtakenScrapes = 0
 
-    const taken = buffers.take()
+    const scrapeBuffers = buffers.take()
     try {
-      if (!this.#released) {
+      if (!this.#isReleased) {
         noteWork('scrape', this.#target.url)
-        const steps = this.#store({ slotMs: sampleMs, startMs, response, fetchError: error, bodyBytes, watch }, taken)
+        const steps = this.#store(
+          { sampleTimeMs, startMs, response, fetchError: error, bodyBytes, watch },
+          scrapeBuffers,
+        )
         const result = takeSlice(steps, clock) ?? (await this.#storeSlowly(steps))
         if (result !== null) error = result.value
       }
     } finally {
       // Nothing refers to the body any more: what is kept of it has been copied.
-      into.free()
+      bodyBuffer.free()
       watch.end()
-      buffers.give(taken)
+      buffers.give(scrapeBuffers)
     }
-    if (this.#released) return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
+    if (this.#isReleased) return { ok: false, durationMs: clock.monotonicMs() - startMs, error: 'scrape was ended' }
+
     // If the append has already resolved, this lets its result be counted before the scrape ends
     await Promise.resolve()
     const durationMs = clock.monotonicMs() - startMs
     if (this.#job.options.extraScrapeMetrics) metrics.scrapeDuration.observe(durationMs / 1000)
-    return { ok: error === '', durationMs, error }
+    return { ok: error === noError, durationMs, error }
   }
 
   /**
@@ -246,7 +268,8 @@ export class TargetScrape {
    * batch has their handles.
    */
   #forgetRefused(): void {
-    if (this.#slow !== null || this.#isEnding || !this.#limits.shouldForget(this.#deps.clock.monotonicMs())) return
+    const isBatchInUse = this.#pausedSteps !== null || this.#isEnding
+    if (isBatchInUse || !this.#limits.shouldForget(this.#deps.clock.monotonicMs())) return
     this.#cache.forgetRefused()
     this.#limits.forget()
   }
@@ -256,24 +279,25 @@ export class TargetScrape {
     const { clock, features } = this.#deps
     if (features.timestampToleranceMs === Infinity) return slotMs
     const nowMs = clock.nowMs()
-    return Math.abs(nowMs - slotMs) <= Math.min(features.timestampToleranceMs, this.#target.intervalMs / 100)
-      ? slotMs
-      : nowMs
+    const toleranceMs = Math.min(features.timestampToleranceMs, this.#target.intervalMs / toleranceDivisor)
+    return Math.abs(nowMs - slotMs) <= toleranceMs ? slotMs : nowMs
   }
 
   /** Continues a scrape in time slices, after other slow scrapes. Returns null if the target is released meanwhile. */
   async #storeSlowly(steps: Steps<string>): Promise<Readonly<{ value: string }> | null> {
     const { buffers, clock } = this.#deps
-    this.#slow = steps
-    const goesOn = (): boolean => {
+    this.#pausedSteps = steps
+    const shouldContinue = (): boolean => {
       noteWork('scrape', this.#target.url)
-      return !this.#released
+      return !this.#isReleased
     }
     try {
-      return await buffers.oneByOne(() => (this.#released ? Promise.resolve(null) : takeSlices(steps, clock, goesOn)))
+      return await buffers.oneByOne(() =>
+        this.#isReleased ? Promise.resolve(null) : takeSlices(steps, clock, shouldContinue),
+      )
     } finally {
-      this.#slow = null
-      if (!this.#released) this.#followRules()
+      this.#pausedSteps = null
+      if (!this.#isReleased) this.#updateCache()
     }
   }
 
@@ -281,49 +305,49 @@ export class TargetScrape {
    * Ends all series at this time, because the target is gone or paused. Nothing is written if they have ended already.
    */
   async end(timeMs: number): Promise<void> {
-    if (this.#released) return
+    if (this.#isReleased) return
     const { buffers, appender } = this.#deps
-    const taken = buffers.take()
-    const { batch } = taken
+    const scrapeBuffers = buffers.take()
+    const { batch } = scrapeBuffers
     batch.begin(timeMs)
-    for (const cache of [this.#cache, ...this.#retiring]) cache.markStale(batch)
-    this.#reports.markStale(batch)
+    for (const cache of [this.#cache, ...this.#replacedCaches]) cache.markStale(batch)
+    this.#reportSeries.markStale(batch)
     this.#isEnding = true
     try {
       const appends: Promise<AppendResult>[] = []
-      // Another target may have continued the series meanwhile
+      // Another target may have continued the series meanwhile. Synthetic markers are not stored before newer samples.
       const markers = { ...batch.batch(), origin: origin.synthetic }
       if (batch.length > 0 || batch.histograms.length > 0)
-        await takeSlices(appendSteps(appender, markers, appends), this.#deps.clock, () => !this.#released)
+        await takeSlices(appendSteps(appender, markers, appends), this.#deps.clock, () => !this.#isReleased)
       await Promise.all(appends)
     } catch (thrown) {
       this.#job.logger.warn({ target: this.#target.url, err: messageOf(thrown) }, 'Stale append failed')
     } finally {
       this.#isEnding = false
-      buffers.give(taken)
+      buffers.give(scrapeBuffers)
     }
   }
 
   /** Called instead of `scrape` while the target is paused. Ends its series, which continue with the next scrape. */
   async pause(slotMs: number): Promise<void> {
     this.health = 'unknown'
-    this.lastError = ''
+    this.lastError = noError
     await this.end(slotMs)
   }
 
   /** Releases all handles. The object must not be used afterwards. */
   release(): void {
-    if (this.#released) return
-    this.#released = true
+    if (this.#isReleased) return
+    this.#isReleased = true
     // Ends the paused generator, whose `finally` blocks release the series that it has opened.
-    this.#slow?.return('')
-    for (const cache of [this.#cache, ...this.#retiring]) cache.release()
-    this.#retiring = []
-    this.#reports.release()
+    this.#pausedSteps?.return(noError)
+    for (const cache of [this.#cache, ...this.#replacedCaches]) cache.release()
+    this.#replacedCaches = []
+    this.#reportSeries.release()
     this.#limits.forget()
   }
 
-  async #request(into: BodyBuffer, signal: Cancellation | undefined): Promise<HttpResponse> {
+  async #request(bodyBuffer: BodyBuffer, signal: Cancellation | undefined): Promise<HttpResponse> {
     const { client, options } = this.#job
     const response = await client.request({
       method: 'GET',
@@ -332,7 +356,7 @@ export class TargetScrape {
       timeoutMs: this.#target.timeoutMs,
       bodyBytesMax: options.bodySizeLimit > 0 ? options.bodySizeLimit : limits.scrapeBodyBytesMax,
       compression: options.enableCompression,
-      into,
+      into: bodyBuffer,
       signal,
       unixSocket: this.#target.unixSocket === '' ? undefined : this.#target.unixSocket,
     })
@@ -340,88 +364,102 @@ export class TargetScrape {
       throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, {
         status: response.status,
       })
+
     // A reload may have lowered the limit meanwhile, and the response is read under the new options
     const { length } = response.body
-    if (length > (this.#job.options.bodySizeLimit || Infinity) || !into.accepts(length))
+    const currentBytesMax = this.#job.options.bodySizeLimit || Infinity
+    if (length > currentBytesMax || !bodyBuffer.accepts(length))
       throw new PromhiveError('TOO_LARGE', 'the response is not accepted')
     return response
   }
 
-  #fetchError(thrown: unknown): string {
-    if (isCode(thrown, 'TOO_LARGE')) return 'body size limit exceeded'
-    if (isCode(thrown, 'SCRAPE')) return messageOf(thrown)
+  #describeFetchError(thrown: unknown): string {
+    if (hasErrorCode(thrown, 'TOO_LARGE')) return 'body size limit exceeded'
+    if (hasErrorCode(thrown, 'SCRAPE')) return messageOf(thrown)
     const message = messageOf(thrown)
-    const namesRequest = thrown instanceof PromhiveError && thrown.detail['method'] === 'GET'
-    if (namesRequest) return message
-    return `Get "${this.#target.url}": ${isCode(thrown, 'QUERY_TIMEOUT') ? 'context deadline exceeded' : message}`
+    const mentionsRequest = thrown instanceof PromhiveError && thrown.detail['method'] === 'GET'
+    if (mentionsRequest) return message
+    const cause = hasErrorCode(thrown, 'QUERY_TIMEOUT') ? 'context deadline exceeded' : message
+    return `Get "${this.#target.url}": ${cause}`
   }
 
   /** The format of a response. A target has the same Content-Type in every scrape, so the last one is remembered. */
   #formatOf(contentType: string): ExpositionFormat {
     const fallback = this.#job.options.fallbackScrapeProtocol
-    if (contentType !== this.#format?.contentType || fallback !== this.#format.fallback)
-      this.#format = {
+    if (contentType !== this.#lastFormat?.contentType || fallback !== this.#lastFormat.fallback)
+      this.#lastFormat = {
         contentType,
         fallback,
         format: formatOf(contentType, fallback, { hasOpenMetrics2: this.#deps.features.openMetrics2 }),
       }
-    return this.#format.format
+    return this.#lastFormat.format
   }
 
-  /** Handles a response, up to the append. @returns why the scrape failed, or ''. */
+  /** Handles a response, up to the append. Returns why the scrape failed, or `noError`. */
   *#store(fetched: Fetched, buffers: ScrapeBuffers): Steps<string> {
-    const { slotMs, startMs, bodyBytes, watch } = fetched
+    const { sampleTimeMs, startMs, bodyBytes, watch } = fetched
     const { batch } = buffers
     try {
       const error = yield* this.#ingest(fetched, buffers)
-      for (const cache of this.#retiring) cache.markStale(batch)
+      const isUp = error === noError
+      for (const cache of this.#replacedCaches) cache.markStale(batch)
+      // Removes the staleness markers of series that continue under another handle.
       yield* this.#identities.dropContinued(batch, this.#job.options.trackTimestampsStaleness)
+
       if (this.isHandedOver) {
         // A failure may be this node's alone, and must not end series that the new owner continues
-        if (error === '') yield* this.#appendMarkers(buffers)
+        if (isUp) yield* this.#appendMarkers(buffers)
         return error
       }
+
       const durationMs = this.#deps.clock.monotonicMs() - startMs
-      this.health = error === '' ? 'up' : 'down'
+      this.health = isUp ? 'up' : 'down'
       this.lastError = error || this.#limits.refusal
-      this.lastScrapeMs = slotMs
+      this.lastScrapeMs = sampleTimeMs
       this.lastDurationMs = durationMs
       this.lastSamples = this.#counts.scraped
+
       const { extraScrapeMetrics, sampleLimit } = this.#job.options
-      this.#reports.push(batch, this.#target, error === '', durationMs, this.#counts)
-      if (extraScrapeMetrics) this.#reports.pushExtra(batch, this.#target, sampleLimit, bodyBytes)
-      else this.#reports.markExtraStale(batch)
-      yield* this.#append(buffers, error === '' && watch.isWatched ? bodyBytes : 0)
-      if (!extraScrapeMetrics) this.#reports.releaseExtra()
-      for (const cache of this.#retiring.splice(0)) cache.release()
+      this.#reportSeries.push(batch, this.#target, isUp, durationMs, this.#counts)
+      if (extraScrapeMetrics) this.#reportSeries.pushExtra(batch, this.#target, sampleLimit, bodyBytes)
+      else this.#reportSeries.markExtraStale(batch)
+
+      const watchedBytes = isUp && watch.isWatched ? bodyBytes : noWatchedBytes
+      yield* this.#append(buffers, watchedBytes)
+      if (!extraScrapeMetrics) this.#reportSeries.releaseExtra()
+      for (const cache of this.#replacedCaches.splice(0)) cache.release()
       return error
     } finally {
       this.#cache.releaseVanished()
     }
   }
 
-  /** Fills the batch from the response. @returns why the scrape failed, or ''. */
-  *#ingest({ slotMs, response, fetchError, watch }: Fetched, buffers: ScrapeBuffers): Steps<string> {
+  /** Fills the batch from the response. Returns why the scrape failed, or `noError`. */
+  *#ingest({ sampleTimeMs, response, fetchError, watch }: Fetched, buffers: ScrapeBuffers): Steps<string> {
     const { clock, metrics } = this.#deps
-    const { batch, starts } = buffers
+    const { batch, startZeros } = buffers
     const counts = this.#counts
-    counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
-    if (watch.error !== '') counts.scraped = watch.lines
+    resetCounts(counts)
+    // If the watch has aborted the response, the lines that it has counted are reported.
+    if (watch.error !== noError) counts.scraped = watch.lines
     if (watch.error === sampleLimitError) counts.kept = watch.lines
-    batch.begin(slotMs)
-    starts.begin(slotMs)
+
+    batch.begin(sampleTimeMs)
+    startZeros.begin(sampleTimeMs)
     if (response === null || response.body.length === 0) {
       this.#cache.markStale(batch)
       return fetchError
     }
+
     try {
-      // New series cost the storage far more than samples, so a flood would keep it from catching up
+      // New series cost the storage far more than samples, so a target that keeps replacing its series would keep the
+      // storage from catching up. `admit` throws if the storage is behind.
       if (this.#limits.isFlooding) this.#deps.appender.admit?.()
       const format = this.#formatOf(response.headers['content-type'] ?? '')
       const kind = cacheKindFor(format, this.#target, this.#deps.features)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
-      this.#limits.read(counts)
+      this.#limits.recordCounts(counts)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -436,27 +474,29 @@ export class TargetScrape {
 
   /** Appends only the staleness markers of the batch. */
   *#appendMarkers(buffers: ScrapeBuffers): Steps {
-    const { batch, starts } = buffers
-    if (!batch.hasEnded) return
+    const { batch, startZeros } = buffers
+    if (!batch.hasStaleMarkers) return
     batch.drop((isMarker) => !isMarker)
     batch.exemplars = []
-    starts.truncate()
-    yield* this.#append(buffers, 0)
+    startZeros.truncate()
+    yield* this.#append(buffers, noWatchedBytes)
   }
 
-  /** @param watchedBytes the size of a successfully read response that was large enough to be watched; otherwise 0. */
-  *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {
+  /** @param watchedBytes the size of a successfully read response that was large enough to be watched. */
+  *#append({ batch, startZeros }: ScrapeBuffers, watchedBytes: number): Steps {
     const { appender } = this.#deps
     const { logger } = this.#job
     // Samples at start times come first, because they are older.
     // The storage may refuse them although nothing is wrong, so refusals are not counted
-    if (starts.length > 0 || starts.histograms.length > 0) {
-      appender.append({ ...starts.batch(), origin: origin.synthetic }).catch((thrown: unknown) => {
+    if (startZeros.length > 0 || startZeros.histograms.length > 0) {
+      appender.append({ ...startZeros.batch(), origin: origin.synthetic }).catch((thrown: unknown) => {
         logger.debug({ target: this.#target.url, err: messageOf(thrown) }, 'Append of start zeros failed')
       })
     }
+
     const appends: Promise<AppendResult>[] = []
     yield* appendSteps(appender, batch.batch(), appends)
+
     // The append is not awaited, because the next scrape must not wait for a storage that is busy with a query.
     // The appender limits the number of unfinished appends
     const { duplicates, outOfBounds } = this.#counts
@@ -464,20 +504,24 @@ export class TargetScrape {
     const appended = appends.length === 1 ? appends[0]! : Promise.all(appends).then(sumResults)
     appended.then(
       (result) => {
-        this.#count(isMoving ? { ...result, outOfOrder: 0, duplicate: 0 } : result, { duplicates, outOfBounds })
-        if (this.#released) return
-        this.#limits.appended(result, watchedBytes, this.#deps.clock.monotonicMs())
+        this.#reportRejections(isMoving ? { ...result, outOfOrder: 0, duplicate: 0 } : result, {
+          duplicates,
+          outOfBounds,
+        })
+        if (this.#isReleased) return
+        this.#limits.recordAppend(result, watchedBytes, this.#deps.clock.monotonicMs())
         if (this.health === 'up') this.lastError = this.#limits.refusal
         this.#forgetRefused()
       },
       (thrown: unknown) => {
-        this.#count(null, { duplicates, outOfBounds })
+        this.#reportRejections(null, { duplicates, outOfBounds })
         logger.error({ target: this.#target.url, err: messageOf(thrown) }, 'Scrape commit failed')
       },
     )
   }
 
-  #count(result: AppendResult | null, counts: Pick<ScrapeCounts, 'duplicates' | 'outOfBounds'>): void {
+  /** Counts and logs the samples that the scrape or the storage has rejected. `result` is null if the append failed. */
+  #reportRejections(result: AppendResult | null, counts: Pick<ScrapeCounts, 'duplicates' | 'outOfBounds'>): void {
     const { metrics } = this.#deps
     const { logger } = this.#job
     const target = this.#target.url
@@ -485,6 +529,7 @@ export class TargetScrape {
     const duplicates = (result?.duplicate ?? 0) + counts.duplicates
     const outOfBounds = (result?.outOfBounds ?? 0) + counts.outOfBounds
     const exemplars = result?.exemplarsOutOfOrder ?? 0
+
     if (outOfOrder > 0) {
       metrics.outOfOrder.inc(outOfOrder)
       logger.warn({ target, num_dropped: outOfOrder }, 'Error on ingesting out-of-order samples')
@@ -510,7 +555,7 @@ export class TargetScrape {
   }
 
   #observeInterval(startMs: number): void {
-    if (this.#lastStartMs >= 0) {
+    if (this.#lastStartMs !== null) {
       const seconds = (startMs - this.#lastStartMs) / 1000
       const { lengths, lengthHistogram } = this.#deps.metrics.interval(this.#target.intervalMs)
       lengths.observe(seconds)
@@ -520,7 +565,7 @@ export class TargetScrape {
   }
 
   #replaceCache(kind: CacheKind): void {
-    this.#retiring.push(this.#cache)
+    this.#replacedCaches.push(this.#cache)
     this.#cacheKind = kind
     this.#cacheRules = cacheRulesText(kind, this.#target, this.#job.options)
     this.#cache = this.#newCache(kind)
@@ -531,6 +576,6 @@ export class TargetScrape {
   }
 }
 
-function isCode(thrown: unknown, code: string): boolean {
+function hasErrorCode(thrown: unknown, code: string): boolean {
   return thrown instanceof PromhiveError && thrown.code === code
 }

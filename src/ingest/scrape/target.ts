@@ -43,16 +43,23 @@ const classicLabel = '__always_scrape_classic_histograms__'
 const convertLabel = '__convert_classic_histograms_to_nhcb__'
 const unixSocketLabel = '__unix_socket__'
 
+/** The labels with which a target overrides an option of its job. `description` names the option in errors. */
+const histogramSwitches = [
+  { label: convertLabel, option: 'convertClassicHistogramsToNhcb', description: 'convert classic histograms to nhcb' },
+  { label: classicLabel, option: 'alwaysScrapeClassicHistograms', description: 'always scrape classic histograms' },
+  { label: nativeLabel, option: 'scrapeNativeHistograms', description: 'scrape native histograms' },
+] as const
+
 /** Labels of a target before relabelling: its own, then those of its group, then the defaults of the job. */
 export function discoveredLabels(options: ScrapeOptions, target: Labels, group: Labels): Labels {
-  return mergeLabels(defaultsOf(options), mergeLabels(group, target))
+  return mergeLabels(jobDefaultLabels(options), mergeLabels(group, target))
 }
 
-const jobDefaults = new WeakMap<ScrapeOptions, Labels>()
+const defaultsByJob = new WeakMap<ScrapeOptions, Labels>()
 
-function defaultsOf(options: ScrapeOptions): Labels {
-  const known = jobDefaults.get(options)
-  if (known !== undefined) return known
+function jobDefaultLabels(options: ScrapeOptions): Labels {
+  const cached = defaultsByJob.get(options)
+  if (cached !== undefined) return cached
   const defaults = labelsFrom([
     ['job', options.jobName],
     ['__scrape_interval__', printDuration(options.intervalMs)],
@@ -64,85 +71,91 @@ function defaultsOf(options: ScrapeOptions): Labels {
     [nativeLabel, String(options.scrapeNativeHistograms)],
     ...Object.entries(options.params).map(([name, values]) => [`__param_${name}`, values[0] ?? ''] as const),
   ])
-  jobDefaults.set(options, defaults)
+  defaultsByJob.set(options, defaults)
   return defaults
 }
 
 export type Populated = Readonly<{ target: Target } | { dropped: Labels } | { problem: string }>
 
 /** A target of a group: usable, dropped by relabelling (with its discovered labels), or invalid. */
-export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, own: Labels, group: Labels): Populated {
-  const discovered = discoveredLabels(options, own, group)
+export function populateTarget(
+  options: ScrapeOptions,
+  relabeling: Relabeling,
+  targetLabels: Labels,
+  group: Labels,
+): Populated {
+  const discovered = discoveredLabels(options, targetLabels, group)
   const relabeled = relabeling.apply(discovered)
   if (relabeled === null) return { dropped: discovered }
   const address = labelValue(relabeled, '__address__')
   if (address === '') return { problem: 'no address' }
   if (address.includes('/')) return { problem: `${quote(address)} is not a valid hostname` }
 
-  const { value: interval, problem: intervalProblem } = parseLabelDuration(relabeled, '__scrape_interval__', 'interval')
+  const { value: intervalMs, problem: intervalProblem } = parseLabelDuration(
+    relabeled,
+    '__scrape_interval__',
+    'interval',
+  )
   if (intervalProblem !== null) return { problem: intervalProblem }
-  const { value: timeout, problem: timeoutProblem } = parseLabelDuration(relabeled, '__scrape_timeout__', 'timeout')
+  const { value: timeoutMs, problem: timeoutProblem } = parseLabelDuration(relabeled, '__scrape_timeout__', 'timeout')
   if (timeoutProblem !== null) return { problem: timeoutProblem }
-  if (timeout > interval) {
-    const texts = [labelValue(relabeled, '__scrape_timeout__'), labelValue(relabeled, '__scrape_interval__')]
-    return {
-      problem: `scrape timeout cannot be greater than scrape interval (${quote(texts[0]!)} > ${quote(texts[1]!)})`,
-    }
-  }
-  const switches: Record<string, boolean> = {}
-  for (const [name, what, otherwise] of [
-    [convertLabel, 'convert classic histograms to nhcb', options.convertClassicHistogramsToNhcb],
-    [classicLabel, 'always scrape classic histograms', options.alwaysScrapeClassicHistograms],
-    [nativeLabel, 'scrape native histograms', options.scrapeNativeHistograms],
-  ] as const) {
-    const text = labelValue(relabeled, name)
-    const value = text === '' ? otherwise : parseBool(text)
-    if (value === null)
-      return { problem: `error parsing ${what}: strconv.ParseBool: parsing ${quote(text)}: invalid syntax` }
-    switches[name] = value
+  if (timeoutMs > intervalMs) {
+    const timeoutText = quote(labelValue(relabeled, '__scrape_timeout__'))
+    const intervalText = quote(labelValue(relabeled, '__scrape_interval__'))
+    return { problem: `scrape timeout cannot be greater than scrape interval (${timeoutText} > ${intervalText})` }
   }
 
-  const all: string[] = []
+  const switches: Record<string, boolean> = {}
+  for (const { label, description, option } of histogramSwitches) {
+    const text = labelValue(relabeled, label)
+    const value = text === '' ? options[option] : parseBool(text)
+    if (value === null)
+      return { problem: `error parsing ${description}: strconv.ParseBool: parsing ${quote(text)}: invalid syntax` }
+    switches[label] = value
+  }
+
+  const allLabels: string[] = []
   let hasInstance = false
   for (let i = 0; i < relabeled.length; i += 2) {
     const name = relabeled[i]!
+    const value = relabeled[i + 1]!
     if (name.startsWith('__meta_')) continue
     if (name === 'instance') hasInstance = true
-    if (!relabeled[i + 1]!.isWellFormed())
-      return { problem: `invalid label value for ${quote(name)}: ${quote(relabeled[i + 1]!)}` }
-    all.push(name, relabeled[i + 1]!)
+    if (!value.isWellFormed()) return { problem: `invalid label value for ${quote(name)}: ${quote(value)}` }
+    allLabels.push(name, value)
   }
-  if (!hasInstance) insert(all, 'instance', address)
-  const url = targetUrl(all, options.params)
+  if (!hasInstance) insertSorted(allLabels, 'instance', address)
+
+  const url = targetUrl(allLabels, options.params)
   return {
     target: Object.freeze({
-      // Not labelsKey: nodes of all releases must hash the same text to agree on the target's owner and slot
-      key: [url, ...all].join('\xff'),
-      labels: publicLabels(all),
-      allLabels: all,
+      // Not labelsKey: nodes of all releases must hash the same text to agree on who scrapes the target, and when.
+      key: [url, ...allLabels].join('\xff'),
+      labels: publicLabels(allLabels),
+      allLabels,
       discovered,
       url,
-      intervalMs: interval,
-      timeoutMs: timeout,
+      intervalMs,
+      timeoutMs,
       convertClassicHistogramsToNhcb: switches[convertLabel]!,
       alwaysScrapeClassicHistograms: switches[classicLabel]!,
       scrapeNativeHistograms: switches[nativeLabel]!,
-      unixSocket: labelValue(all, unixSocketLabel),
+      unixSocket: labelValue(allLabels, unixSocketLabel),
     }),
   }
 }
 
 /** For each target of a group, the result of `populateTarget`. Problems name their target. */
 export function populateGroup(options: ScrapeOptions, relabeling: Relabeling, group: TargetGroup): Populated[] {
-  return group.targets.map((own, i) => {
-    const populated = populateTarget(options, relabeling, own, group.labels)
+  return group.targets.map((targetLabels, i) => {
+    const populated = populateTarget(options, relabeling, targetLabels, group.labels)
     return 'problem' in populated
       ? { problem: `instance ${i} in group ${group.source}: ${populated.problem}` }
       : populated
   })
 }
 
-function parseLabelDuration(labels: Labels, name: string, what: string): Result<number> {
+function parseLabelDuration(labels: Labels, name: string, what: 'interval' | 'timeout'): Result<number> {
   const { ms, problem } = parseDuration(labelValue(labels, name))
   if (problem !== null) return failure(`error parsing scrape ${what}: ${problem}`)
   return ms === 0 ? failure(`scrape ${what} cannot be 0`) : success(ms)
@@ -154,7 +167,7 @@ function parseBool(text: string): boolean | null {
   return /^(0|f|F|FALSE|false|False)$/.test(text) ? false : null
 }
 
-function insert(labels: string[], name: string, value: string): void {
+function insertSorted(labels: string[], name: string, value: string): void {
   let i = 0
   while (i < labels.length && compareText(labels[i]!, name) < 0) i += 2
   labels.splice(i, 0, name, value)
@@ -179,25 +192,29 @@ export function targetUrl(labels: Labels, params: Readonly<Record<string, readon
     if (values === undefined || values.length === 0) query.set(name, [labels[i + 1]!])
     else values[0] = labels[i + 1]!
   }
+
   const parts: string[] = []
   for (const [name, values] of [...query].sort(([a], [b]) => compareText(a, b))) {
     for (const value of values) parts.push(`${escapeQuery(name)}=${escapeQuery(value)}`)
   }
+
   const path = labelValue(labels, '__metrics_path__')
   const scheme = labelValue(labels, '__scheme__')
-  const rooted = path === '' || path.startsWith('/') ? path : `/${path}`
-  return `${scheme === '' ? '' : `${scheme}:`}//${labelValue(labels, '__address__')}${escapePath(rooted)}${parts.length === 0 ? '' : `?${parts.join('&')}`}`
+  const absolutePath = path === '' || path.startsWith('/') ? path : `/${path}`
+  const schemePrefix = scheme === '' ? '' : `${scheme}:`
+  const queryString = parts.length === 0 ? '' : `?${parts.join('&')}`
+  return `${schemePrefix}//${labelValue(labels, '__address__')}${escapePath(absolutePath)}${queryString}`
 }
 
 function escapePath(text: string): string {
   if (/^[\w/.-]*$/.test(text)) return text
   // Unlike JavaScript, Go escapes `!'()*` in a path, and leaves `$&+,/:;=@` unescaped.
   return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, percent)
+    .replace(/[!'()*]/g, percentEncode)
     .replace(/%(24|26|2B|2C|2F|3A|3B|3D|40)/g, decodeURIComponent)
 }
 
-function percent(char: string): string {
+function percentEncode(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
@@ -216,7 +233,9 @@ export function offsetSeed(hostName: string, externalLabels: string): bigint {
 
 /** When the target is scraped within the interval, in ms. The same on all nodes with this seed. */
 export function slotOffset(target: Target, seed: bigint): number {
-  return Number((fnv1a64(target.key) ^ seed) % BigInt(Math.max(1, Math.round(target.intervalMs))))
+  const hash = fnv1a64(target.key) ^ seed
+  const intervalMs = Math.max(1, Math.round(target.intervalMs))
+  return Number(hash % BigInt(intervalMs))
 }
 
 /** Equal for targets that differ only in options of their scrapes, and therefore have the same series. */

@@ -5,7 +5,7 @@ import type { FamilyKind, FamilyWriter, RowLabels } from '../../../protocols/exp
 import type { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
 import { Desc, type Labeled, type MetricOptions } from './desc.ts'
 import { putPair, type LabelObject } from './label-table.ts'
-import { noLabels } from './metric.ts'
+import { noLabels, noTimestampMs } from './metric.ts'
 import { MetricError } from './metric-error.ts'
 
 export type ConstHistogram = Readonly<{
@@ -24,6 +24,8 @@ type Value =
   | Readonly<{ kind: 'histogram'; bounds: number[]; counts: number[]; sum: number; count: number }>
   | Readonly<{ kind: 'summary'; quantiles: number[]; values: number[]; sum: number; count: number }>
 
+const unknownCreatedMs = 0
+
 /** A series, histogram or summary with its values. Created by a ConstDesc. */
 export class ConstMetric {
   readonly desc: Desc
@@ -33,11 +35,13 @@ export class ConstMetric {
   /** Time of the value; 0: now. */
   readonly timeMs: number
   constructor(desc: Desc, labels: LabelObject, data: Value, timeMs: number) {
-    const given = Object.keys(labels)
-    const unknown = given.find((name) => !desc.labelNames.includes(name))
-    if (unknown !== undefined) throw new MetricError(`${desc.name} has no label ${JSON.stringify(unknown)}`)
-    const missing = desc.labelNames.find((name) => labels[name] === undefined)
-    if (missing !== undefined) throw new MetricError(`${desc.name}: label ${JSON.stringify(missing)} has no value`)
+    const givenNames = Object.keys(labels)
+    const unknownName = givenNames.find((name) => !desc.labelNames.includes(name))
+    if (unknownName !== undefined) throw new MetricError(`${desc.name} has no label ${JSON.stringify(unknownName)}`)
+    const missingName = desc.labelNames.find((name) => labels[name] === undefined)
+    if (missingName !== undefined)
+      throw new MetricError(`${desc.name}: label ${JSON.stringify(missingName)} has no value`)
+
     this.desc = desc
     this.pairs = [
       ...desc.constLabels,
@@ -58,44 +62,47 @@ export class ConstDesc<L extends string = never> extends Desc {
   }
   /** A series with a number. @param timeMs time of the value, if it is not now. */
   value(...args: Labeled<L, [value: number, timeMs?: number]>): ConstMetric {
-    const [labels, value, timeMs = 0] = this.#split(args) as [LabelObject, number, number?]
+    const [labels, value, timeMs = noTimestampMs] = this.#withLabelsFirst(args) as [LabelObject, number, number?]
     if (this.kind === 'histogram' || this.kind === 'summary')
       throw new MetricError(`${this.name} is a ${this.kind}: a number is not enough`)
     if (typeof value !== 'number')
       throw new MetricError(`${this.name} requires a number, not ${value === null ? 'null' : typeof value}`)
     return new ConstMetric(this, labels, { kind: 'number', value }, timeMs)
   }
+
   histogram(...args: Labeled<L, [histogram: ConstHistogram, timeMs?: number]>): ConstMetric {
-    const [labels, { buckets, sum, count }, timeMs = 0] = this.#split(args) as [LabelObject, ConstHistogram, number?]
+    const fullArgs = this.#withLabelsFirst(args) as [LabelObject, ConstHistogram, number?]
+    const [labels, { buckets, sum, count }, timeMs = noTimestampMs] = fullArgs
     if (this.kind !== 'histogram') throw new MetricError(`${this.name} is a ${this.kind}, not a histogram`)
+
     const sorted = [...buckets].filter(([bound]) => bound !== Infinity).sort(([a], [b]) => a - b)
     // Turns the cumulative counts into a count for each bucket. The last one is the bucket +Inf
-    const upTo = [...sorted.map(([, below]) => below), count]
-    const counts = upTo.map((below, i) => below - (upTo[i - 1] ?? 0))
-    if (counts.some((each) => !(each >= 0)))
+    const cumulativeCounts = [...sorted.map(([, cumulativeCount]) => cumulativeCount), count]
+    const counts = cumulativeCounts.map((cumulativeCount, i) => cumulativeCount - (cumulativeCounts[i - 1] ?? 0))
+    if (!counts.every((bucketCount) => bucketCount >= 0))
       throw new MetricError(`${this.name}: the counts of its buckets must not fall`)
-    return new ConstMetric(
-      this,
-      labels,
-      { kind: 'histogram', bounds: sorted.map(([bound]) => bound), counts, sum, count },
-      timeMs,
-    )
+
+    const bounds = sorted.map(([bound]) => bound)
+    return new ConstMetric(this, labels, { kind: 'histogram', bounds, counts, sum, count }, timeMs)
   }
+
   summary(...args: Labeled<L, [summary: ConstSummary, timeMs?: number]>): ConstMetric {
-    const [labels, { quantiles, sum, count }, timeMs = 0] = this.#split(args) as [LabelObject, ConstSummary, number?]
+    const fullArgs = this.#withLabelsFirst(args) as [LabelObject, ConstSummary, number?]
+    const [labels, { quantiles, sum, count }, timeMs = noTimestampMs] = fullArgs
     if (this.kind !== 'summary') throw new MetricError(`${this.name} is a ${this.kind}, not a summary`)
     const sorted = [...quantiles].sort(([a], [b]) => a - b)
     const data = {
       kind: 'summary',
-      quantiles: sorted.map(([q]) => q),
+      quantiles: sorted.map(([quantile]) => quantile),
       values: sorted.map(([, value]) => value),
       sum,
       count,
     } as const
     return new ConstMetric(this, labels, data, timeMs)
   }
+
   /** Puts empty labels in front of the arguments if the metric has no label names, and so takes no labels. */
-  #split(args: readonly unknown[]): readonly unknown[] {
+  #withLabelsFirst(args: readonly unknown[]): readonly unknown[] {
     return this.labelNames.length === 0 ? [noLabels, ...args] : args
   }
 }
@@ -123,12 +130,12 @@ export class ConstRows implements RowLabels {
     return this.#metrics[row]!.pairs
   }
   write(out: FamilyWriter): void {
-    // A `createdMs` of 0 means that the time of creation is unknown. `at` is the index of the row's first count in
-    // `counts`
+    const createdMs = unknownCreatedMs
+    // The writer reads a histogram's `counts` from the index `at`. Here, each row has an array of its own.
     this.#metrics.forEach(({ data, timeMs }, row) => {
-      if (data.kind === 'number') out.number(this, row, data.value, { createdMs: 0, timeMs, exemplar: null })
-      else if (data.kind === 'summary') out.summary(this, row, { ...data, createdMs: 0, timeMs })
-      else out.histogram(this, row, { ...data, at: 0, native: null, exemplars: null, createdMs: 0, timeMs })
+      if (data.kind === 'number') out.number(this, row, data.value, { createdMs, timeMs, exemplar: null })
+      else if (data.kind === 'summary') out.summary(this, row, { ...data, createdMs, timeMs })
+      else out.histogram(this, row, { ...data, at: 0, native: null, exemplars: null, createdMs, timeMs })
     })
   }
 }

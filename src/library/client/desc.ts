@@ -30,6 +30,13 @@ export function fqName(...parts: readonly string[]): string {
   return parts.filter((part) => part !== '').join('_')
 }
 
+/** The suffix that the name of a metric must have; '' for most kinds. */
+function nameSuffix(kind: FamilyKind): string {
+  if (kind === 'counter') return '_total'
+  if (kind === 'info') return '_info'
+  return ''
+}
+
 export class Desc implements FamilyHead {
   readonly name: string
   readonly help: string
@@ -39,7 +46,10 @@ export class Desc implements FamilyHead {
   /** Names and values alternately, sorted by name. */
   readonly constLabels: readonly string[]
 
-  /** Throws MetricError if a name is invalid. @param exact true: `_total` or `_info` is not appended to the name. */
+  /**
+   * Throws MetricError if a name is invalid.
+   * @param exact whether the name is used as it is, without `_total` or `_info` being appended.
+   */
   constructor(kind: FamilyKind, options: MetricOptions, exact = false) {
     const { name, help, labels = [], constLabels = {}, unit = '' } = options
     if (typeof name !== 'string' || !isLegacyMetricName(name)) {
@@ -48,12 +58,16 @@ export class Desc implements FamilyHead {
       )
     }
     if (typeof help !== 'string') throw new MetricError(`cannot make ${name}: it needs a help text`)
-    const ending = exact ? '' : kind === 'counter' ? '_total' : kind === 'info' ? '_info' : ''
-    const base = ending !== '' && name.endsWith(ending) ? name.slice(0, -ending.length) : name
-    if (unit !== '' && !base.endsWith(`_${unit}`)) {
-      throw new MetricError(`cannot make ${name}: its unit is ${unit}, so its name must be ${base}_${unit}${ending}`)
+
+    const suffix = exact ? '' : nameSuffix(kind)
+    const baseName = suffix !== '' && name.endsWith(suffix) ? name.slice(0, -suffix.length) : name
+    if (unit !== '' && !baseName.endsWith(`_${unit}`)) {
+      throw new MetricError(
+        `cannot make ${name}: its unit is ${unit}, so its name must be ${baseName}_${unit}${suffix}`,
+      )
     }
-    this.name = base + ending
+
+    this.name = baseName + suffix
     this.help = help.toWellFormed()
     this.kind = kind
     this.unit = unit
@@ -65,21 +79,23 @@ export class Desc implements FamilyHead {
   }
 
   #checkLabels(): void {
-    const reserved = this.kind === 'histogram' ? 'le' : this.kind === 'summary' ? 'quantile' : ''
-    const names = [...this.labelNames, ...this.constLabels.filter((_, i) => i % 2 === 0)]
+    const names = this.allNames()
     names.forEach((label, i) => {
-      const why =
-        typeof label !== 'string' || !isLegacyLabelName(label)
-          ? 'a label has letters, digits and "_", and does not begin with a digit'
-          : label.startsWith('__')
-            ? 'names that begin with "__" are for Prometheus itself'
-            : label === reserved
-              ? `a ${this.kind} has it for itself`
-              : names.indexOf(label) !== i
-                ? 'it is there twice'
-                : null
-      if (why !== null) throw new MetricError(`cannot make ${this.name} with the label ${quote(String(label))}: ${why}`)
+      const isRepeated = names.indexOf(label) !== i
+      const problem = this.#labelNameProblem(label) ?? (isRepeated ? 'it is there twice' : null)
+      if (problem !== null)
+        throw new MetricError(`cannot make ${this.name} with the label ${quote(String(label))}: ${problem}`)
     })
+  }
+
+  #labelNameProblem(label: string): string | null {
+    if (typeof label !== 'string' || !isLegacyLabelName(label))
+      return 'a label has letters, digits and "_", and does not begin with a digit'
+    if (label.startsWith('__')) return 'names that begin with "__" are for Prometheus itself'
+    const isBucketLabel = this.kind === 'histogram' && label === 'le'
+    const isQuantileLabel = this.kind === 'summary' && label === 'quantile'
+    if (isBucketLabel || isQuantileLabel) return `a ${this.kind} has it for itself`
+    return null
   }
 
   /** Why metrics with these two descriptors cannot be in one family; null if they can. */
@@ -87,14 +103,16 @@ export class Desc implements FamilyHead {
     if (this.kind !== other.kind) return `it is a ${other.kind} and a ${this.kind}`
     if (this.help !== other.help) return `it has two help texts, ${quote(other.help)} and ${quote(this.help)}`
     if (this.unit !== other.unit) return `it has two units, ${quote(other.unit)} and ${quote(this.unit)}`
-    const mine = this.allNames().sort().join(', ')
-    const others = other.allNames().sort().join(', ')
-    return mine === others ? null : `it has the labels (${others}) and (${mine})`
+    const ownNames = this.allNames().sort().join(', ')
+    const otherNames = other.allNames().sort().join(', ')
+    return ownNames === otherNames ? null : `it has the labels (${otherNames}) and (${ownNames})`
   }
+
   /** The names of all labels, including the constant ones. */
   allNames(): string[] {
     return [...this.labelNames, ...this.constLabels.filter((_, i) => i % 2 === 0)]
   }
+
   /** Equal for two descriptors that could have the same series. */
   get key(): string {
     return labelsKey([this.name, ...this.constLabels])

@@ -5,25 +5,27 @@ import { noLabels, type Metric } from './metric.ts'
 
 /**
  * @param methods methods of the metric whose first argument is labels.
- * @param one creates the object for a single series.
+ * @param createSeries creates the object for a single series.
  */
 export function fixLabels(
   metric: Metric,
   fixed: LabelObject,
   methods: readonly string[],
-  one: (labels: LabelObject) => object,
+  createSeries: (labels: LabelObject) => object,
 ): object {
-  const rest = metric.table.names.filter((name) => fixed[name] === undefined)
+  const unfixedNames = metric.table.names.filter((name) => fixed[name] === undefined)
   // In a partial table, as for prom-client, missing labels count as empty, so any labels name a single series
-  if (rest.length === 0 || metric.table.isPartial) return one(fixed)
+  if (unfixedNames.length === 0 || metric.table.isPartial) return createSeries(fixed)
   metric.table.checkNames(fixed)
+
   // The result has each of `methods`, which adds the fixed labels and calls the metric's method of the same name
-  const whole = metric as unknown as Record<string, (labels: LabelObject, ...more: unknown[]) => unknown>
-  const part: Record<string, unknown> = {
-    labels: (more: LabelObject) => fixLabels(metric, { ...fixed, ...more }, methods, one),
+  const metricMethods = metric as unknown as Record<string, (labels: LabelObject, ...args: unknown[]) => unknown>
+  const partlyFixed: Record<string, unknown> = {
+    labels: (moreLabels: LabelObject) => fixLabels(metric, { ...fixed, ...moreLabels }, methods, createSeries),
   }
   for (const name of methods) {
-    part[name] = (labels: LabelObject = noLabels, ...more: unknown[]) => whole[name]!({ ...labels, ...fixed }, ...more)
+    partlyFixed[name] = (labels: LabelObject = noLabels, ...args: unknown[]) =>
+      metricMethods[name]!({ ...labels, ...fixed }, ...args)
   }
-  return part
+  return partlyFixed
 }

@@ -36,55 +36,52 @@ export async function gather(sources: Iterable<Source>, signal: AbortSignal | nu
   const errors: Error[] = []
   const instruments: Instrument[] = []
   const collected: ConstMetric[][] = []
-  const failed = (what: string, thrown: unknown): void => {
+  const reportFailure = (what: string, thrown: unknown): void => {
     errors.push(new MetricError(`cannot collect ${what}: ${messageOf(thrown)}`, { cause: thrown }))
   }
-  const work: unknown[] = []
-  const { late, release } = watchDeadline(signal)
+
+  // Starts all asynchronous work at once. Each piece ends when it is done, or at the deadline.
+  const pending: unknown[] = []
+  const { deadline, release } = watchDeadline(signal)
   for (const source of sources) {
     if (isInstrument(source)) {
       instruments.push(source)
       if (typeof source.refresh === 'function') {
-        work.push(
-          Promise.race([attempt(() => source.refresh!(signal)), late]).catch((thrown: unknown) =>
-            failed(source.desc.name, thrown),
-          ),
-        )
+        const refreshing = Promise.race([callAsync(() => source.refresh!(signal)), deadline])
+        pending.push(refreshing.catch((thrown: unknown) => reportFailure(source.desc.name, thrown)))
       }
       continue
     }
     const metrics: ConstMetric[] = []
     collected.push(metrics)
-    work.push(
-      Promise.race([collectInto(metrics, source, signal), late]).catch((thrown: unknown) =>
-        failed(nameOf(source), thrown),
-      ),
-    )
+    const collecting = Promise.race([collectInto(metrics, source, signal), deadline])
+    pending.push(collecting.catch((thrown: unknown) => reportFailure(collectorName(source), thrown)))
   }
+
   // If there are no collectors, nothing is awaited, so that the values are those of this moment
-  if (work.length > 0) await Promise.all(work)
+  if (pending.length > 0) await Promise.all(pending)
   release()
-  return join(instruments, collected.flat(), errors)
+  return groupIntoFamilies(instruments, collected.flat(), errors)
 }
 
 /**
- * `late` rejects when the signal aborts, so that slow collectors are left out. `release` removes the listener from the
- * signal.
+ * `deadline` rejects when the signal aborts, so that slow collectors are left out. `release` removes the listener from
+ * the signal.
  */
-function watchDeadline(signal: AbortSignal | null): Readonly<{ late: Promise<never>; release: () => void }> {
+function watchDeadline(signal: AbortSignal | null): Readonly<{ deadline: Promise<never>; release: () => void }> {
   let abort = (): void => {}
-  const late = new Promise<never>((_, reject) => {
+  const deadline = new Promise<never>((_, reject) => {
     abort = () => reject(new MetricError('it took too long'))
   })
-  // Prevents an unhandled rejection if nothing waits for `late`
-  late.catch(() => {})
+  // Prevents an unhandled rejection if nothing waits for `deadline`
+  deadline.catch(() => {})
   if (signal?.aborted === true) abort()
   signal?.addEventListener('abort', abort)
-  return { late, release: () => signal?.removeEventListener('abort', abort) }
+  return { deadline, release: () => signal?.removeEventListener('abort', abort) }
 }
 
 // Calls `run`, and turns a synchronous exception into a rejection
-const attempt = async (run: () => unknown): Promise<unknown> => run()
+const callAsync = async (run: () => unknown): Promise<unknown> => run()
 
 async function collectInto(metrics: ConstMetric[], source: Collector, signal: AbortSignal | null): Promise<void> {
   for await (const metric of await source.collect(signal)) {
@@ -94,50 +91,67 @@ async function collectInto(metrics: ConstMetric[], source: Collector, signal: Ab
   }
 }
 
-function nameOf(source: Collector): string {
-  const [first] = source.describe?.() ?? []
-  const name = source.constructor?.name
-  return first?.name ?? (name === undefined || name === 'Object' ? 'from a collector' : `from ${name}`)
+/** The text that follows "cannot collect" in an error: the collector's first metric, or else its class. */
+function collectorName(source: Collector): string {
+  const [firstDesc] = source.describe?.() ?? []
+  const className = source.constructor?.name
+  const hasClass = className !== undefined && className !== 'Object'
+  return firstDesc?.name ?? (hasClass ? `from ${className}` : 'from a collector')
 }
 
 /** Groups the metrics into families by name. Contradictions and duplicates are left out, and added to `errors`. */
-function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[], errors: Error[]): Gathered {
+function groupIntoFamilies(
+  instruments: readonly Instrument[],
+  metrics: readonly ConstMetric[],
+  errors: Error[],
+): Gathered {
   const families = new Map<string, Family>()
   const reported = new Set<string>()
-  const refuse = (name: string, why: string): null => {
-    if (!reported.has(name + why)) errors.push(new MetricError(`cannot show all of ${name}: ${why}`))
-    reported.add(name + why)
+  const refuse = (name: string, reason: string): void => {
+    if (!reported.has(name + reason)) errors.push(new MetricError(`cannot show all of ${name}: ${reason}`))
+    reported.add(name + reason)
+  }
+  const findOrAddFamily = (desc: Desc): Family | null => {
+    let family = families.get(desc.name)
+    if (family === undefined) {
+      family = { desc, instruments: [], metrics: [] }
+      families.set(desc.name, family)
+    }
+    const conflict = family.desc === desc ? null : desc.conflictWith(family.desc)
+    if (conflict === null) return family
+    refuse(desc.name, conflict)
     return null
   }
-  const familyOf = (desc: Desc): Family | null => {
-    let family = families.get(desc.name)
-    if (family === undefined) families.set(desc.name, (family = { desc, instruments: [], metrics: [] }))
-    const why = family.desc === desc ? null : desc.conflictWith(family.desc)
-    return why === null ? family : refuse(desc.name, why)
-  }
-  for (const instrument of instruments) familyOf(instrument.desc)?.instruments.push(instrument)
+
+  for (const instrument of instruments) findOrAddFamily(instrument.desc)?.instruments.push(instrument)
   const seen = new Set<string>()
   for (const metric of metrics) {
-    const family = familyOf(metric.desc)
+    const family = findOrAddFamily(metric.desc)
     if (family === null) continue
     const key = labelsKey([metric.desc.name, ...labelsFrom(labelPairs(metric.pairs))])
-    if (seen.has(key)) refuse(metric.desc.name, `the series ${shown(metric.pairs)} came twice`)
+    if (seen.has(key)) refuse(metric.desc.name, `the series ${formatLabels(metric.pairs)} came twice`)
     else family.metrics.push(metric)
     seen.add(key)
   }
-  // Drops the families whose series names clash with those of an earlier one. `refuse` always returns null
+
+  // Drops the families whose series names clash with those of an earlier one.
   const names = new SeriesNames()
-  const fitting = [...families.values()].filter(({ desc }) => {
-    const clash = names.clash(desc)
-    if (clash !== null) return refuse(desc.name, clash) !== null
-    names.add(desc)
-    return true
-  })
-  const sorted = fitting.sort((a, b) => (a.desc.name < b.desc.name ? -1 : 1))
+  const accepted: Family[] = []
+  for (const family of families.values()) {
+    const clash = names.clash(family.desc)
+    if (clash !== null) {
+      refuse(family.desc.name, clash)
+      continue
+    }
+    names.add(family.desc)
+    accepted.push(family)
+  }
+  accepted.sort((a, b) => (a.desc.name < b.desc.name ? -1 : 1))
+
   return {
     errors,
     write(out) {
-      for (const family of sorted) {
+      for (const family of accepted) {
         out.family(family.desc)
         for (const instrument of family.instruments) instrument.write(out)
         if (family.metrics.length > 0) new ConstRows(family.metrics).write(out)
@@ -146,7 +160,7 @@ function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[
   }
 }
 
-function shown(pairs: readonly string[]): string {
+function formatLabels(pairs: readonly string[]): string {
   const parts: string[] = []
   for (let i = 0; i < pairs.length; i += 2) parts.push(`${pairs[i]!}=${JSON.stringify(pairs[i + 1])}`)
   return `{${parts.join(', ')}}`

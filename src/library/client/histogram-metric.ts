@@ -7,7 +7,7 @@ import type { FamilyWriter, HistogramRow, RowExemplar } from '../../../protocols
 import type { Desc } from './desc.ts'
 import { fixLabels } from './fixed-labels.ts'
 import type { LabelObject } from './label-table.ts'
-import { noLabels, ObservingMetric, OneSeries, type MetricContext } from './metric.ts'
+import { initialRows, noLabels, noTimestampMs, ObservingMetric, OneSeries, type MetricContext } from './metric.ts'
 import { MetricError } from './metric-error.ts'
 import { NativeBuckets, type NativeSettings } from './native-buckets.ts'
 import { notNumber } from './number-metric.ts'
@@ -32,13 +32,14 @@ export class HistogramMetric extends ObservingMetric {
   readonly #bounds: Float64Array
   /** Observations by series and bucket. The last bucket of each series is for values above all bounds. */
   #counts: Float64Array
-  #sums = new Float64Array(4)
-  /** By row: when the series was created or reset, in milliseconds. */
-  #created = new Float64Array(4)
+  #sums = new Float64Array(initialRows)
+  /** By row: when the series was created or reset. */
+  #createdMs = new Float64Array(initialRows)
   readonly #native: NativeSettings | null
   readonly #nativeRows: NativeBuckets[] = []
   /** By row: the latest exemplar of each bucket. */
   #exemplars: Map<number, (RowExemplar | null)[]> | null = null
+
   constructor(
     desc: Desc,
     context: MetricContext,
@@ -47,55 +48,61 @@ export class HistogramMetric extends ObservingMetric {
     partial = false,
   ) {
     super(desc, context, partial)
-    const finite = bounds.at(-1) === Infinity ? bounds.slice(0, -1) : bounds
-    const wrong = finite.findIndex((bound, i) => !Number.isFinite(bound) || (i > 0 && bound <= finite[i - 1]!))
-    if (wrong >= 0)
+    const finiteBounds = bounds.at(-1) === Infinity ? bounds.slice(0, -1) : bounds
+    const failsToRise = (bound: number, i: number): boolean => i > 0 && bound <= finiteBounds[i - 1]!
+    const invalidIndex = finiteBounds.findIndex((bound, i) => !Number.isFinite(bound) || failsToRise(bound, i))
+    if (invalidIndex >= 0)
       throw new MetricError(
-        `cannot make ${desc.name}: its buckets must be numbers that rise, and ${finite[wrong]} does not`,
+        `cannot make ${desc.name}: its buckets must be numbers that rise, and ${finiteBounds[invalidIndex]} does not`,
       )
-    this.#bounds = Float64Array.from(finite)
-    this.#counts = new Float64Array(4 * (finite.length + 1))
+
+    this.#bounds = Float64Array.from(finiteBounds)
+    this.#counts = new Float64Array(initialRows * (finiteBounds.length + 1))
     this.#native = native
     if (desc.labelNames.length === 0) this.row(noLabels)
   }
 
   /** Sets a new or reset series to zero. */
   protected override begin(row: number): void {
-    const width = this.#bounds.length + 1
+    const bucketsPerRow = this.#bounds.length + 1
     if (row >= this.#sums.length) {
       const { capacity } = this.table
       this.#sums = growTo(this.#sums, capacity)
-      this.#created = growTo(this.#created, capacity)
-      this.#counts = growTo(this.#counts, capacity * width)
+      this.#createdMs = growTo(this.#createdMs, capacity)
+      this.#counts = growTo(this.#counts, capacity * bucketsPerRow)
     }
     this.#sums[row] = 0
-    this.#counts.fill(0, row * width, (row + 1) * width)
-    this.#created[row] = this.context.nowMs()
+    this.#counts.fill(0, row * bucketsPerRow, (row + 1) * bucketsPerRow)
+    this.#createdMs[row] = this.context.nowMs()
     this.#exemplars?.delete(row)
     if (this.#native !== null) this.#nativeRows[row] = new NativeBuckets(this.#native)
   }
 
   /** Takes (labels, value, exemplar), or (value, exemplar) for a metric without labels. */
-  observe(first: LabelObject | number, second?: number | LabelObject, third?: LabelObject): void {
-    if (typeof first === 'object' && first !== null) this.add(this.row(first), second as number, third ?? null)
-    else this.add(this.row(noLabels), first, (second as LabelObject | undefined) ?? null)
+  observe(
+    labelsOrValue: LabelObject | number,
+    valueOrExemplar?: number | LabelObject,
+    exemplarAfterLabels?: LabelObject,
+  ): void {
+    const hasLabels = typeof labelsOrValue === 'object' && labelsOrValue !== null
+    if (hasLabels) this.add(this.row(labelsOrValue), valueOrExemplar as number, exemplarAfterLabels ?? null)
+    else this.add(this.row(noLabels), labelsOrValue, (valueOrExemplar as LabelObject | undefined) ?? null)
   }
+
   /** Creates a series before the first observation, so that Prometheus sees it start at 0. */
   zero(labels: LabelObject = noLabels): void {
     this.row(labels)
   }
+
   labels(labels: LabelObject): object {
-    return fixLabels(
-      this,
-      labels,
-      ['observe', 'zero', 'startTimer', 'remove', 'clear', 'get'],
-      (fixed) => new OneHistogram(this, fixed),
-    )
+    const methods = ['observe', 'zero', 'startTimer', 'remove', 'clear', 'get']
+    return fixLabels(this, labels, methods, (fixed) => new OneHistogram(this, fixed))
   }
+
   /** Returns zeros if there is no such series. */
   get(labels: LabelObject = noLabels): { count: number; sum: number } {
     const row = this.table.find(labels)
-    return row < 0 ? { count: 0, sum: 0 } : { count: this.#count(row), sum: this.#sums[row]! }
+    return row < 0 ? { count: 0, sum: 0 } : { count: this.#observationCount(row), sum: this.#sums[row]! }
   }
 
   add(row: number, value: number, exemplar: LabelObject | null): void {
@@ -104,10 +111,12 @@ export class HistogramMetric extends ObservingMetric {
     let bucket = 0
     // The negation puts NaN into the last bucket
     while (bucket < bounds.length && !(value <= bounds[bucket]!)) bucket++
-    this.#counts[row * (bounds.length + 1) + bucket]!++
+
+    const firstBucketOfRow = row * (bounds.length + 1)
+    this.#counts[firstBucketOfRow + bucket]!++
     this.#sums[row]! += value
     if (this.#native !== null) this.#observeNative(row, value)
-    if (exemplar !== null || this.context.exemplarLabels !== null) this.#remember(row, bucket, value, exemplar)
+    if (exemplar !== null || this.context.exemplarLabels !== null) this.#storeExemplar(row, bucket, value, exemplar)
   }
 
   override write(out: FamilyWriter): void {
@@ -121,20 +130,20 @@ export class HistogramMetric extends ObservingMetric {
         counts,
         at: row * (bounds.length + 1),
         sum: this.#sums[row]!,
-        count: this.#count(row),
+        count: this.#observationCount(row),
         native: this.#nativeRows[row]?.row() ?? null,
         exemplars: this.#exemplars?.get(row) ?? null,
-        createdMs: this.#created[row]!,
-        timeMs: 0,
+        createdMs: this.#createdMs[row]!,
+        timeMs: noTimestampMs,
       }
       out.histogram(table, row, histogram)
     }
   }
 
-  #count(row: number): number {
-    const width = this.#bounds.length + 1
+  #observationCount(row: number): number {
+    const bucketsPerRow = this.#bounds.length + 1
     let count = 0
-    for (let i = row * width; i < (row + 1) * width; i++) count += this.#counts[i]!
+    for (let i = row * bucketsPerRow; i < (row + 1) * bucketsPerRow; i++) count += this.#counts[i]!
     return count
   }
 
@@ -142,22 +151,28 @@ export class HistogramMetric extends ObservingMetric {
     const buckets = this.#nativeRows[row]!
     buckets.observe(value)
     if (!buckets.isFull) return
+
     const { resetAfterMs } = this.#native!
     // With too many buckets, the resolution is reduced, unless the series is old enough for a reset (0: never)
-    if (resetAfterMs === 0 || this.context.nowMs() - this.#created[row]! < resetAfterMs) return buckets.coarsen()
+    const keepsCounts = resetAfterMs === 0 || this.context.nowMs() - this.#createdMs[row]! < resetAfterMs
+    if (keepsCounts) return buckets.coarsen()
+
     // Resets the series, and keeps only the current observation
     this.begin(row)
-    this.add(row, value, null)
+    const noExemplar = null
+    this.add(row, value, noExemplar)
   }
 
-  #remember(row: number, bucket: number, value: number, given: LabelObject | null): void {
-    const exemplar = this.exemplar(value, given)
+  #storeExemplar(row: number, bucket: number, value: number, exemplarLabels: LabelObject | null): void {
+    const exemplar = this.exemplar(value, exemplarLabels)
     if (exemplar === null) return
     this.#exemplars ??= new Map()
-    let all = this.#exemplars.get(row)
-    if (all === undefined)
-      this.#exemplars.set(row, (all = new Array<RowExemplar | null>(this.#bounds.length + 1).fill(null)))
-    all[bucket] = exemplar
+    let byBucket = this.#exemplars.get(row)
+    if (byBucket === undefined) {
+      byBucket = new Array<RowExemplar | null>(this.#bounds.length + 1).fill(null)
+      this.#exemplars.set(row, byBucket)
+    }
+    byBucket[bucket] = exemplar
   }
 }
 

@@ -1,7 +1,7 @@
 // Finds the series of a metric by their labels. A series is a row, and metrics store their numbers in columns, at the
 // index of the row.
 //
-//   { method: 'GET', status: 200 } ─▶ ids (1, 3) ─▶ hash ─▶ #slots ─▶ row 7          #ids[7 · 2 …] = 1, 3
+//   { method: 'GET', status: 200 } ─▶ ids (1, 3) ─▶ hash ─▶ #slots ─▶ row 7, whose entries in #ids are (1, 3)
 //
 // Looking up a series allocates nothing: the labels are not joined to a key, and Map caches the hash of a string.
 import { utf8Bytes, type ByteWriter } from '../../core/base/bytes.ts'
@@ -27,6 +27,12 @@ export type TableOptions = Readonly<{
   partial: boolean
 }>
 
+const noRow = -1
+const initialRows = 4
+const initialSlots = 8
+/** `find` has a faster path for metrics with up to this many labels. */
+const unrolledLabelsMax = 3
+
 export class LabelTable implements RowLabels {
   readonly names: readonly string[]
   /** Number of rows, including removed ones; `has` tells which exist. */
@@ -37,31 +43,33 @@ export class LabelTable implements RowLabels {
   removals = 0
   readonly #options: TableOptions
   readonly #columns: readonly LabelColumn[]
-  /** The ids of all columns, for `find`. */
-  readonly #maps: readonly ReadonlyMap<unknown, number>[]
-  /** The number of labels. */
-  readonly #width: number
+  /** For each label, the ids of its values. */
+  readonly #idsByValue: readonly ReadonlyMap<unknown, number>[]
+  readonly #labelCount: number
   /** The ids of the labels that are being looked up. */
-  readonly #scratch: Uint32Array
+  readonly #wantedIds: Uint32Array
+  /** The labels that all series have, encoded for the text format. */
   readonly #constText: Uint8Array
   /** Removed rows, which can be used again. */
-  readonly #free: number[] = []
-  /** For each row, the ids of its `#width` label values. Ids begin with 1, and a removed row has zeros. */
+  readonly #freeRows: number[] = []
+  /** For each row, the ids of its `#labelCount` label values. Ids begin with 1, and a removed row has zeros. */
   #ids: Uint32Array
-  /** Hash table: row + 1, or 0. At most two thirds are in use. */
-  #slots = new Uint32Array(8)
+  /** A hash table with linear probing. A slot holds a row plus one, or 0 if empty. At most two thirds are used. */
+  #slots = new Uint32Array(initialSlots)
+
   constructor(options: TableOptions) {
     this.#options = options
     this.names = options.names
     this.#columns = options.names.map((name) => new LabelColumn(name))
-    this.#maps = this.#columns.map((column) => column.ids)
-    this.#width = options.names.length
-    this.#scratch = new Uint32Array(this.#width)
-    this.#ids = new Uint32Array(this.#width * 4)
+    this.#idsByValue = this.#columns.map((column) => column.ids)
+    this.#labelCount = options.names.length
+    this.#wantedIds = new Uint32Array(this.#labelCount)
+    this.#ids = new Uint32Array(this.#labelCount * initialRows)
+
     const pairs = options.constLabels
-    this.#constText = utf8Bytes(
-      pairs.map((name, i) => (i % 2 === 0 ? `,${name}="${escapeValue(pairs[i + 1]!)}"` : '')).join(''),
-    )
+    let constText = ''
+    for (let i = 0; i < pairs.length; i += 2) constText += `,${pairs[i]!}="${escapeValue(pairs[i + 1]!)}"`
+    this.#constText = utf8Bytes(constText)
   }
 
   get isPartial(): boolean {
@@ -70,38 +78,48 @@ export class LabelTable implements RowLabels {
 
   /** Number of rows for which columns need room. */
   get capacity(): number {
-    return this.#width === 0 ? 1 : this.#ids.length / this.#width
+    return this.#labelCount === 0 ? 1 : this.#ids.length / this.#labelCount
   }
 
   has(row: number): boolean {
-    return this.#width === 0 ? row < this.length : this.#ids[row * this.#width] !== 0
+    return this.#labelCount === 0 ? row < this.length : this.#ids[row * this.#labelCount] !== 0
   }
 
   /** The row of a series; −1 if there is none. Throws for labels that the metric does not have. */
   find(labels: LabelObject): number {
-    const width = this.#width
-    let given = 0
-    for (const _ in labels) given++
-    if (given !== width) this.checkNames(labels)
-    if (width > 3) return this.#findWide(labels)
+    const labelCount = this.#labelCount
+    let givenCount = 0
+    for (const _ in labels) givenCount++
+    if (givenCount !== labelCount) this.checkNames(labels)
+    if (labelCount > unrolledLabelsMax) return this.#findWithManyLabels(labels)
+
     // Unrolled for up to three labels, as most metrics have, because this lookup is the main cost of an increment
     const names = this.names
-    const maps = this.#maps
-    const a = width > 0 ? maps[0]!.get(labels[names[0]!]) : 0
-    const b = width > 1 ? maps[1]!.get(labels[names[1]!]) : 0
-    const c = width > 2 ? maps[2]!.get(labels[names[2]!]) : 0
-    if (a === undefined || b === undefined || c === undefined) return this.#findByText(labels)
+    const idsByValue = this.#idsByValue
+    const firstId = labelCount > 0 ? idsByValue[0]!.get(labels[names[0]!]) : 0
+    const secondId = labelCount > 1 ? idsByValue[1]!.get(labels[names[1]!]) : 0
+    const thirdId = labelCount > 2 ? idsByValue[2]!.get(labels[names[2]!]) : 0
+    if (firstId === undefined || secondId === undefined || thirdId === undefined) return this.#findByText(labels)
     // Without labels, the only series is row 0, so this is that row, or −1 if it does not exist
-    if (width === 0) return this.length - 1
+    if (labelCount === 0) return this.length - 1
+
     const ids = this.#ids
     const slots = this.#slots
     const mask = slots.length - 1
-    let at = finish((Math.imul(a, factors[0]!) + Math.imul(b, factors[1]!) + Math.imul(c, factors[2]!)) | 0) & mask
-    for (; ; at = (at + 1) & mask) {
-      const row = slots[at]! - 1
-      if (row < 0) return -1
-      const from = row * width
-      if (ids[from] === a && (width < 2 || ids[from + 1] === b) && (width < 3 || ids[from + 2] === c)) return row
+    // The same hash as three calls of `addToHash` give. The id 0 of an absent label adds nothing.
+    const hash =
+      (Math.imul(firstId, hashFactors[0]!) +
+        Math.imul(secondId, hashFactors[1]!) +
+        Math.imul(thirdId, hashFactors[2]!)) |
+      0
+    for (let slot = finishHash(hash) & mask; ; slot = (slot + 1) & mask) {
+      const row = slots[slot]! - 1
+      if (row < 0) return noRow
+      const rowStart = row * labelCount
+      if (ids[rowStart] !== firstId) continue
+      if (labelCount > 1 && ids[rowStart + 1] !== secondId) continue
+      if (labelCount > 2 && ids[rowStart + 2] !== thirdId) continue
+      return row
     }
   }
 
@@ -119,36 +137,39 @@ export class LabelTable implements RowLabels {
   }
 
   removeRow(row: number): void {
-    const width = this.#width
+    const labelCount = this.#labelCount
     this.size--
     this.removals++
-    if (width === 0) {
+    if (labelCount === 0) {
       this.length = 0
       return
     }
     this.#clearSlot(row)
-    for (let i = 0; i < width; i++) {
-      this.#columns[i]!.release(this.#ids[row * width + i]!)
-      this.#ids[row * width + i] = 0
+    for (let i = 0; i < labelCount; i++) {
+      this.#columns[i]!.release(this.#ids[row * labelCount + i]!)
+      this.#ids[row * labelCount + i] = 0
     }
-    this.#free.push(row)
+    this.#freeRows.push(row)
   }
 
   /** The labels of a row, beginning with those that all series have. */
   pairs(row: number): string[] {
     return [...this.#options.constLabels, ...this.names.flatMap((name, i) => [name, this.value(row, i)])]
   }
+
   value(row: number, column: number): string {
-    return this.#columns[column]!.valueOf(this.#ids[row * this.#width + column]!)
+    return this.#columns[column]!.valueOf(this.#ids[row * this.#labelCount + column]!)
   }
 
+  /** Writes a row's labels for the text formats. */
   putText(out: ByteWriter, row: number): void {
     if (this.#constText.length > 0) putBytes(out, this.#constText, 0, this.#constText.length)
-    const width = this.#width
-    const from = row * width
-    for (let i = 0; i < width; i++) this.#columns[i]!.put(out, this.#ids[from + i]!)
+    const labelCount = this.#labelCount
+    const rowStart = row * labelCount
+    for (let i = 0; i < labelCount; i++) this.#columns[i]!.put(out, this.#ids[rowStart + i]!)
   }
 
+  /** Writes a row's labels for the protobuf format. */
   putPairs(out: ProtoWriter, row: number): void {
     const pairs = this.pairs(row)
     for (let i = 0; i < pairs.length; i += 2) {
@@ -157,28 +178,38 @@ export class LabelTable implements RowLabels {
   }
 
   #add(labels: LabelObject): number {
-    const width = this.#width
-    const texts = this.names.map((name) => this.#textOf(name, labels[name]))
-    const row = this.#free.pop() ?? this.length++
-    if (width === 0) {
+    const labelCount = this.#labelCount
+    const texts = this.names.map((name) => this.#toLabelText(name, labels[name]))
+    const row = this.#freeRows.pop() ?? this.length++
+    if (labelCount === 0) {
       this.size = 1
       return row
     }
-    if ((row + 1) * width > this.#ids.length) this.#ids = growTo(this.#ids, (row + (row >> 1) + 4) * width)
-    for (let i = 0; i < width; i++)
-      this.#ids[row * width + i] = this.#columns[i]!.take(labels[this.names[i]!], texts[i]!)
+
+    if ((row + 1) * labelCount > this.#ids.length) {
+      // Grows by half.
+      const rowCapacity = row + (row >> 1) + initialRows
+      this.#ids = growTo(this.#ids, rowCapacity * labelCount)
+    }
+    for (let i = 0; i < labelCount; i++) {
+      const value = labels[this.names[i]!]
+      this.#ids[row * labelCount + i] = this.#columns[i]!.take(value, texts[i]!)
+    }
+
     this.size++
-    if (this.size * 3 > this.#slots.length * 2) this.#growSlots()
+    const isOverTwoThirdsFull = this.size * 3 > this.#slots.length * 2
+    if (isOverTwoThirdsFull) this.#growSlots()
     else this.#setSlot(row)
     return row
   }
 
-  #textOf(name: string, value: unknown): string {
+  #toLabelText(name: string, value: unknown): string {
     if (typeof value === 'string') return value.toWellFormed()
     if (typeof value === 'number' || typeof value === 'boolean') return String(value)
     const { metric, partial } = this.#options
-    if ((value === undefined || value === null) && partial) return ''
-    if (value === undefined || value === null) throw new MetricError(`${metric}: label ${quote(name)} has no value`)
+    const isMissing = value === undefined || value === null
+    if (isMissing && partial) return ''
+    if (isMissing) throw new MetricError(`${metric}: label ${quote(name)} has no value`)
     throw new MetricError(`${metric}: label ${quote(name)} must be text, a number or a boolean, not ${typeof value}`)
   }
 
@@ -186,18 +217,18 @@ export class LabelTable implements RowLabels {
   checkNames(labels: LabelObject): void {
     for (const name in labels) {
       if (this.names.includes(name) || labels[name] === undefined) continue
-      const known = this.names.length === 0 ? 'it has no labels' : `its labels are ${this.names.join(', ')}`
-      throw new MetricError(`${this.#options.metric} has no label ${quote(name)}: ${known}`)
+      const hint = this.names.length === 0 ? 'it has no labels' : `its labels are ${this.names.join(', ')}`
+      throw new MetricError(`${this.#options.metric} has no label ${quote(name)}: ${hint}`)
     }
   }
 
-  #findWide(labels: LabelObject): number {
+  #findWithManyLabels(labels: LabelObject): number {
     let hash = 0
-    for (let i = 0; i < this.#width; i++) {
-      const id = this.#maps[i]!.get(labels[this.names[i]!])
+    for (let i = 0; i < this.#labelCount; i++) {
+      const id = this.#idsByValue[i]!.get(labels[this.names[i]!])
       if (id === undefined) return this.#findByText(labels)
-      this.#scratch[i] = id
-      hash = mix(hash, id, i)
+      this.#wantedIds[i] = id
+      hash = addToHash(hash, id, i)
     }
     return this.#lookUp(hash)
   }
@@ -206,62 +237,67 @@ export class LabelTable implements RowLabels {
   #findByText(labels: LabelObject): number {
     if (this.#options.partial) this.checkNames(labels)
     let hash = 0
-    for (let i = 0; i < this.#width; i++) {
+    for (let i = 0; i < this.#labelCount; i++) {
       const name = this.names[i]!
-      const text = this.#textOf(name, labels[name])
+      const text = this.#toLabelText(name, labels[name])
       const id = this.#columns[i]!.idOf(labels[name], text)
-      if (id === undefined) return -1
-      this.#scratch[i] = id
-      hash = mix(hash, id, i)
+      if (id === undefined) return noRow
+      this.#wantedIds[i] = id
+      hash = addToHash(hash, id, i)
     }
     return this.#lookUp(hash)
   }
 
-  /** The row with the ids in #scratch. */
+  /** The row with the ids in `#wantedIds`, which have this hash. */
   #lookUp(hash: number): number {
-    const width = this.#width
-    if (width === 0) return this.length - 1
+    const labelCount = this.#labelCount
+    if (labelCount === 0) return this.length - 1
     const ids = this.#ids
-    const scratch = this.#scratch
+    const wantedIds = this.#wantedIds
     const slots = this.#slots
     const mask = slots.length - 1
-    for (let at = finish(hash) & mask; ; at = (at + 1) & mask) {
-      const row = slots[at]! - 1
-      if (row < 0) return -1
-      const from = row * width
+    for (let slot = finishHash(hash) & mask; ; slot = (slot + 1) & mask) {
+      const row = slots[slot]! - 1
+      if (row < 0) return noRow
+      const rowStart = row * labelCount
       let i = 0
-      while (i < width && ids[from + i] === scratch[i]) i++
-      if (i === width) return row
+      while (i < labelCount && ids[rowStart + i] === wantedIds[i]) i++
+      if (i === labelCount) return row
     }
   }
 
   /** The slot at which the search for a row begins. */
-  #home(row: number): number {
+  #homeSlot(row: number): number {
     let hash = 0
-    for (let i = 0; i < this.#width; i++) hash = mix(hash, this.#ids[row * this.#width + i]!, i)
-    return finish(hash) & (this.#slots.length - 1)
+    for (let i = 0; i < this.#labelCount; i++) hash = addToHash(hash, this.#ids[row * this.#labelCount + i]!, i)
+    return finishHash(hash) & (this.#slots.length - 1)
   }
+
   #setSlot(row: number): void {
-    let at = this.#home(row)
-    while (this.#slots[at] !== 0) at = (at + 1) & (this.#slots.length - 1)
-    this.#slots[at] = row + 1
+    let slot = this.#homeSlot(row)
+    while (this.#slots[slot] !== 0) slot = (slot + 1) & (this.#slots.length - 1)
+    this.#slots[slot] = row + 1
   }
+
   #growSlots(): void {
     this.#slots = new Uint32Array(this.#slots.length * 2)
     for (let row = 0; row < this.length; row++) if (this.has(row)) this.#setSlot(row)
   }
+
   /** Frees the slot of a row. Moves later entries into the gap, so that searches do not end too early. */
   #clearSlot(row: number): void {
     const slots = this.#slots
     const mask = slots.length - 1
-    let hole = this.#home(row)
+    let hole = this.#homeSlot(row)
     while (slots[hole] !== row + 1) hole = (hole + 1) & mask
-    for (let at = (hole + 1) & mask; slots[at] !== 0; at = (at + 1) & mask) {
-      const home = this.#home(slots[at]! - 1)
+    for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const homeSlot = this.#homeSlot(slots[slot]! - 1)
       // An entry whose search begins after the hole does not pass it, and stays
-      if (((at - home) & mask) < ((at - hole) & mask)) continue
-      slots[hole] = slots[at]!
-      hole = at
+      const distanceFromHome = (slot - homeSlot) & mask
+      const distanceFromHole = (slot - hole) & mask
+      if (distanceFromHome < distanceFromHole) continue
+      slots[hole] = slots[slot]!
+      hole = slot
     }
     slots[hole] = 0
   }
@@ -271,7 +307,7 @@ export class LabelTable implements RowLabels {
  * A hash multiplier for each label position, so that equal ids at different positions give different hashes. The
  * multipliers repeat after eight labels.
  */
-const factors = Int32Array.of(
+const hashFactors = Int32Array.of(
   0x9e3779b1,
   0x85ebca77,
   0xc2b2ae3d,
@@ -281,16 +317,21 @@ const factors = Int32Array.of(
   0x297a2d39,
   0x1b56c4e9,
 )
-const mix = (hash: number, id: number, place: number): number => (hash + Math.imul(id, factors[place & 7]!)) | 0
-const finish = (hash: number): number => {
+const addToHash = (hash: number, id: number, position: number): number =>
+  (hash + Math.imul(id, hashFactors[position & 7]!)) | 0
+/** Spreads the high bits of a hash into the low ones, which select the slot. */
+const finishHash = (hash: number): number => {
   const mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d)
   return mixed ^ (mixed >>> 13)
 }
 
-/** Writes a LabelPair of Prometheus' protobuf format as field 1 of a Metric. */
+/** Field numbers in Prometheus' protobuf format: `label` of a Metric, and `name` and `value` of a LabelPair. */
+const fields = { label: 1, name: 1, value: 2 } as const
+
+/** Writes one label of a Metric in the protobuf format. */
 export function putPair(out: ProtoWriter, name: string, value: string): void {
-  out.message(1, () => {
-    out.string(1, name)
-    out.string(2, value)
+  out.message(fields.label, () => {
+    out.string(fields.name, name)
+    out.string(fields.value, value)
   })
 }

@@ -30,12 +30,17 @@ export interface Instrument {
 const exemplarCharsMax = 128
 
 export const noLabels: LabelObject = Object.freeze({})
+/** The time of a sample that has none of its own, and so gets that of the scrape. */
+export const noTimestampMs = 0
+/** The number of series for which the arrays of a new metric have room. */
+export const initialRows = 4
 
 export abstract class Metric implements Instrument {
   readonly desc: Desc
   readonly table: LabelTable
   protected readonly context: MetricContext
   refresh: ((signal: AbortSignal | null) => unknown) | null = null
+
   /** @param partial whether a missing label counts as empty, and not as an error. */
   constructor(desc: Desc, context: MetricContext, partial: boolean) {
     this.desc = desc
@@ -60,41 +65,45 @@ export abstract class Metric implements Instrument {
   remove(labels: LabelObject = noLabels): boolean {
     return this.table.remove(labels) >= 0
   }
+
   /** Removes all series, or those with the given labels. A metric without labels starts at 0 again. */
   clear(labels: LabelObject = noLabels): void {
-    const wanted = Object.entries(labels).map(
-      ([name, value]) => [this.table.names.indexOf(name), String(value)] as const,
-    )
-    for (let row = 0; row < this.table.length; row++) {
-      if (
-        this.table.has(row) &&
-        wanted.every(([column, value]) => column >= 0 && this.table.value(row, column) === value)
-      ) {
-        this.table.removeRow(row)
-      }
+    const { table } = this
+    const conditions = Object.entries(labels).map(([name, value]) => ({
+      column: table.names.indexOf(name),
+      text: String(value),
+    }))
+    for (let row = 0; row < table.length; row++) {
+      if (!table.has(row)) continue
+      // A label that the metric does not have matches no series.
+      const isMatch = conditions.every(({ column, text }) => column >= 0 && table.value(row, column) === text)
+      if (isMatch) table.removeRow(row)
     }
-    if (this.table.names.length === 0) this.row(noLabels)
+    if (table.names.length === 0) this.row(noLabels)
   }
+
   get size(): number {
     return this.table.size
   }
 
   /** An exemplar with the given labels, or else with those of the context; null if there are none. */
   protected exemplar(value: number, given: LabelObject | null): RowExemplar | null {
-    const labels = given === null ? (this.context.exemplarLabels?.() ?? null) : this.#pairsOf(given)
+    const labels = given === null ? (this.context.exemplarLabels?.() ?? null) : this.#checkedExemplarPairs(given)
     return labels === null || labels.length === 0 ? null : { labels, value, timeMs: this.context.nowMs() }
   }
-  #pairsOf(labels: LabelObject): string[] {
+
+  #checkedExemplarPairs(labels: LabelObject): string[] {
     const pairs = Object.entries(labels).flatMap(([name, value]) =>
       value === undefined ? [] : [name, String(value).toWellFormed()],
     )
-    const wrong = pairs.find((name, i) => i % 2 === 0 && !isLegacyLabelName(name))
-    if (wrong !== undefined)
-      throw new MetricError(`${this.desc.name}: an exemplar cannot have the label ${quote(wrong)}`)
-    const size = pairs.reduce((sum, text) => sum + text.length, 0)
-    if (size > exemplarCharsMax) {
+    const invalidName = pairs.find((name, i) => i % 2 === 0 && !isLegacyLabelName(name))
+    if (invalidName !== undefined)
+      throw new MetricError(`${this.desc.name}: an exemplar cannot have the label ${quote(invalidName)}`)
+
+    const length = pairs.reduce((sum, text) => sum + text.length, 0)
+    if (length > exemplarCharsMax) {
       throw new MetricError(
-        `${this.desc.name}: the labels of an exemplar have ${size} characters, and ${exemplarCharsMax} is the limit`,
+        `${this.desc.name}: the labels of an exemplar have ${length} characters, and ${exemplarCharsMax} is the limit`,
       )
     }
     return pairs
@@ -107,9 +116,9 @@ export abstract class ObservingMetric extends Metric {
 
   /** @returns a function that stops the timer, takes the remaining labels, and returns the seconds. */
   startTimer(labels: LabelObject = noLabels): (more?: LabelObject) => number {
-    const start = this.context.monotonicMs()
+    const startMs = this.context.monotonicMs()
     return (more) => {
-      const seconds = (this.context.monotonicMs() - start) / 1000
+      const seconds = (this.context.monotonicMs() - startMs) / 1000
       this.observe(more === undefined ? labels : { ...labels, ...more }, seconds)
       return seconds
     }

@@ -52,15 +52,19 @@ export class NativeBuckets {
   }
 
   observe(value: number): void {
-    const size = Math.abs(value)
-    if (size <= this.#settings.zeroThreshold) {
+    const magnitude = Math.abs(value)
+    if (magnitude <= this.#settings.zeroThreshold) {
       this.#zeroCount++
       return
     }
     // NaN counts as an observation, but belongs to no bucket
-    if (size !== size) return
+    if (Number.isNaN(magnitude)) return
+
+    // Infinity has a bucket of its own, after that of the largest finite number.
     const index =
-      size === Infinity ? exponentialIndex(Number.MAX_VALUE, this.#schema) + 1 : exponentialIndex(size, this.#schema)
+      magnitude === Infinity
+        ? exponentialIndex(Number.MAX_VALUE, this.#schema) + 1
+        : exponentialIndex(magnitude, this.#schema)
     const side = value > 0 ? this.#positive : this.#negative
     side.set(index, (side.get(index) ?? 0) + 1)
   }
@@ -69,11 +73,11 @@ export class NativeBuckets {
   coarsen(): void {
     while (this.isFull && this.#schema > exponentialSchemaMin) {
       for (const side of [this.#positive, this.#negative]) {
-        const before = [...side]
+        const finerBuckets = [...side]
         side.clear()
-        for (const [index, count] of before) {
-          const joined = reducedIndex(index, this.#schema, this.#schema - 1)
-          side.set(joined, (side.get(joined) ?? 0) + count)
+        for (const [index, count] of finerBuckets) {
+          const coarserIndex = reducedIndex(index, this.#schema, this.#schema - 1)
+          side.set(coarserIndex, (side.get(coarserIndex) ?? 0) + count)
         }
       }
       this.#schema--
@@ -86,13 +90,13 @@ export class NativeBuckets {
       schema: this.#schema,
       zeroThreshold: this.#settings.zeroThreshold,
       zeroCount: this.#zeroCount,
-      positive: sideOf(this.#positive),
-      negative: sideOf(this.#negative),
+      positive: toNativeSide(this.#positive),
+      negative: toNativeSide(this.#negative),
     }
   }
 }
 
-function sideOf(buckets: ReadonlyMap<number, number>): NativeSide {
+function toNativeSide(buckets: ReadonlyMap<number, number>): NativeSide {
   if (buckets.size === 0) return { spans: noSpans, counts: [] }
   const indexes = Int32Array.from(buckets.keys()).sort()
   return { spans: spansOf(indexes, indexes.length), counts: Array.from(indexes, (index) => buckets.get(index)!) }

@@ -4,7 +4,10 @@
 /** Quantiles with their allowed errors: { 0.99: 0.001 } gives a value between the 0.989 and the 0.991 quantile. */
 export type Objectives = readonly (readonly [quantile: number, error: number])[]
 
-/** A value that stands for `width` observations. The rank of the first one is known up to `delta`. */
+/**
+ * A value that stands for `width` observations. The rank of the first one, which is its position among all sorted
+ * observations, is known up to `delta`.
+ */
 type Part = { value: number; width: number; delta: number }
 
 export class QuantileStream {
@@ -34,18 +37,22 @@ export class QuantileStream {
     this.#minimum = Math.min(this.#minimum, sorted[0] ?? Infinity)
     const merged: Part[] = []
     let rank = 0
-    let at = 0
+    let partIndex = 0
     for (const value of sorted) {
-      for (; at < this.#parts.length && this.#parts[at]!.value <= value; at++) {
-        merged.push(this.#parts[at]!)
-        rank += this.#parts[at]!.width
+      for (; partIndex < this.#parts.length && this.#parts[partIndex]!.value <= value; partIndex++) {
+        const part = this.#parts[partIndex]!
+        merged.push(part)
+        rank += part.width
       }
-      const isLast = at === this.#parts.length
-      merged.push({ value, width: 1, delta: isLast ? 0 : Math.max(0, Math.floor(this.#error(rank)) - 1) })
+
+      // The rank of the largest value so far is exact.
+      const isLargest = partIndex === this.#parts.length
+      const delta = isLargest ? 0 : Math.max(0, Math.floor(this.#allowedRankError(rank)) - 1)
+      merged.push({ value, width: 1, delta })
       this.#count++
       rank++
     }
-    for (; at < this.#parts.length; at++) merged.push(this.#parts[at]!)
+    for (; partIndex < this.#parts.length; partIndex++) merged.push(this.#parts[partIndex]!)
     this.#parts = this.#compress(merged)
   }
 
@@ -55,46 +62,51 @@ export class QuantileStream {
     if (parts.length === 0) return NaN
     if (quantile === 0) return this.#minimum
     if (quantile === 1) return parts.at(-1)!.value
-    let wanted = Math.ceil(quantile * this.#count)
+
+    const targetRank = Math.ceil(quantile * this.#count)
     // Rounding the allowed error up would make 3 the median of 1, 2 and 3
-    wanted += this.#error(wanted) / 2
+    const allowedRankMax = targetRank + this.#allowedRankError(targetRank) / 2
+    // Returns the last value before the first one whose rank may be too high.
     let rank = 0
     for (let i = 1; i < parts.length; i++) {
-      rank += parts[i - 1]!.width
-      if (rank + parts[i]!.width + parts[i]!.delta > wanted) return parts[i - 1]!.value
+      const previous = parts[i - 1]!
+      const { width, delta } = parts[i]!
+      rank += previous.width
+      if (rank + width + delta > allowedRankMax) return previous.value
     }
     return parts.at(-1)!.value
   }
 
-  /** Allowed number of ranks between two values at this rank. */
-  #error(rank: number): number {
-    let least = Infinity
+  /** Allowed number of ranks between two values at this rank: the paper's invariant, for the strictest objective. */
+  #allowedRankError(rank: number): number {
+    let smallest = Infinity
     for (const [quantile, error] of this.#objectives) {
-      const here =
-        quantile * this.#count <= rank
-          ? (2 * error * rank) / quantile
-          : (2 * error * (this.#count - rank)) / (1 - quantile)
-      if (here < least) least = here
+      const isAboveQuantile = quantile * this.#count <= rank
+      const allowed = isAboveQuantile
+        ? (2 * error * rank) / quantile
+        : (2 * error * (this.#count - rank)) / (1 - quantile)
+      if (allowed < smallest) smallest = allowed
     }
-    return least
+    return smallest
   }
 
   /** Merges neighbours, beginning at the end, as far as the errors allow. */
   #compress(parts: readonly Part[]): Part[] {
     if (parts.length < 2) return [...parts]
-    const kept: Part[] = []
-    let after = { ...parts.at(-1)! }
-    let rank = this.#count - 1 - after.width
+    const compressed: Part[] = []
+    let successor = { ...parts.at(-1)! }
+    let rank = this.#count - 1 - successor.width
     for (let i = parts.length - 2; i >= 0; i--) {
       const part = parts[i]!
-      if (part.width + after.width + after.delta <= this.#error(rank)) after.width += part.width
+      const errorIfMerged = part.width + successor.width + successor.delta
+      if (errorIfMerged <= this.#allowedRankError(rank)) successor.width += part.width
       else {
-        kept.push(after)
-        after = { ...part }
+        compressed.push(successor)
+        successor = { ...part }
       }
       rank -= part.width
     }
-    kept.push(after)
-    return kept.reverse()
+    compressed.push(successor)
+    return compressed.reverse()
   }
 }

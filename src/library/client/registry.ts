@@ -60,54 +60,62 @@ export type Exposition = Readonly<{
   errors: readonly Error[]
 }>
 
+/** The buffer for an exposition is a little larger than the last one: by this factor, and by these bytes. */
+const bodyGrowthFactor = 1.02
+const bodySpareBytes = 256
+
 export class MetricRegistry {
   readonly #context: MetricContext
   readonly #options: RegistryOptions
+  /** The registered metrics and collectors. */
   readonly #sources = new Set<Source>()
   /** Described metrics by name, with their sources. */
-  readonly #known = new Map<string, { source: Source; desc: Desc }[]>()
+  readonly #descsByName = new Map<string, { source: Source; desc: Desc }[]>()
   /** Detects families whose series would have the same name. */
   readonly #names = new SeriesNames()
   /** The size of the last exposition in each format, from which the buffer of the next one is sized. */
-  readonly #bytes: Record<Format, number> = { text: 0, openmetrics: 0, protobuf: 0 }
+  readonly #lastBodyBytes: Record<Format, number> = { text: 0, openmetrics: 0, protobuf: 0 }
+
   constructor(context: MetricContext, options: RegistryOptions = {}) {
     this.#context = context
     this.#options = options
   }
 
   counter<const L extends readonly string[] = []>(options: CounterOptions<L>): Counter<L[number]> {
-    const metric = new NumberMetric(this.#desc('counter', options), this.#context)
+    const metric = new NumberMetric(this.#createDesc('counter', options), this.#context)
     return this.#add(metric, options.collect)
   }
+
   gauge<const L extends readonly string[] = []>(options: GaugeOptions<L>): Gauge<L[number]> {
-    const metric = new NumberMetric(this.#desc('gauge', options), this.#context)
+    const metric = new NumberMetric(this.#createDesc('gauge', options), this.#context)
     return this.#add(metric, options.collect)
   }
+
   histogram<const L extends readonly string[] = []>(options: HistogramOptions<L>): Histogram<L[number]> {
-    const native =
-      options.native === undefined || options.native === false
-        ? null
-        : nativeSettings(options.native === true ? {} : options.native)
+    const native = nativeSettings(options.native)
     const buckets = options.buckets ?? (native === null ? defaultBuckets : [])
-    return this.#add(new HistogramMetric(this.#desc('histogram', options), this.#context, buckets, native))
+    return this.#add(new HistogramMetric(this.#createDesc('histogram', options), this.#context, buckets, native))
   }
+
   summary<const L extends readonly string[] = []>(options: SummaryOptions<L>): Summary<L[number]> {
     const { objectives = {}, maxAgeSeconds = 600, ageBuckets = 5 } = options
     const sorted = Object.entries(objectives)
       .map(([quantile, error]) => [Number(quantile), error] as const)
       .sort(([a], [b]) => a - b)
     const settings = { objectives: sorted, maxAgeMs: maxAgeSeconds * 1000, ageBuckets }
-    return this.#add(new SummaryMetric(this.#desc('summary', options), this.#context, settings))
+    return this.#add(new SummaryMetric(this.#createDesc('summary', options), this.#context, settings))
   }
+
   info<const L extends readonly string[] = []>(options: MetricOptions<L>): Info<L[number]> {
-    return this.#add(new InfoMetric(this.#desc('info', options), this.#context))
+    return this.#add(new InfoMetric(this.#createDesc('info', options), this.#context))
   }
+
   stateSet<const S extends readonly string[], const L extends readonly string[] = []>(
     options: MetricOptions<L> & Readonly<{ states: S }>,
   ): StateSet<S[number], L[number]> {
     const name = (this.#options.prefix ?? '') + options.name
     // A state set has one more label, which is named after the metric and holds the state
-    const desc = this.#desc('stateset', { ...options, labels: [...(options.labels ?? []), name] })
+    const desc = this.#createDesc('stateset', { ...options, labels: [...(options.labels ?? []), name] })
     return this.#add(new StateSetMetric(desc, this.#context, options.states))
   }
 
@@ -116,36 +124,39 @@ export class MetricRegistry {
    * MetricError if it contradicts another metric.
    */
   register<T extends object>(source: T & (Collector | Registrable)): T {
-    const known = source as unknown as Source
-    const descs = isInstrument(known) ? [known.desc] : [...(known.describe?.() ?? [])]
-    if (this.#sources.has(known))
+    const typedSource = source as unknown as Source
+    const descs = isInstrument(typedSource) ? [typedSource.desc] : [...(typedSource.describe?.() ?? [])]
+    if (this.#sources.has(typedSource))
       throw new AlreadyRegisteredError(
         `cannot register ${descs[0]?.name ?? 'a collector'}: it is registered already`,
         source,
       )
-    for (const desc of descs) this.#check(desc)
-    this.#sources.add(known)
+    for (const desc of descs) this.#checkConflicts(desc)
+
+    this.#sources.add(typedSource)
     for (const desc of descs) {
-      pushTo(this.#known, desc.name, { source: known, desc })
+      pushTo(this.#descsByName, desc.name, { source: typedSource, desc })
       this.#names.add(desc)
     }
     return source
   }
+
   /** @returns whether it was registered. */
   unregister(source: Collector | Registrable): boolean {
-    const known = source as unknown as Source
-    if (!this.#sources.delete(known)) return false
-    for (const [name, all] of this.#known) {
-      const rest = all.filter((one) => one.source !== known)
-      if (rest.length === all.length) continue
-      if (rest.length > 0) this.#known.set(name, rest)
+    const typedSource = source as unknown as Source
+    if (!this.#sources.delete(typedSource)) return false
+    for (const [name, entries] of this.#descsByName) {
+      const remaining = entries.filter((entry) => entry.source !== typedSource)
+      if (remaining.length === entries.length) continue
+      if (remaining.length > 0) this.#descsByName.set(name, remaining)
       else {
-        this.#known.delete(name)
-        this.#names.remove(all[0]!.desc)
+        this.#descsByName.delete(name)
+        this.#names.remove(entries[0]!.desc)
       }
     }
     return true
   }
+
   sources(): Iterable<Source> {
     return this.#sources
   }
@@ -153,24 +164,27 @@ export class MetricRegistry {
   /** Collects and writes all metrics. Never rejects: errors are returned together with the other metrics. */
   async expose({ format = 'text', createdSeries = false, signal = null }: ExposeOptions = {}): Promise<Exposition> {
     const { errors, write } = await gather(this.#sources, signal)
-    const bytesExpected = Math.ceil(this.#bytes[format] * 1.02) + 256
+    const bytesExpected = Math.ceil(this.#lastBodyBytes[format] * bodyGrowthFactor) + bodySpareBytes
     const out =
       format === 'protobuf'
         ? new ProtobufWriter(bytesExpected)
         : new TextWriter({ openMetrics: format === 'openmetrics', createdSeries, bytesExpected })
     write(out)
     const body = out.finish()
-    this.#bytes[format] = body.length
+    this.#lastBodyBytes[format] = body.length
     return { body, errors }
   }
+
   /** All present values as a list. Rejects if something could not be collected. */
   async samples(): Promise<readonly ListedSample[]> {
-    const { errors, write } = await gather(this.#sources, null)
+    const noSignal = null
+    const { errors, write } = await gather(this.#sources, noSignal)
     if (errors.length > 0) throw errors[0]!
     const list = new SampleList()
     write(list)
     return list.samples
   }
+
   /** The metrics in the text format. Rejects if something could not be collected. */
   async text(): Promise<string> {
     const { body, errors } = await this.expose()
@@ -178,7 +192,7 @@ export class MetricRegistry {
     return new TextDecoder().decode(body)
   }
 
-  #desc(kind: Desc['kind'], options: MetricOptions): Desc {
+  #createDesc(kind: Desc['kind'], options: MetricOptions): Desc {
     const { prefix = '', labels = {} } = this.#options
     const constLabels = { ...labels, ...options.constLabels }
     return new Desc(kind, { ...options, name: prefix + options.name, constLabels })
@@ -186,17 +200,17 @@ export class MetricRegistry {
 
   /** Registers a metric, and returns it as its public type `M`. */
   #add<M>(metric: Metric, collect?: (metric: M, signal: AbortSignal | null) => unknown): M {
-    const shown = metric as unknown as M
-    if (collect !== undefined) metric.refresh = (signal) => collect(shown, signal)
+    const publicMetric = metric as unknown as M
+    if (collect !== undefined) metric.refresh = (signal) => collect(publicMetric, signal)
     this.register(metric as unknown as Registrable)
-    return shown
+    return publicMetric
   }
 
-  #check(desc: Desc): void {
-    const others = this.#known.get(desc.name) ?? []
+  #checkConflicts(desc: Desc): void {
+    const others = this.#descsByName.get(desc.name) ?? []
     for (const other of others) {
-      const why = desc.conflictWith(other.desc)
-      if (why !== null) throw new MetricError(`cannot register ${desc.name}: ${why}`)
+      const conflict = desc.conflictWith(other.desc)
+      if (conflict !== null) throw new MetricError(`cannot register ${desc.name}: ${conflict}`)
       if (other.desc.key === desc.key)
         throw new AlreadyRegisteredError(`cannot register ${desc.name}: it is registered already`, other.source)
     }
@@ -209,12 +223,11 @@ export class MetricRegistry {
 export type Registrable =
   Readonly<{ clear: (...args: never[]) => void }> | Readonly<{ set: (...args: never[]) => void }>
 
-function nativeSettings({
-  factor = 1.1,
-  bucketsMax = 160,
-  zeroThreshold = 2 ** -128,
-  resetAfterMs = 0,
-}: NativeOptions): NativeSettings {
+/** Applies the defaults to the option `native` of a histogram. Returns null if it has no native buckets. */
+function nativeSettings(option: boolean | NativeOptions | undefined): NativeSettings | null {
+  if (option === undefined || option === false) return null
+  const options: NativeOptions = option === true ? {} : option
+  const { factor = 1.1, bucketsMax = 160, zeroThreshold = 2 ** -128, resetAfterMs = 0 } = options
   if (!(factor > 1)) throw new MetricError(`cannot make native buckets with the factor ${factor}: it must be above 1`)
   return { schema: schemaOf(factor), bucketsMax, zeroThreshold, resetAfterMs }
 }

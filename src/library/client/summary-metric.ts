@@ -8,7 +8,7 @@ import type { FamilyWriter } from '../../../protocols/exposition/family-writer.t
 import type { Desc } from './desc.ts'
 import { fixLabels } from './fixed-labels.ts'
 import type { LabelObject } from './label-table.ts'
-import { noLabels, ObservingMetric, OneSeries, type MetricContext } from './metric.ts'
+import { initialRows, noLabels, noTimestampMs, ObservingMetric, OneSeries, type MetricContext } from './metric.ts'
 import { MetricError } from './metric-error.ts'
 import { notNumber } from './number-metric.ts'
 import { QuantileStream, type Objectives } from './quantile-stream.ts'
@@ -24,50 +24,56 @@ export type SummarySettings = Readonly<{
 }>
 
 /** Up to this many observations are buffered, and then sorted and merged together. */
-const waitingMax = 512
+const bufferedMax = 512
+const initialBufferLength = 16
 
 /** The streams of one series. */
 class Window {
   readonly #settings: SummarySettings
   readonly #streams: QuantileStream[]
-  #oldest = 0
+  #oldestIndex = 0
   /** When the oldest stream is restarted next. */
-  #endsMs: number
-  #waiting = new Float64Array(16)
-  /** The number of buffered observations in `#waiting`. */
-  #count = 0
+  #nextRotationMs: number
+  #buffered = new Float64Array(initialBufferLength)
+  #bufferedCount = 0
+
   constructor(settings: SummarySettings, nowMs: number) {
     this.#settings = settings
     this.#streams = Array.from({ length: settings.ageBuckets }, () => new QuantileStream(settings.objectives))
-    this.#endsMs = nowMs + settings.maxAgeMs / settings.ageBuckets
+    this.#nextRotationMs = nowMs + settings.maxAgeMs / settings.ageBuckets
   }
+
   observe(value: number, nowMs: number): void {
-    if (nowMs >= this.#endsMs) this.#rotate(nowMs)
-    if (this.#count === waitingMax) this.#merge()
-    else if (this.#count === this.#waiting.length) this.#waiting = growTo(this.#waiting, this.#count * 2)
-    this.#waiting[this.#count++] = value
+    if (nowMs >= this.#nextRotationMs) this.#rotate(nowMs)
+    if (this.#bufferedCount === bufferedMax) this.#flushBuffered()
+    else if (this.#bufferedCount === this.#buffered.length)
+      this.#buffered = growTo(this.#buffered, this.#bufferedCount * 2)
+    this.#buffered[this.#bufferedCount++] = value
   }
+
   quantiles(nowMs: number): number[] {
-    if (nowMs >= this.#endsMs) this.#rotate(nowMs)
-    this.#merge()
-    return this.#settings.objectives.map(([quantile]) => this.#streams[this.#oldest]!.quantile(quantile))
+    if (nowMs >= this.#nextRotationMs) this.#rotate(nowMs)
+    this.#flushBuffered()
+    return this.#settings.objectives.map(([quantile]) => this.#streams[this.#oldestIndex]!.quantile(quantile))
   }
-  #merge(): void {
-    if (this.#count === 0) return
-    const sorted = this.#waiting.subarray(0, this.#count).sort()
+
+  #flushBuffered(): void {
+    if (this.#bufferedCount === 0) return
+    const sorted = this.#buffered.subarray(0, this.#bufferedCount).sort()
     for (const stream of this.#streams) stream.merge(sorted)
-    this.#count = 0
+    this.#bufferedCount = 0
   }
+
   /** Restarts the oldest stream, once for each period that has passed. */
   #rotate(nowMs: number): void {
-    this.#merge()
-    const stepMs = this.#settings.maxAgeMs / this.#streams.length
-    const steps = Math.floor((nowMs - this.#endsMs) / stepMs) + 1
-    for (let i = 0; i < Math.min(steps, this.#streams.length); i++) {
-      this.#streams[this.#oldest]!.reset()
-      this.#oldest = (this.#oldest + 1) % this.#streams.length
+    this.#flushBuffered()
+    const periodMs = this.#settings.maxAgeMs / this.#streams.length
+    const periods = Math.floor((nowMs - this.#nextRotationMs) / periodMs) + 1
+    for (let i = 0; i < Math.min(periods, this.#streams.length); i++) {
+      this.#streams[this.#oldestIndex]!.reset()
+      this.#oldestIndex = (this.#oldestIndex + 1) % this.#streams.length
     }
-    this.#endsMs += steps * stepMs
+    this.#nextRotationMs += periods * periodMs
   }
 }
 
@@ -75,9 +81,10 @@ export class SummaryMetric extends ObservingMetric {
   readonly #settings: SummarySettings
   readonly #quantiles: Float64Array
   readonly #windows: Window[] = []
-  #sums = new Float64Array(4)
-  #counts = new Float64Array(4)
-  #created = new Float64Array(4)
+  #sums = new Float64Array(initialRows)
+  #counts = new Float64Array(initialRows)
+  #createdMs = new Float64Array(initialRows)
+
   constructor(desc: Desc, context: MetricContext, settings: SummarySettings, partial = false) {
     super(desc, context, partial)
     for (const [quantile, error] of settings.objectives) {
@@ -94,36 +101,38 @@ export class SummaryMetric extends ObservingMetric {
     if (!Number.isInteger(settings.ageBuckets) || settings.ageBuckets < 1) {
       throw new MetricError(`cannot make ${desc.name}: it needs one or more age buckets, not ${settings.ageBuckets}`)
     }
+
     this.#settings = settings
     this.#quantiles = Float64Array.from(settings.objectives, ([quantile]) => quantile)
     if (desc.labelNames.length === 0) this.row(noLabels)
   }
 
+  /** Initializes a new series. */
   protected override begin(row: number): void {
     if (row >= this.#sums.length) {
       const { capacity } = this.table
       this.#sums = growTo(this.#sums, capacity)
       this.#counts = growTo(this.#counts, capacity)
-      this.#created = growTo(this.#created, capacity)
+      this.#createdMs = growTo(this.#createdMs, capacity)
     }
     const nowMs = this.context.nowMs()
-    this.#sums[row] = this.#counts[row] = 0
-    this.#created[row] = nowMs
+    this.#sums[row] = 0
+    this.#counts[row] = 0
+    this.#createdMs[row] = nowMs
     if (this.#quantiles.length > 0) this.#windows[row] = new Window(this.#settings, nowMs)
   }
 
-  observe(first: LabelObject | number, second?: number): void {
-    if (typeof first === 'object' && first !== null) this.add(this.row(first), second!)
-    else this.add(this.row(noLabels), first)
+  observe(labelsOrValue: LabelObject | number, valueAfterLabels?: number): void {
+    const hasLabels = typeof labelsOrValue === 'object' && labelsOrValue !== null
+    if (hasLabels) this.add(this.row(labelsOrValue), valueAfterLabels!)
+    else this.add(this.row(noLabels), labelsOrValue)
   }
+
   labels(labels: LabelObject): object {
-    return fixLabels(
-      this,
-      labels,
-      ['observe', 'startTimer', 'remove', 'clear', 'get'],
-      (fixed) => new OneSummary(this, fixed),
-    )
+    const methods = ['observe', 'startTimer', 'remove', 'clear', 'get']
+    return fixLabels(this, labels, methods, (fixed) => new OneSummary(this, fixed))
   }
+
   get(labels: LabelObject = noLabels): { count: number; sum: number } {
     const row = this.table.find(labels)
     return row < 0 ? { count: 0, sum: 0 } : { count: this.#counts[row]!, sum: this.#sums[row]! }
@@ -142,7 +151,9 @@ export class SummaryMetric extends ObservingMetric {
     for (let row = 0; row < this.table.length; row++) {
       if (!this.table.has(row)) continue
       const values = this.#windows[row]?.quantiles(nowMs) ?? []
-      if (this.#settings.removesIdle === true && values.length > 0 && values.every(Number.isNaN)) {
+      // All quantiles are NaN if the window has no observations.
+      const isIdle = values.length > 0 && values.every(Number.isNaN)
+      if (this.#settings.removesIdle === true && isIdle) {
         this.table.removeRow(row)
         continue
       }
@@ -151,8 +162,8 @@ export class SummaryMetric extends ObservingMetric {
         values,
         sum: this.#sums[row]!,
         count: this.#counts[row]!,
-        createdMs: this.#created[row]!,
-        timeMs: 0,
+        createdMs: this.#createdMs[row]!,
+        timeMs: noTimestampMs,
       })
     }
   }

@@ -1,8 +1,6 @@
 // Holds the elections for all targets of all HA pairs (target-election.ts). A single process runs them, even in a hive.
 // The results are kept only in memory, for two reasons: receivers send their last results with each claim, and the
 // storage protects each series against a wrong result (src/ingest/ha-pairs/series-rule.ts).
-// A claim describes the samples that one request has of one target from one server (protocols/bus/pair-claims.ts).
-// `replica` is the name of a server of a pair.
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data
 // where the label is missing or means something else. Here, servers compete only after they have sent an equal series,
@@ -10,8 +8,11 @@
 //
 // A pair prefers the server whose last failure is longer ago, and on a tie the server with the lower name. So the pair
 // does not switch back to a server that has just restarted, whose rules are evaluated without the samples it missed.
-// The result is a timeline: a list of terms, which are the ranges of time in which one server, the leader, supplies the
-// target. A site is a hash of the labels that identify a pair, such as `cluster` and `region`.
+//
+//   replica    the name of one server of a pair; the other server is its partner
+//   claim      a summary of the samples that one remote-write request has of one target from one server
+//   timeline   the result of an election: the ranges of time (terms) in which each server supplies the target
+//   site       a hash of the labels that identify a pair, such as `cluster` and `region`
 import { limits } from '../../../core/base/limits.ts'
 import { TargetElection, type Pair } from './target-election.ts'
 import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
@@ -19,11 +20,15 @@ import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 /** Returns a timeline for each claim. Never rejects. */
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
 
-/**
- * The progress of one server at one site. `newestMs` is the time of its newest sample. The server counts as down until
- * it sends a sample after `dueMs`, the time of the scrape that it missed. `failedMs` is the time of its last failure.
- */
-type Progress = { newestMs: number; dueMs: number; failedMs: number }
+/** The progress of one server at one site. */
+type Progress = {
+  newestSampleMs: number
+  /** The time of the last scrape that the server has missed. It counts as down until it sends a newer sample. */
+  missedScrapeMs: number
+  lastFailureMs: number
+}
+
+const neverMs = -Infinity
 
 /** The most partners that are remembered for one server. The oldest is dropped first. */
 const partnersMax = 16
@@ -35,69 +40,79 @@ const behindMsMax = 300_000
  * generations of `RecentMap`, even for a target whose series are rejected by a limit.
  */
 const headBytesPerTarget = 16 << 10
-const targetsLeast = 5_000
+const targetsMin = 5_000
 
 /**
  * The number of targets whose elections are kept.
  * @param headBytes the memory that is available for series.
  */
 export function electedTargetsMax(headBytes: number): number {
-  return Math.min(limits.pairTargetsMax, Math.max(targetsLeast, Math.floor(headBytes / headBytesPerTarget)))
+  return Math.min(limits.pairTargetsMax, Math.max(targetsMin, Math.floor(headBytes / headBytesPerTarget)))
 }
 
 export class Elections {
   /** Different pairs may have targets with equal labels, and each has its own election. */
-  readonly #targets: RecentMap<TargetElection[]>
+  readonly #electionsByTarget: RecentMap<TargetElection[]>
   /** By tenant and server: the servers that it competes with. */
   readonly #partners: RecentMap<Set<string>>
   /** By tenant, site and server. */
   readonly #progress: RecentMap<Progress>
 
   constructor(targetsMax: number = limits.pairTargetsMax) {
-    this.#targets = new RecentMap(targetsMax, () => [])
+    this.#electionsByTarget = new RecentMap(targetsMax, () => [])
     this.#partners = new RecentMap(targetsMax, () => new Set())
-    this.#progress = new RecentMap(targetsMax, () => ({ newestMs: -Infinity, dueMs: -Infinity, failedMs: -Infinity }))
+    this.#progress = new RecentMap(targetsMax, () => ({
+      newestSampleMs: neverMs,
+      missedScrapeMs: neverMs,
+      lastFailureMs: neverMs,
+    }))
   }
 
   elect(claims: readonly Claim[], nowMs: number): Timeline[] {
-    for (const map of [this.#targets, this.#partners, this.#progress]) map.expire(nowMs)
-    const lists = claims.map(({ tenant, target }) => this.#targets.get(`${target} ${tenant}`))
-    claims.forEach((claim, i) => this.#findPartners(claim, lists[i]!))
+    for (const map of [this.#electionsByTarget, this.#partners, this.#progress]) map.expire(nowMs)
+    const electionLists = claims.map(({ tenant, target }) => this.#electionsByTarget.get(`${target} ${tenant}`))
+    claims.forEach((claim, i) => this.#recordPartners(claim, electionLists[i]!))
+
+    // `claim.known` is the last timeline that the receiver got. It restores what this process has lost in a restart.
     for (const [i, claim] of claims.entries()) {
-      if (lists[i]!.length === 0) this.#recallFailure(claim)
-      const term = claim.known?.terms.at(-1)
-      if (term !== undefined) this.#noteProgress(claim, term.replica, term.toMs)
+      const isNewTarget = electionLists[i]!.length === 0
+      if (isNewTarget) this.#restoreFailure(claim)
+      const lastTerm = claim.known?.terms.at(-1)
+      if (lastTerm !== undefined) this.#noteProgress(claim, lastTerm.replica, lastTerm.toMs)
     }
+
     return claims.map((claim, i) => {
       this.#noteProgress(claim, claim.replica, claim.times.at(-1)!)
-      const election = this.#electionOf(claim, lists[i]!)
-      return election.claim(claim, this.#pairOf(claim))
+      const election = this.#findOrStartElection(claim, electionLists[i]!)
+      return election.claim(claim, this.#sharedPairState(claim))
     })
   }
 
   /** Gives a target's election access to what all targets of the pair share: failures and the preferred server. */
-  #pairOf(claim: Claim): Pair {
-    const failedMs = (replica: string): number => this.#progressOf(claim, replica).failedMs
+  #sharedPairState(claim: Claim): Pair {
+    const lastFailureMs = (replica: string): number => this.#progressOf(claim, replica).lastFailureMs
     return {
-      fail: (replica, dueMs, wasSending) => {
-        this.#progressOf(claim, replica).dueMs = dueMs
-        if (wasSending) this.#noteFailure(claim, replica, dueMs)
+      fail: (replica, missedScrapeMs, wasSending) => {
+        this.#progressOf(claim, replica).missedScrapeMs = missedScrapeMs
+        if (wasSending) this.#noteFailure(claim, replica, missedScrapeMs)
       },
-      prefers: (replica, other) =>
-        failedMs(replica) === failedMs(other) ? replica < other : failedMs(replica) < failedMs(other),
+      prefers: (replica, other) => {
+        if (lastFailureMs(replica) === lastFailureMs(other)) return replica < other
+        return lastFailureMs(replica) < lastFailureMs(other)
+      },
     }
   }
 
   #noteFailure(claim: Claim, replica: string, timeMs: number): void {
     const progress = this.#progressOf(claim, replica)
-    progress.failedMs = Math.max(progress.failedMs, timeMs)
+    progress.lastFailureMs = Math.max(progress.lastFailureMs, timeMs)
   }
 
   /** Restores failures after this process has restarted: a server failed when it last lost a target to its partner. */
-  #recallFailure(claim: Claim): void {
+  #restoreFailure(claim: Claim): void {
     const terms = claim.known?.hasEnded === false ? claim.known.terms : []
-    const lost = terms.findLast(({ replica }) => replica !== terms.at(-1)!.replica)
-    if (lost !== undefined) this.#noteFailure(claim, lost.replica, lost.toMs)
+    const lostTerm = terms.findLast(({ replica }) => replica !== terms.at(-1)!.replica)
+    if (lostTerm !== undefined) this.#noteFailure(claim, lostTerm.replica, lostTerm.toMs)
   }
 
   #partnersOf({ tenant }: Claim, replica: string): Set<string> {
@@ -111,25 +126,27 @@ export class Elections {
 
   #noteProgress(claim: Claim, replica: string, timeMs: number): void {
     const progress = this.#progressOf(claim, replica)
-    progress.newestMs = Math.max(progress.newestMs, timeMs)
+    progress.newestSampleMs = Math.max(progress.newestSampleMs, timeMs)
   }
 
   /**
-   * Records two servers as partners if both have sent the same series (equal probe ranks), or if the receiver's last
-   * result has a term of the other server.
+   * Records two servers as partners if the receiver's last timeline has a term of the other server, or if both have
+   * sent the same series.
    */
-  #findPartners(claim: Claim, elections: readonly TargetElection[]): void {
-    const add = (replica: string, partner: string): void => {
+  #recordPartners(claim: Claim, elections: readonly TargetElection[]): void {
+    const addPartner = (replica: string, partner: string): void => {
       const partners = this.#partnersOf(claim, replica).add(partner)
       if (partners.size > partnersMax) partners.delete(partners.values().next().value!)
     }
     const pairWith = (replica: string): void => {
-      add(replica, claim.replica)
-      add(claim.replica, replica)
+      addPartner(replica, claim.replica)
+      addPartner(claim.replica, replica)
     }
-    // `known` is the receiver's last timeline. A probe is one series of a claim, and its rank is a hash of its labels.
-    const earlier = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
-    if (earlier !== undefined) pairWith(earlier.replica)
+
+    const partnerTerm = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
+    if (partnerTerm !== undefined) pairWith(partnerTerm.replica)
+
+    // A claim names one of its series, the probe, by a hash of its labels, the rank. Equal ranks mean the same series.
     for (const { candidates } of elections)
       for (const [replica, { probeRank }] of candidates)
         if (replica !== claim.replica && probeRank === claim.probe?.rank) pairWith(replica)
@@ -139,22 +156,24 @@ export class Elections {
    * Finds or starts the election for the claim's target and pair. If each server got its own election before the two
    * were known as partners, the older election is used from then on.
    */
-  #electionOf(claim: Claim, elections: TargetElection[]): TargetElection {
-    const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
-    const known = elections.find(({ candidates }) => pair.some((replica) => candidates.has(replica)))
-    if (known !== undefined) return known
+  #findOrStartElection(claim: Claim, elections: TargetElection[]): TargetElection {
+    const replicas = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
+    const existing = elections.find(({ candidates }) => replicas.some((replica) => candidates.has(replica)))
+    if (existing !== undefined) return existing
+
     // The first leader is the preferred one among the servers that are neither down nor far behind.
-    const working = pair.filter((replica) => {
-      const { newestMs, dueMs } = this.#progressOf(claim, replica)
-      return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)
+    const healthyReplicas = replicas.filter((replica) => {
+      const { newestSampleMs, missedScrapeMs } = this.#progressOf(claim, replica)
+      return replica === claim.replica || newestSampleMs > Math.max(missedScrapeMs, claim.times[0]! - behindMsMax)
     })
-    if (elections.length === limits.pairsPerTargetMax) elections.shift()
-    elections.push(
-      new TargetElection(
-        working.reduce((best, replica) => (this.#pairOf(claim).prefers(replica, best) ? replica : best)),
-      ),
+    const leader = healthyReplicas.reduce((best, replica) =>
+      this.#sharedPairState(claim).prefers(replica, best) ? replica : best,
     )
-    return elections.at(-1)!
+
+    if (elections.length === limits.pairsPerTargetMax) elections.shift()
+    const election = new TargetElection(leader)
+    elections.push(election)
+    return election
   }
 }
 
@@ -163,9 +182,9 @@ class RecentMap<T> {
   static readonly #generationMs = 6 * 3_600_000
   readonly #sizeMax: number
   readonly #create: () => T
-  #young = new Map<string, T>()
-  #old = new Map<string, T>()
-  #sinceMs = -Infinity
+  #current = new Map<string, T>()
+  #previous = new Map<string, T>()
+  #generationStartMs = neverMs
 
   constructor(sizeMax: number, create: () => T) {
     this.#sizeMax = sizeMax
@@ -173,15 +192,19 @@ class RecentMap<T> {
   }
 
   get(key: string): T {
-    let value = this.#young.get(key)
-    if (value === undefined) this.#young.set(key, (value = this.#old.get(key) ?? this.#create()))
+    let value = this.#current.get(key)
+    if (value === undefined) {
+      value = this.#previous.get(key) ?? this.#create()
+      this.#current.set(key, value)
+    }
     return value
   }
 
+  /** Starts a new generation if the current one is too large or too old. */
   expire(nowMs: number): void {
-    if (this.#young.size <= this.#sizeMax && nowMs - this.#sinceMs < RecentMap.#generationMs) return
-    this.#old = this.#young
-    this.#young = new Map()
-    this.#sinceMs = nowMs
+    if (this.#current.size <= this.#sizeMax && nowMs - this.#generationStartMs < RecentMap.#generationMs) return
+    this.#previous = this.#current
+    this.#current = new Map()
+    this.#generationStartMs = nowMs
   }
 }

@@ -1,18 +1,19 @@
-// Persists the HA pair state of a receiver on its own disk: the held samples (pair-writer.ts), which have already been
-// acknowledged, and the last timeline of each source (sources.ts). The shards' log contains the held samples too, but
-// it may be trimmed while they are still needed.
+// A log on the receiver's own disk that lets two things about HA pairs survive a restart:
+//   - Held samples (pair-writer.ts): acknowledged samples of a standby server, kept in case the elected server fails.
+//     The shards' log contains them too, but it may be trimmed while they are still needed.
+//   - Timelines, which say which server was elected when. There is one for each source: one target as one server sends
+//     it (sources.ts).
 //
-// A record contains timelines and a write batch whose refs are the receiver's handles. The labels of a series are
-// written only once, in an announcement when it is opened. So before the log can be trimmed it must be compacted: the
-// announcements of the open series and all timelines are copied to its end.
+// A record contains timelines and a write batch. The batch refers to each series by a number (`ref`), which is the
+// receiver's handle for it. The labels of a series are written only once, in an announcement when it is opened. So
+// before the log can be trimmed it must be compacted: the announcements of the open series and all timelines are copied
+// to its end.
 //
 // Recovery reads announcements and timelines from offset `base`, and samples from offset `floor`. Every record stores
 // both offsets, and those of the last record apply.
 //
-//   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
-//
-// Held samples are those of a standby server that are kept in case the elected server fails. A source is one target as
-// one server sends it, and its timeline says which server was elected when. A handle is the number of an open series.
+//             base                                  floor                                  end
+//   ─ trimmed ─┼─ only announcements and timelines ──┼─ announcements, timelines, samples ──┤
 import { growTo } from '../../../core/base/grow-column.ts'
 import type { SeriesHandle } from '../../../core/model/appender.ts'
 import { readAnnouncements } from '../../../../protocols/bus/announcements.ts'
@@ -49,6 +50,13 @@ const version = 1
 const recordBytesMax = 256 << 10
 const timelinesPerRecordMax = 500
 const codec = msgpackCodec()
+const firstOffset = 1
+/** In place of the offset of an announcement. */
+const notOpen = 0
+/** A write batch has a field for its time of appending, which the journal does not need. */
+const unusedAppendTimeMs = 0
+const unknownStartTimeMs = 0
+const growthFactor = 1.25
 
 export class Journal {
   readonly #timelinesMax: number
@@ -57,33 +65,33 @@ export class Journal {
   /** Null until `open`; nothing is written without it. */
   #log: JournalLog | null = null
   /** The offset of the record that is being built. */
-  offset = 1
+  offset = firstOffset
   readonly #builder = new WriteBatchBuilder()
   /** The timelines for the record that is being built. */
-  #changed: [string, Timeline][] = []
-  #base = 1
-  #floor = 1
-  /** Whether `#base` or `#floor` has changed since the last record was sealed. */
-  #hasMoved = false
+  #changedTimelines: [string, Timeline][] = []
+  #baseOffset = firstOffset
+  #floorOffset = firstOffset
+  /** Whether `#baseOffset` or `#floorOffset` has changed since the last record was completed. */
+  #haveOffsetsChanged = false
   /**
    * Records that are not durable yet. A record that the log rejects stays queued, because later records need its
    * announcements.
    */
-  readonly #queue: Uint8Array[] = []
-  #writing: Promise<void> = Promise.resolve()
+  readonly #unwrittenRecords: Uint8Array[] = []
+  #lastFlush: Promise<void> = Promise.resolve()
   /** Whether the last flush has failed. */
   hasFailed = false
-  /** By handle: the offset of the record that announces the series; 0 if the series is not open. */
-  #announcedAt = new Float64Array(0)
-  /** The size of all records that this run has sealed. */
+  /** By handle: the offset of the record that announces the series, or `notOpen`. */
+  #announcementOffsets = new Float64Array(0)
+  /** The size of all records that this run has completed. */
   #writtenBytes = 0
   /** The value of `#writtenBytes` above which the log is compacted next. */
-  #compactsAtBytes = 0
+  #nextCompactionBytes = 0
   /**
    * The range of offsets that holds the copies made by the last compaction. `from` becomes the new base once no sample
    * before `to` is held any more.
    */
-  #copies: Readonly<{ from: number; to: number }> | null = null
+  #copiedRange: Readonly<{ from: number; to: number }> | null = null
 
   constructor(timelinesMax: number) {
     this.#timelinesMax = timelinesMax
@@ -96,28 +104,36 @@ export class Journal {
    */
   async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
     this.#log = log
-    const from = (this.#base = this.#floor = this.offset = log.end() + 1)
+    const firstNewOffset = log.end() + 1
+    this.offset = firstNewOffset
+    this.#baseOffset = firstNewOffset
+    this.#floorOffset = firstNewOffset
+
     // Reads only the last record, whose offsets apply.
-    for await (const { base, floor } of this.#read(Math.max(1, log.end()))) {
-      this.#base = base
-      this.#floor = floor
+    for await (const { base, floor } of this.#read(Math.max(firstOffset, log.end()))) {
+      this.#baseOffset = base
+      this.#floorOffset = floor
     }
+
     // Only the series that still have samples from `floor` on are opened again.
-    const wanted = new Set<number>()
-    for await (const { batch } of this.#read(this.#floor)) {
-      for (const ref of batch.refs) wanted.add(ref)
-      for (const { ref } of batch.histograms) wanted.add(ref)
+    const refsWithSamples = new Set<number>()
+    for await (const { batch } of this.#read(this.#floorOffset)) {
+      for (const ref of batch.refs) refsWithSamples.add(ref)
+      for (const { ref } of batch.histograms) refsWithSamples.add(ref)
     }
+
     const handles = new Map<number, SeriesHandle>()
     const samples = new WriteColumns()
-    for await (const { offset, batch, timelines } of this.#read(this.#base)) {
-      for (const [key, timeline] of timelines) this.#remember(key, timeline)
+    for await (const { offset, batch, timelines } of this.#read(this.#baseOffset)) {
+      for (const [key, timeline] of timelines) this.#cacheTimeline(key, timeline)
       readAnnouncements(batch.announcements, (ref, bytes, start, end) => {
-        if (wanted.has(ref)) handles.set(ref, reopen(bytes.subarray(start, end)))
+        if (refsWithSamples.has(ref)) handles.set(ref, reopen(bytes.subarray(start, end)))
       })
-      if (offset >= this.#floor) addSamples(batch, handles, samples)
+      if (offset >= this.#floorOffset) addSamples(batch, handles, samples)
     }
-    this.#endCopies(from, 0)
+
+    // `reopen` has announced the series again, so recovery has made the same copies as a compaction.
+    this.#finishCopying({ from: firstNewOffset, bytesBefore: 0 })
     return samples
   }
 
@@ -135,15 +151,15 @@ export class Journal {
   }
 
   setTimeline(key: string, timeline: Timeline): void {
-    const known = this.#timelines.get(key)
-    if (known !== undefined && isSameTimeline(known, timeline)) return
-    this.#remember(key, timeline)
+    const previous = this.#timelines.get(key)
+    if (previous !== undefined && isSameTimeline(previous, timeline)) return
+    this.#cacheTimeline(key, timeline)
     if (this.#log === null) return
-    this.#changed.push([key, timeline])
-    this.#sealIfFull()
+    this.#changedTimelines.push([key, timeline])
+    this.#completeRecordIfFull()
   }
 
-  #remember(key: string, timeline: Timeline): void {
+  #cacheTimeline(key: string, timeline: Timeline): void {
     this.#timelines.delete(key)
     this.#timelines.set(key, timeline)
     if (this.#timelines.size > this.#timelinesMax) this.#timelines.delete(this.#timelines.keys().next().value!)
@@ -151,18 +167,18 @@ export class Journal {
 
   announce(handle: SeriesHandle, series: Uint8Array): void {
     if (this.#log === null) return
-    if (handle >= this.#announcedAt.length)
-      this.#announcedAt = growTo(this.#announcedAt, Math.ceil(1.25 * (handle + 1)))
-    this.#announcedAt[handle] = this.offset
+    if (handle >= this.#announcementOffsets.length)
+      this.#announcementOffsets = growTo(this.#announcementOffsets, Math.ceil(growthFactor * (handle + 1)))
+    this.#announcementOffsets[handle] = this.offset
     this.#builder.announce(handle, series)
-    this.#sealIfFull()
+    this.#completeRecordIfFull()
   }
 
   release(handle: SeriesHandle): void {
     if (this.#log === null) return
-    this.#announcedAt[handle] = 0
+    this.#announcementOffsets[handle] = notOpen
     // A record's announcements precede its samples, so the next series with this handle must be in a later record
-    if (!this.#builder.empty) this.#seal()
+    if (!this.#builder.empty) this.#completeRecord()
   }
 
   /** Adds one sample. `entry` indexes the floats first, and the histograms after them. */
@@ -172,45 +188,56 @@ export class Journal {
       this.#builder.add(handles[entry]!, times[entry]!, values[entry]!)
       if (startTimes !== null) this.#builder.startedAt(startTimes[entry]!)
     } else {
-      const { handle, timeMs, histogram, startTimeMs = 0 } = histograms[entry - length]!
+      const { handle, timeMs, histogram, startTimeMs = unknownStartTimeMs } = histograms[entry - length]!
       this.#builder.addHistogram({ ref: handle, timeMs, histogram, startTimeMs })
     }
-    this.#sealIfFull()
+    this.#completeRecordIfFull()
   }
 
-  #sealIfFull(): void {
-    if (this.#builder.byteLength > recordBytesMax || this.#changed.length >= timelinesPerRecordMax) this.#seal()
+  #completeRecordIfFull(): void {
+    if (this.#builder.byteLength > recordBytesMax || this.#changedTimelines.length >= timelinesPerRecordMax)
+      this.#completeRecord()
   }
 
   /** Completes the record that is being built, and queues it for the next flush. */
-  #seal(): void {
+  #completeRecord(): void {
     const record: JournalRecord = {
       version,
-      base: this.#base,
-      floor: this.#floor,
-      timelines: this.#changed,
-      // The journal does not need the batch's time of appending, so that is 0.
-      batch: this.#builder.encode(0),
+      base: this.#baseOffset,
+      floor: this.#floorOffset,
+      timelines: this.#changedTimelines,
+      batch: this.#builder.encode(unusedAppendTimeMs),
     }
     const bytes = new Uint8Array(codec.pack(record))
-    this.#queue.push(bytes)
+    this.#unwrittenRecords.push(bytes)
     this.#writtenBytes += bytes.length
-    this.#changed = []
-    this.#hasMoved = false
+    this.#changedTimelines = []
+    this.#haveOffsetsChanged = false
     this.offset++
   }
 
   /** Resolves when everything so far is durable. Calls during a write share the next record. */
   flush(): Promise<void> {
-    const { offset } = this
+    const offsetAtCall = this.offset
     const write = async (): Promise<void> => {
-      if (offset === this.offset && (!this.#builder.empty || this.#changed.length > 0 || this.#hasMoved)) this.#seal()
-      for (; this.#queue.length > 0; this.#queue.shift()) await this.#log!.append(this.#queue[0]!)
+      const isSameRecord = offsetAtCall === this.offset
+      if (isSameRecord && this.#hasRecordContent()) this.#completeRecord()
+
+      while (this.#unwrittenRecords.length > 0) {
+        await this.#log!.append(this.#unwrittenRecords[0]!)
+        this.#unwrittenRecords.shift()
+      }
       this.hasFailed = false
     }
-    const written = this.#writing.then(write)
-    this.#writing = written.catch(() => void (this.hasFailed = true))
-    return written
+    const flushed = this.#lastFlush.then(write)
+    this.#lastFlush = flushed.catch(() => {
+      this.hasFailed = true
+    })
+    return flushed
+  }
+
+  #hasRecordContent(): boolean {
+    return !this.#builder.empty || this.#changedTimelines.length > 0 || this.#haveOffsetsChanged
   }
 
   /**
@@ -219,16 +246,17 @@ export class Journal {
    */
   async advance(floor: number): Promise<void> {
     if (this.#log === null) return
-    this.#hasMoved ||= floor !== this.#floor
-    this.#floor = floor
-    if (this.#copies !== null && floor >= this.#copies.to) {
-      this.#base = this.#copies.from
-      this.#copies = null
-      this.#hasMoved = true
+    this.#haveOffsetsChanged ||= floor !== this.#floorOffset
+    this.#floorOffset = floor
+    if (this.#copiedRange !== null && floor >= this.#copiedRange.to) {
+      this.#baseOffset = this.#copiedRange.from
+      this.#copiedRange = null
+      this.#haveOffsetsChanged = true
     }
+
     await this.flush()
-    await this.#log.trim(this.#base)
-    if (this.#copies === null && this.#writtenBytes > this.#compactsAtBytes) await this.#compact()
+    await this.#log.trim(this.#baseOffset)
+    if (this.#copiedRange === null && this.#writtenBytes > this.#nextCompactionBytes) await this.#compact()
   }
 
   async close(): Promise<void> {
@@ -240,29 +268,30 @@ export class Journal {
     const from = this.offset
     const bytesBefore = this.#writtenBytes
     await this.flush()
-    for await (const { offset, batch } of this.#read(this.#base)) {
+    for await (const { offset, batch } of this.#read(this.#baseOffset)) {
       readAnnouncements(batch.announcements, (ref, bytes, start, end) => {
-        if (this.#announcedAt[ref] === offset) this.announce(ref, bytes.subarray(start, end))
+        const isCurrent = this.#announcementOffsets[ref] === offset
+        if (isCurrent) this.announce(ref, bytes.subarray(start, end))
       })
     }
-    this.#endCopies(from, bytesBefore)
+    this.#finishCopying({ from, bytesBefore })
     await this.flush()
   }
 
   /**
    * Completes a compaction or a recovery: writes all timelines, records the range of the copies, and sets the size at
-   * which to compact again.
-   * @param bytesBefore `#writtenBytes` before the first copy.
+   * which to compact again. `from` is the offset of the first copy, and `bytesBefore` is `#writtenBytes` before it.
    */
-  #endCopies(from: number, bytesBefore: number): void {
+  #finishCopying({ from, bytesBefore }: Readonly<{ from: number; bytesBefore: number }>): void {
     for (const entry of this.#timelines) {
-      this.#changed.push(entry)
-      this.#sealIfFull()
+      this.#changedTimelines.push(entry)
+      this.#completeRecordIfFull()
     }
-    this.#seal()
-    this.#copies = { from, to: this.offset }
-    this.#compactsAtBytes =
-      this.#writtenBytes + Math.max(this.#log!.segmentBytes, 2 * (this.#writtenBytes - bytesBefore))
+    this.#completeRecord()
+    this.#copiedRange = { from, to: this.offset }
+
+    const copiedBytes = this.#writtenBytes - bytesBefore
+    this.#nextCompactionBytes = this.#writtenBytes + Math.max(this.#log!.segmentBytes, 2 * copiedBytes)
   }
 }
 
@@ -272,7 +301,7 @@ function addSamples(batch: WriteBatch, handles: ReadonlyMap<number, SeriesHandle
     const handle = handles.get(batch.refs[i]!)
     if (handle === undefined) continue
     into.add(handle, batch.times[i]!, batch.values[i]!)
-    into.startedAt(batch.startTimes?.[i] ?? 0)
+    into.startedAt(batch.startTimes?.[i] ?? unknownStartTimeMs)
   }
   for (const { ref, ...sample } of batch.histograms)
     if (handles.has(ref)) into.histograms.push({ ...sample, handle: handles.get(ref)! })

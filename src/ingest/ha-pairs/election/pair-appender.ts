@@ -26,8 +26,10 @@ export type PairOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
     onUnexpected: (label: string) => void
   }>
 
+const serversPerPair = 2
+
 /** The defaults of Mimir and of prometheus-operator. */
-const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
+const commonReplicaLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
 
 export class PairAppender implements Appender {
   /** The scope of the request whose series are being opened. Tenants have separate elections. */
@@ -39,25 +41,25 @@ export class PairAppender implements Appender {
   readonly #writer: PairWriter
   readonly #appender: Appender
   readonly #options: PairOptions
-  readonly #labels: ReplicaLabels
-  readonly #tagged = new ByteWriter(1024)
+  readonly #replicaLabels: ReplicaLabels
+  readonly #taggedBuffer = new ByteWriter(1024)
   #isTagging = false
   /** Whether `onUnexpected` may still be called. */
-  #looksForCommon: boolean
+  #mayReportUnexpected: boolean
 
   /**
    * @param heldMax the most samples that may wait for an election.
    * @param targetsMax the most targets whose results are kept, for each of the two servers.
    */
   constructor(appender: Appender, options: PairOptions, heldMax: number, targetsMax: number) {
-    this.#journal = new Journal(2 * targetsMax)
+    this.#journal = new Journal(serversPerPair * targetsMax)
     this.#sources = new Sources(options.labels)
     const { elect, clock } = options
     this.#writer = new PairWriter({ appender, sources: this.#sources, journal: this.#journal, elect, clock, heldMax })
     this.#appender = appender
     this.#options = options
-    this.#labels = new ReplicaLabels(options.labels)
-    this.#looksForCommon = options.labels.length === 0
+    this.#replicaLabels = new ReplicaLabels(options.labels)
+    this.#mayReportUnexpected = options.labels.length === 0
   }
 
   /**
@@ -71,28 +73,37 @@ export class PairAppender implements Appender {
   }
 
   openBytes: Appender['openBytes'] = (labels) => {
-    const unexpected = this.#looksForCommon ? commonLabels.find(labels) : null
-    if (unexpected !== null) {
-      this.#looksForCommon = false
-      this.#options.onUnexpected(unexpected)
+    const unexpectedLabel = this.#mayReportUnexpected ? commonReplicaLabels.find(labels) : null
+    if (unexpectedLabel !== null) {
+      this.#mayReportUnexpected = false
+      this.#options.onUnexpected(unexpectedLabel)
     }
-    this.#tagged.length = 0
-    if (!this.#isTagging || !this.#labels.replace(labels, this.#tagged)) return this.#appender.openBytes(labels)
-    const tagged = this.#tagged.written()
+
+    this.#taggedBuffer.length = 0
+    // `replace` writes the tagged labels into the buffer, or returns false if the series has no replica label.
+    const isTagged = this.#isTagging && this.#replicaLabels.replace(labels, this.#taggedBuffer)
+    if (!isTagged) return this.#appender.openBytes(labels)
+
+    const tagged = this.#taggedBuffer.written()
     const handle = this.#appender.openBytes(tagged)
     this.#sources.add(handle, this.scope, labels, tagged)
     this.#journal.announce(handle, this.#sources.describe(handle, tagged))
     return handle
   }
+
   open: Appender['open'] = (labels) => this.#appender.open(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
-  // A tagged series is released by the writer, which keeps it open while waiting samples refer to it.
-  release: Appender['release'] = (handle) =>
-    (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
+
+  release: Appender['release'] = (handle) => {
+    // A tagged series is released by the writer, which keeps it open while waiting samples refer to it.
+    const isTagged = this.#sources.of(handle) !== null
+    return isTagged ? this.#writer.release(handle) : this.#appender.release(handle)
+  }
+
   append: Appender['append'] = (batch) => {
     // Synthetic samples, such as zeros at start times, were added by Promhive and come from no scrape.
     const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
-    return (isElecting ? this.#writer : this.#appender).append(batch)
+    return isElecting ? this.#writer.append(batch) : this.#appender.append(batch)
   }
 
   /** Restores the samples that were waiting for an election when the previous run ended. */

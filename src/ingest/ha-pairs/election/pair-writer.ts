@@ -6,8 +6,11 @@
 //
 // A sample is undecided if it is newer than everything that the elected server (the leader) has sent. Such samples are
 // held in memory, usually for a scrape or two, and are written to the journal before they are acknowledged.
-// A source is one target as one server sends it. A claim summarizes a source's samples for the election, which returns
-// a timeline: the terms, or ranges of time, in which each server is elected. The journal is a log on this node's disk.
+//
+//   source     one target as one server sends it
+//   claim      a summary of a source's samples, which is the input of the election
+//   timeline   the election's result: the ranges of time (terms) in which each server is elected
+//   journal    a log on this node's disk, from which the held samples are restored after a restart
 import { PromhiveError } from '../../../core/base/errors.ts'
 import {
   Transaction,
@@ -23,8 +26,8 @@ import { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
 import type { Claim, Timeline } from '../../../../protocols/bus/pair-claims.ts'
 import type { Elect } from './elections.ts'
 import type { Journal, JournalLog } from './journal.ts'
-import { reminderOf, type Source, type Sources } from './sources.ts'
-import { endOf, isUnreached, placeMarker, recentPart, roleOfSample } from './terms.ts'
+import { reminderClaim, type Source, type Sources } from './sources.ts'
+import { timelineEndMs, isLeaderUnableToScrape, placeMarker, recentPart, roleOfSample } from './terms.ts'
 
 export type PairWriterDependencies = Readonly<{
   appender: Appender
@@ -37,7 +40,7 @@ export type PairWriterDependencies = Readonly<{
 }>
 
 /** The held samples of one source. */
-type Held = {
+type HeldSamples = {
   readonly samples: WriteColumns
   readonly times: Set<number>
   /** Where the samples begin in the journal. */
@@ -51,33 +54,44 @@ type Held = {
   /** The monotonic time after which the leader is no longer expected to cover the samples. */
   overdueAtMs: number
 }
-type Sorted = Readonly<{ elected: WriteColumns; standby: WriteColumns }>
+type RoutedSamples = Readonly<{ elected: WriteColumns; standby: WriteColumns }>
 
-const noTimeline: Timeline = { terms: [], failures: [], stepMs: unknownStepMs, hasEnded: false }
+const emptyTimeline: Timeline = { terms: [], failures: [], stepMs: unknownStepMs, hasEnded: false }
 const pollEveryMs = 1_000
 const claimsPerPollMax = 1_000
 /** A native histogram takes about as much memory as this many floats. */
-const histogramSize = 50
+const floatsPerHistogram = 50
+/** The initial capacity of columns that usually get few samples. */
+const smallCapacity = 8
+/** Held samples are overdue after this many times the wait for a failed leader. */
+const overdueFactor = 2
+/** The time of a poll for which all held samples are overdue. */
+const endOfTimeMs = Infinity
+
+function smallRoutedSamples(): RoutedSamples {
+  return { elected: new WriteColumns(smallCapacity), standby: new WriteColumns(smallCapacity) }
+}
 
 export class PairWriter {
   readonly #deps: PairWriterDependencies
-  readonly #held = new Map<Source, Held>()
+  readonly #heldBySource = new Map<Source, HeldSamples>()
+  /** The number of held samples, in which a histogram counts as `floatsPerHistogram`. */
   #heldSize = 0
   /**
    * Samples that were held and are being appended, with their offset in the journal. They are held again if that fails.
    */
-  readonly #appending = new Map<WriteColumns, number>()
+  readonly #appendingOffsets = new Map<WriteColumns, number>()
   /** Released handles, which stay open while samples refer to them. */
-  #released: SeriesHandle[] = []
+  #releasedHandles: SeriesHandle[] = []
   /** Elections may return in any order, but samples must reach the log in the order of their requests. */
-  #lastStarted: Promise<unknown> = Promise.resolve()
-  #isPolling = false
-  #polled: Promise<void> = Promise.resolve()
-  #advancing: Promise<void> | null = null
+  #lastAppendsStarted: Promise<unknown> = Promise.resolve()
+  #isPollScheduled = false
+  #lastPoll: Promise<void> = Promise.resolve()
+  #journalAdvance: Promise<void> | null = null
   #isClosed = false
   /** Reused for the samples of a request that have no replica label. */
-  readonly #plain = new WriteColumns()
-  readonly #sorted: Sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
+  readonly #unpaired = new WriteColumns()
+  readonly #routed: RoutedSamples = { elected: new WriteColumns(), standby: new WriteColumns() }
 
   constructor(deps: PairWriterDependencies) {
     this.#deps = deps
@@ -90,19 +104,21 @@ export class PairWriter {
     const samples = await journal.open(log, (description) => {
       const handle = sources.reopen(description, appender)
       journal.announce(handle, description)
-      this.#released.push(handle)
-      timelines.set(sources.of(handle)!, noTimeline)
+      this.#releasedHandles.push(handle)
+      timelines.set(sources.of(handle)!, emptyTimeline)
       return handle
     })
-    for (const source of timelines.keys()) timelines.set(source, journal.timelines.get(source.key) ?? noTimeline)
+    for (const source of timelines.keys()) timelines.set(source, journal.timelines.get(source.key) ?? emptyTimeline)
+
     // Samples that were already elected may not have reached the shards' log, so they are held again too.
-    const sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
-    this.#sort(samples, timelines, sorted, 'held')
-    this.#holdAgain(sorted.elected, timelines)
+    const routed = { elected: new WriteColumns(), standby: new WriteColumns() }
+    this.#routeSamples(samples, timelines, routed, 'held')
+    this.#holdAgain(routed.elected, timelines)
+
     // Remind the election of all stored timelines. For a target that has ended, the elected server sends no further
     // claim that would do so, but the partner's backlog may still contain the target.
-    const reminders = [...journal.timelines].flatMap(([key, known]) =>
-      known.terms.length === 0 ? [] : [reminderOf(key, known)],
+    const reminders = [...journal.timelines].flatMap(([key, timeline]) =>
+      timeline.terms.length === 0 ? [] : [reminderClaim(key, timeline)],
     )
     while (reminders.length > 0) await elect(reminders.splice(-claimsPerPollMax))
     this.#pollLater()
@@ -111,15 +127,17 @@ export class PairWriter {
   /** Like `Appender.append`. Series without a replica label pass unchanged. */
   async append(batch: SampleBatch): Promise<AppendResult> {
     const { sources, journal } = this.#deps
-    const plain = this.#plain
+    const unpaired = this.#unpaired
     const paired = new WriteColumns(batch.length)
-    const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? plain : paired)
-    plain.clear()
-    plain.zeros = paired.zeros = batch.zeros
+    const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? unpaired : paired)
+    unpaired.clear()
+    unpaired.zeros = batch.zeros
+    paired.zeros = batch.zeros
     for (let i = 0; i < batch.length; i++) columnsOf(batch.handles[i]!).copy(batch, i)
     for (const sample of batch.histograms ?? []) columnsOf(sample.handle).histograms.push(sample)
     for (const exemplar of batch.exemplars ?? []) columnsOf(exemplar.handle).exemplars.push(exemplar)
     if (paired.isEmpty) return this.#deps.appender.append(batch)
+
     this.#pollLater()
     // Retries of senders would otherwise pile up in the journal's queue
     if (journal.hasFailed)
@@ -127,11 +145,14 @@ export class PairWriter {
 
     // The transaction makes all appends of this request visible to queries together.
     const transaction = batch.transaction?.join() ?? new Transaction()
-    const appending = this.#inOrder(this.#elect(sources.claims(paired, false)), (timelines) => {
-      const earlier = this.#resolveHeld(timelines, new Set(), transaction)
-      const { elected, standby } = this.#sorted
+    const claims = sources.claims(paired, { isOverdue: false })
+    const appending = this.#inOrder(this.#elect(claims), (timelines) => {
+      const noOverdueSources = new Set<Source>()
+      const heldResolved = this.#resolveHeld(timelines, noOverdueSources, transaction)
+
+      const { elected, standby } = this.#routed
       for (const columns of [elected, standby]) columns.clear()
-      this.#sort(paired, timelines, this.#sorted, 'new')
+      this.#routeSamples(paired, timelines, this.#routed, 'new')
       elected.exemplars = paired.exemplars
       elected.zeros = paired.zeros
       const writes = [
@@ -139,29 +160,29 @@ export class PairWriter {
         this.#write(standby, origin.standby, transaction),
       ]
       transaction.leave()
-      return Promise.all([Promise.all(writes), earlier, journal.flush()])
+      return Promise.all([Promise.all(writes), heldResolved, journal.flush()])
     })
-    const [ofPlain, [ofPair]] = await Promise.all([
-      this.#write(plain, batch.origin ?? origin.plain, transaction),
+
+    const [unpairedResult, [pairedResults]] = await Promise.all([
+      this.#write(unpaired, batch.origin ?? origin.plain, transaction),
       appending,
     ])
-    return [ofPlain, ...ofPair].filter((result) => result !== null).reduce(addResults, nothingAppended)
+    return [unpairedResult, ...pairedResults].filter((result) => result !== null).reduce(addResults, nothingAppended)
   }
 
   /** Only for handles that have a source. */
   release(handle: SeriesHandle): void {
-    this.#released.push(handle)
+    this.#releasedHandles.push(handle)
     this.#pollLater()
   }
 
   /** Stores the held samples that no leader has covered, because they were acknowledged. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all([this.#lastStarted, this.#polled])
-    await this.#advancing
-    // At the time Infinity, all held samples are overdue.
-    await this.#poll(Infinity)
-    await this.#advancing
+    await Promise.all([this.#lastAppendsStarted, this.#lastPoll])
+    await this.#journalAdvance
+    await this.#poll(endOfTimeMs)
+    await this.#journalAdvance
     await this.#deps.journal.close()
   }
 
@@ -173,7 +194,7 @@ export class PairWriter {
     const { elect, journal } = this.#deps
     const results = await elect(
       Array.from(claims, ([source, claim]) => {
-        const held = this.#held.get(source)
+        const held = this.#heldBySource.get(source)
         const times =
           held === undefined ? claim.times : [...new Set([...held.times, ...claim.times])].sort((a, b) => a - b)
         return { ...claim, times, known: journal.timelines.get(source.key) }
@@ -184,11 +205,11 @@ export class PairWriter {
 
   /** Runs a task once its input is available and all earlier tasks have started their appends. */
   async #inOrder<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
-    const started = Promise.all([input, this.#lastStarted]).then(([value]) => ({ result: task(value) }))
-    this.#lastStarted = started.catch(() => {}) // the caller gets the error
-    return await (
-      await started
-    ).result
+    // The result is wrapped in an object, so that `started` does not wait for the promise that the task returns.
+    const started = Promise.all([input, this.#lastAppendsStarted]).then(([value]) => ({ result: task(value) }))
+    this.#lastAppendsStarted = started.catch(() => {}) // the caller gets the error
+    const { result } = await started
+    return await result
   }
 
   async #write(
@@ -201,55 +222,68 @@ export class PairWriter {
 
   /**
    * Distributes samples into `elected` and `standby` by their roles, and holds the undecided ones.
-   * @param age `new` for the samples of a request, `held` for held samples, and `overdue` for held samples that can
+   * @param stage `new` for the samples of a request, `held` for held samples, and `overdue` for held samples that can
    * wait no longer. Held samples other than staleness markers are already in the log as standby samples.
    */
-  #sort(
+  #routeSamples(
     samples: WriteColumns,
     timelines: ReadonlyMap<Source, Timeline>,
-    into: Sorted,
-    age: 'new' | 'held' | 'overdue',
+    into: RoutedSamples,
+    stage: 'new' | 'held' | 'overdue',
   ): void {
     const { length, handles, times, values, histograms, zeros } = samples
     const nowMs = this.#deps.clock.monotonicMs()
-    let source: Source | null = null
+    let previousSource: Source | null = null
     let timeline!: Timeline
     // The index of the last synthetic zero at a counter's start time. It directly precedes its real sample.
-    let lastZero = -Infinity
+    let lastZeroIndex = -Infinity
+    // Goes through the floats first, and then the histograms.
     for (let i = 0; i < length + histograms.length; i++) {
-      const sample = i < length ? null : histograms[i - length]!
-      const handle = sample?.handle ?? handles[i]!
-      const timeMs = sample === null ? times[i]! : sample.timeMs
+      const histogramSample = i < length ? null : histograms[i - length]!
+      const handle = histogramSample?.handle ?? handles[i]!
+      const timeMs = histogramSample === null ? times[i]! : histogramSample.timeMs
       if (zeros?.get(handle)?.has(timeMs)) {
-        lastZero = i
+        lastZeroIndex = i
         continue
       }
-      const own = this.#deps.sources.of(handle)!
-      if (own !== source) timeline = timelines.get((source = own))!
-      const marker = isStale(sample === null ? values[i]! : sample.histogram.sum)
-        ? placeMarker(timeline, own.replica, timeMs)
-        : null
-      let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
+
+      const source = this.#deps.sources.of(handle)!
+      if (source !== previousSource) {
+        previousSource = source
+        timeline = timelines.get(source)!
+      }
+
+      // A staleness marker may get another role and time than a sample would.
+      const isMarker = isStale(histogramSample === null ? values[i]! : histogramSample.histogram.sum)
+      const placement = isMarker ? placeMarker(timeline, source.replica, timeMs) : null
+      let role = placement?.role ?? roleOfSample(timeline, source.replica, timeMs)
+
       // If the elected server could not reach the target at this time, the standby's backlog fills the gap. That does
       // not apply to a held sample, because another node may already have dropped the staleness marker that follows it.
-      if (role === 'standby' && age === 'new' && marker === null && isUnreached(timeline, timeMs)) role = 'elected'
+      const isNewStandbySample = role === 'standby' && stage === 'new' && !isMarker
+      if (isNewStandbySample && isLeaderUnableToScrape(timeline, timeMs)) role = 'elected'
+
       if (role === 'undecided') {
-        const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
-        if (isHeld)
-          this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs =
-            nowMs + 2 * failoverMs(timeline.stepMs)
-        if (isHeld && marker !== null) continue
+        if (stage !== 'overdue' && this.#heldSize < this.#deps.heldMax) {
+          const held = this.#hold(source, samples, i, timeMs, isMarker, timeline)
+          held.overdueAtMs = nowMs + overdueFactor * failoverMs(timeline.stepMs)
+          if (isMarker) continue
+        }
         // Overdue samples are elected, except the last samples of a dropped target: they would revive series that the
         // leader has ended a little earlier.
-        role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
+        const wouldReviveSeries = timeline.hasEnded && !isMarker
+        role = stage === 'overdue' && !wouldReviveSeries ? 'elected' : 'standby'
       }
-      // A start zero (a synthetic 0 at a counter's start time) is written only together with an elected sample. That of
-      // a standby that is ahead would put the next samples of the elected server out of order.
-      if (role === 'elected' && lastZero === i - 1) copyEntry(samples, lastZero, into.elected)
-      if (role === 'elected' || age === 'new' || marker !== null) copyEntry(samples, i, into[role], marker?.timeMs)
+
+      // A synthetic zero is written only together with an elected sample. The zero of a standby that is ahead would put
+      // the next samples of the elected server out of order.
+      if (role === 'elected' && lastZeroIndex === i - 1) copyEntry(samples, lastZeroIndex, into.elected)
+      const isLoggedAsStandby = stage !== 'new' && !isMarker
+      if (role === 'elected' || !isLoggedAsStandby) copyEntry(samples, i, into[role], placement?.timeMs)
     }
   }
 
+  /** Holds the sample at index `entry`, and adds it to the journal. The caller sets `overdueAtMs` of the result. */
   #hold(
     source: Source,
     samples: WriteColumns,
@@ -257,36 +291,37 @@ export class PairWriter {
     timeMs: number,
     isMarker: boolean,
     timeline: Timeline,
-  ): Held {
-    let held = this.#held.get(source)
+  ): HeldSamples {
+    let held = this.#heldBySource.get(source)
     if (held === undefined) {
       const { offset } = this.#deps.journal
       held = {
-        samples: new WriteColumns(8),
+        samples: new WriteColumns(smallCapacity),
         times: new Set(),
         offset,
-        endMs: endOf(timeline),
+        endMs: timelineEndMs(timeline),
         size: 0,
         hasMarkers: false,
         overdueAtMs: 0,
       }
-      this.#held.set(source, held)
+      this.#heldBySource.set(source, held)
       this.#pollLater()
     }
+
     copyEntry(samples, entry, held.samples)
     held.times.add(timeMs)
     this.#deps.journal.add(samples, entry)
-    const size = entry < samples.length ? 1 : histogramSize
+    const size = entry < samples.length ? 1 : floatsPerHistogram
     held.size += size
     this.#heldSize += size
     held.hasMarkers ||= isMarker
     return held
   }
 
-  /** Holds samples again by sorting them with timelines that have no terms, in which every sample is undecided. */
+  /** Holds samples again by routing them with timelines that have no terms, in which every sample is undecided. */
   #holdAgain(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>): void {
     const undecided = new Map(timelines.entries().map(([source, timeline]) => [source, { ...timeline, terms: [] }]))
-    this.#sort(samples, undecided, { elected: new WriteColumns(8), standby: new WriteColumns(8) }, 'held')
+    this.#routeSamples(samples, undecided, smallRoutedSamples(), 'held')
   }
 
   /** Appends or drops the held samples whose role these timelines now decide. */
@@ -295,23 +330,26 @@ export class PairWriter {
     overdue: ReadonlySet<Source>,
     transaction?: Transaction,
   ): Promise<void> {
-    let offset = Infinity
-    const sorted = { elected: new WriteColumns(8), standby: new WriteColumns(8) }
+    let oldestOffset = Infinity
+    const routed = smallRoutedSamples()
     for (const [source, timeline] of timelines) {
       this.#deps.journal.setTimeline(source.key, recentPart(timeline))
-      const held = this.#held.get(source)
+      const held = this.#heldBySource.get(source)
+      if (held === undefined) continue
       // Skip the held samples if the timeline has not advanced. Otherwise each of the many requests of one large scrape
       // would go through the samples of all earlier requests.
-      if (held === undefined || (endOf(timeline) === held.endMs && !overdue.has(source))) continue
-      this.#held.delete(source)
+      if (timelineEndMs(timeline) === held.endMs && !overdue.has(source)) continue
+
+      this.#heldBySource.delete(source)
       this.#heldSize -= held.size
-      offset = Math.min(offset, held.offset)
-      this.#sort(held.samples, timelines, sorted, overdue.has(source) ? 'overdue' : 'held')
-      const rest = this.#held.get(source)
-      if (rest !== undefined) rest.overdueAtMs = held.overdueAtMs
+      oldestOffset = Math.min(oldestOffset, held.offset)
+      this.#routeSamples(held.samples, timelines, routed, overdue.has(source) ? 'overdue' : 'held')
+      const stillHeld = this.#heldBySource.get(source)
+      if (stillHeld !== undefined) stillHeld.overdueAtMs = held.overdueAtMs
     }
-    const { elected, standby } = sorted
-    this.#appending.set(elected, offset)
+
+    const { elected, standby } = routed
+    this.#appendingOffsets.set(elected, oldestOffset)
     try {
       await Promise.all([
         this.#write(elected, origin.elected, transaction),
@@ -321,15 +359,15 @@ export class PairWriter {
       this.#holdAgain(elected, timelines)
       throw thrown
     } finally {
-      this.#appending.delete(elected)
+      this.#appendingOffsets.delete(elected)
     }
   }
 
   #pollLater(): void {
-    if (this.#isPolling || this.#isClosed) return
-    this.#isPolling = true
+    if (this.#isPollScheduled || this.#isClosed) return
+    this.#isPollScheduled = true
     this.#deps.clock.after(pollEveryMs, () => {
-      if (!this.#isClosed) this.#polled = this.#poll(this.#deps.clock.monotonicMs())
+      if (!this.#isClosed) this.#lastPoll = this.#poll(this.#deps.clock.monotonicMs())
     })
   }
 
@@ -338,49 +376,73 @@ export class PairWriter {
    * Staleness markers are resolved at every poll, not only when overdue, because queries fail without them.
    */
   async #poll(nowMs: number): Promise<void> {
-    const due: Source[] = []
+    const sourcesToResolve: Source[] = []
     // On a full disk, each attempt would add the samples to the journal's queue again
     if (!this.#deps.journal.hasFailed || this.#isClosed)
-      for (const [source, held] of this.#held) if (held.hasMarkers || held.overdueAtMs <= nowMs) due.push(source)
-    for (let from = 0; from < due.length; from += claimsPerPollMax) {
-      const claims = new Map<Source, Claim>()
-      for (const source of due.slice(from, from + claimsPerPollMax)) {
-        const held = this.#held.get(source)
-        if (held !== undefined)
-          claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
-      }
-      await this.#inOrder(this.#elect(claims), (timelines) => {
-        const overdue = new Set<Source>()
-        for (const [source, { isOverdue }] of claims)
-          if (isOverdue && (this.#held.get(source)?.overdueAtMs ?? 0) <= nowMs) overdue.add(source)
-        return this.#resolveHeld(timelines, overdue)
-      }).catch(() => {}) // the samples are held again, and requests report the storage's failure
+      for (const [source, held] of this.#heldBySource)
+        if (held.hasMarkers || held.overdueAtMs <= nowMs) sourcesToResolve.push(source)
+
+    for (let start = 0; start < sourcesToResolve.length; start += claimsPerPollMax) {
+      const claims = this.#claimsForHeld(sourcesToResolve.slice(start, start + claimsPerPollMax), nowMs)
+      const resolving = this.#inOrder(this.#elect(claims), (timelines) =>
+        this.#resolveHeld(timelines, this.#stillOverdue(claims, nowMs)),
+      )
+      await resolving.catch(() => {}) // the samples are held again, and requests report the storage's failure
     }
-    await this.#inOrder(Promise.resolve(this.#released.splice(0)), (handles) => this.#releaseUnused(handles))
-    this.#advancing ??= this.#advanceJournal().finally(() => (this.#advancing = null))
-    this.#isPolling = false
-    if (this.#held.size + this.#released.length > 0) this.#pollLater()
+
+    await this.#inOrder(Promise.resolve(this.#releasedHandles.splice(0)), (handles) => this.#releaseUnused(handles))
+    this.#journalAdvance ??= this.#advanceJournal().finally(() => {
+      this.#journalAdvance = null
+    })
+
+    this.#isPollScheduled = false
+    if (this.#heldBySource.size > 0 || this.#releasedHandles.length > 0) this.#pollLater()
+  }
+
+  /** A claim for each of these sources that still has held samples. */
+  #claimsForHeld(sources: readonly Source[], nowMs: number): Map<Source, Claim> {
+    const claims = new Map<Source, Claim>()
+    for (const source of sources) {
+      const held = this.#heldBySource.get(source)
+      if (held === undefined) continue
+      const isOverdue = held.overdueAtMs <= nowMs
+      claims.set(source, this.#deps.sources.claims(held.samples, { isOverdue }).get(source)!)
+    }
+    return claims
+  }
+
+  /** The sources whose claims were overdue, except those for which a request has since held newer samples. */
+  #stillOverdue(claims: ReadonlyMap<Source, Claim>, nowMs: number): Set<Source> {
+    const overdue = new Set<Source>()
+    for (const [source, { isOverdue }] of claims) {
+      const overdueAtMs = this.#heldBySource.get(source)?.overdueAtMs ?? 0
+      if (isOverdue && overdueAtMs <= nowMs) overdue.add(source)
+    }
+    return overdue
   }
 
   /** Lets the journal drop what precedes the oldest sample that is still held or being appended. */
   async #advanceJournal(): Promise<void> {
     const { journal } = this.#deps
     let floor = journal.offset
-    for (const { offset } of this.#held.values()) floor = Math.min(floor, offset)
-    for (const offset of this.#appending.values()) floor = Math.min(floor, offset)
-    await (journal.hasFailed ? journal.flush() : journal.advance(floor)).catch(() => this.#pollLater()) // requests report the failure
+    for (const { offset } of this.#heldBySource.values()) floor = Math.min(floor, offset)
+    for (const offset of this.#appendingOffsets.values()) floor = Math.min(floor, offset)
+    const writing = journal.hasFailed ? journal.flush() : journal.advance(floor)
+    await writing.catch(() => this.#pollLater()) // requests report the failure
   }
 
-  /** Releases the handles that no held or appending sample refers to. The others return to `#released`. */
+  /** Releases the handles that no held or appending sample refers to. The others return to `#releasedHandles`. */
   #releaseUnused(handles: readonly SeriesHandle[]): void {
     const { sources, appender, journal } = this.#deps
     const unused = new Set(handles)
-    const held = new Set(handles.flatMap((handle) => this.#held.get(sources.of(handle)!)?.samples ?? []))
-    for (const samples of [...held, ...this.#appending.keys()]) {
+    const held = new Set(handles.flatMap((handle) => this.#heldBySource.get(sources.of(handle)!)?.samples ?? []))
+    for (const samples of [...held, ...this.#appendingOffsets.keys()]) {
+      // `delete` returns true only the first time, so each handle is put back once.
       for (const handle of samples.handles.subarray(0, samples.length))
-        if (unused.delete(handle)) this.#released.push(handle)
-      for (const { handle } of samples.histograms) if (unused.delete(handle)) this.#released.push(handle)
+        if (unused.delete(handle)) this.#releasedHandles.push(handle)
+      for (const { handle } of samples.histograms) if (unused.delete(handle)) this.#releasedHandles.push(handle)
     }
+
     for (const handle of unused) {
       sources.remove(handle)
       journal.release(handle)

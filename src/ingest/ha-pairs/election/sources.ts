@@ -2,6 +2,11 @@
 // which labels identify a target, so the commonly used label names are taken. Both possible mistakes are tolerable. If
 // one target is taken for several, its parts still prefer the same server. If several targets are taken for one, the
 // storage lets each series fail over on its own.
+//
+//   replica       the name of one server of a pair: the values of its replica labels
+//   replica tag   a prefix of a series' encoded labels that stands in for the replica labels, and has a hash of them
+//   claim         a summary of a source's samples, from which the election (elections.ts) chooses a server
+//   timeline      the election's result: the ranges of time (terms) in which each server is elected
 import { ByteWriter } from '../../../core/base/bytes.ts'
 import { growTo } from '../../../core/base/grow-column.ts'
 import { limits } from '../../../core/base/limits.ts'
@@ -13,13 +18,15 @@ import { ReplicaLabels, taggedReplica, untagged } from '../../../core/model/send
 import { isStale } from '../../../core/model/staleness.ts'
 import type { WriteColumns } from '../../../../protocols/remote/write-columns.ts'
 import type { Claim, Probe, Timeline } from '../../../../protocols/bus/pair-claims.ts'
-import { upRanks } from './target-election.ts'
+import { upRankLimit } from './target-election.ts'
 
-/** `handles` is the number of open series that belong to the source. */
-export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
+export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & {
+  readonly key: string
+  openSeriesCount: number
+}
 
 /** Labels that identify a pair of servers. The hash of their values is the `site` of a source. */
-const siteNames = [
+const siteLabelNames = [
   'cluster',
   'prometheus',
   'datacenter',
@@ -31,15 +38,27 @@ const siteNames = [
   'vm_account_id',
   'vm_project_id',
 ]
-const identifying = new ReplicaLabels([...siteNames, 'job', 'instance', 'metrics_path'])
-const upName = labelBytes(['__name__', 'up'])
+/** Labels that identify a target. `ReplicaLabels` serves only to find these names in encoded labels. */
+const identifyingLabels = new ReplicaLabels([...siteLabelNames, 'job', 'instance', 'metrics_path'])
+const upNameLabel = labelBytes(['__name__', 'up'])
+
+const noTenant = ''
+const serversPerPair = 2
+/** Above the limit of targets, all further targets of a server share the source with this number. */
+const overflowTarget = 0
+const hashSeeds = { site: 0, targetHigh: 1, targetLow: 2 } as const
+/** A target's number has 52 bits, so that a double holds it exactly: 20 of one hash, and 32 of another. */
+const droppedHighBits = 12
 
 export class Sources {
   readonly #replicaLabels: readonly string[]
   readonly #byKey = new Map<string, Source>()
   readonly #byHandle: (Source | null)[] = []
-  readonly #description = new ByteWriter(1024)
-  /** By handle: the rank of the series, a hash of its labels. Only the ranks of `up` are below `upRanks`. */
+  readonly #descriptionBuffer = new ByteWriter(1024)
+  /**
+   * By handle: the rank of the series, a hash of its labels. A claim includes the samples of the series with the lowest
+   * rank, its probe. Only the ranks of `up` are below `upRankLimit`, so that series is preferred.
+   */
   #ranks = new Uint32Array(0)
 
   constructor(replicaLabels: readonly string[]) {
@@ -52,13 +71,14 @@ export class Sources {
   }
 
   /**
-   * Assigns a newly opened series to its source. Without a scope, its tenant is ''.
-   * @param sent the canonical labels as they were sent, with the replica labels.
-   * @param tagged the same labels, with a replica tag in place of the replica labels.
+   * Assigns a newly opened series to its source.
+   * @param sentLabels the canonical labels as they were sent, with the replica labels.
+   * @param taggedLabels the same labels, with a replica tag in place of the replica labels.
    */
-  add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
-    this.#add(handle, tagged, scope === null ? '' : this.#tenantOf(scope, sent), () => {
-      const labels = decodeLabels(sent)
+  add(handle: SeriesHandle, scope: Scope | null, sentLabels: Uint8Array, taggedLabels: Uint8Array): void {
+    const tenant = scope === null ? noTenant : this.#tenantOf(scope, sentLabels)
+    this.#add(handle, taggedLabels, tenant, () => {
+      const labels = decodeLabels(sentLabels)
       return this.#replicaLabels
         .toSorted()
         .map((name) => labelValue(labels, name))
@@ -67,69 +87,74 @@ export class Sources {
   }
 
   /**
-   * Serializes a series for `reopen`: its tenant and replica, encoded like one label, followed by `tagged`. The result
-   * is valid until the next call.
+   * Serializes a series for `reopen`: its tenant and replica, encoded like one label, followed by its labels. The
+   * result is valid until the next call.
    */
-  describe(handle: SeriesHandle, tagged: Uint8Array): Uint8Array {
+  describe(handle: SeriesHandle, taggedLabels: Uint8Array): Uint8Array {
     const { tenant, replica } = this.#byHandle[handle]!
-    this.#description.length = 0
-    encodeLabels([tenant, replica], this.#description)
-    this.#description.raw(tagged)
-    return this.#description.written()
+    this.#descriptionBuffer.length = 0
+    encodeLabels([tenant, replica], this.#descriptionBuffer)
+    this.#descriptionBuffer.raw(taggedLabels)
+    return this.#descriptionBuffer.written()
   }
 
   /** Opens and adds a series of an earlier run. */
   reopen(description: Uint8Array, appender: Appender): SeriesHandle {
     const end = labelEnd(description, 0)
     const [tenant, replica] = decodeLabels(description.subarray(0, end))
-    const tagged = description.subarray(end)
-    const handle = appender.openBytes(tagged)
-    this.#add(handle, tagged, tenant!, () => replica!)
+    const taggedLabels = description.subarray(end)
+    const handle = appender.openBytes(taggedLabels)
+    this.#add(handle, taggedLabels, tenant!, () => replica!)
     return handle
   }
 
-  #add(handle: SeriesHandle, tagged: Uint8Array, tenant: string, replicaOf: () => string): void {
-    // The labels begin after the replica tag. `high` and `low` are two hashes of the identifying labels, with different
-    // seeds. Together they give the target's number of 52 bits.
-    const start = untagged(tagged, 0, tagged.length)
-    let site = 0
-    let high = 1
-    let low = 2
+  #add(handle: SeriesHandle, taggedLabels: Uint8Array, tenant: string, getReplicaName: () => string): void {
+    // Hash the identifying labels, and notice whether the series is `up`. The labels begin after the replica tag.
+    const labelsStart = untagged(taggedLabels, 0, taggedLabels.length)
+    let site: number = hashSeeds.site
+    let highHash: number = hashSeeds.targetHigh
+    let lowHash: number = hashSeeds.targetLow
     let isUp = false
-    for (let at = start, end = at; at < tagged.length; at = end) {
-      end = labelEnd(tagged, at)
-      isUp ||= end - at === upName.length && upName.every((byte, i) => tagged[at + i] === byte)
-      const index = identifying.indexAt(tagged, at)
-      if (index < 0) continue
-      if (index < siteNames.length) site = hashBytes(tagged, at, end, site)
-      high = hashBytes(tagged, at, end, high)
-      low = hashBytes(tagged, at, end, low)
+    for (let start = labelsStart, end = start; start < taggedLabels.length; start = end) {
+      end = labelEnd(taggedLabels, start)
+      isUp ||= end - start === upNameLabel.length && upNameLabel.every((byte, i) => taggedLabels[start + i] === byte)
+      const nameIndex = identifyingLabels.indexAt(taggedLabels, start)
+      if (nameIndex < 0) continue
+      if (nameIndex < siteLabelNames.length) site = hashBytes(taggedLabels, start, end, site)
+      highHash = hashBytes(taggedLabels, start, end, highHash)
+      lowHash = hashBytes(taggedLabels, start, end, lowHash)
     }
-    const keyOf = (target: number): string => `${target} ${taggedReplica(tagged, 0)} ${tenant}`
-    let target = (high >>> 12) * 2 ** 32 + (low >>> 0)
-    // Above the limit, all further targets of a server share one source.
-    if (this.#byKey.size >= 2 * limits.pairTargetsMax && !this.#byKey.has(keyOf(target))) target = 0
-    const key = keyOf(target)
+
+    // Find or create the source.
+    const sourceKey = (target: number): string => `${target} ${taggedReplica(taggedLabels, 0)} ${tenant}`
+    let target = (highHash >>> droppedHighBits) * 2 ** 32 + (lowHash >>> 0)
+    const isFull = this.#byKey.size >= serversPerPair * limits.pairTargetsMax
+    if (isFull && !this.#byKey.has(sourceKey(target))) target = overflowTarget
+    const key = sourceKey(target)
     let source = this.#byKey.get(key)
     if (source === undefined) {
-      this.#byKey.set(key, (source = { key, tenant, site, target, replica: replicaOf(), handles: 0 }))
+      source = { key, tenant, site, target, replica: getReplicaName(), openSeriesCount: 0 }
+      this.#byKey.set(key, source)
     }
-    source.handles++
+
+    source.openSeriesCount++
     while (this.#byHandle.length <= handle) this.#byHandle.push(null)
     this.#byHandle[handle] = source
+
     if (handle >= this.#ranks.length) this.#ranks = growTo(this.#ranks, 2 * (handle + 1))
-    this.#ranks[handle] = (hashBytes(tagged, start, tagged.length) & (upRanks - 1)) + (isUp ? 0 : upRanks)
+    const hashBelowLimit = hashBytes(taggedLabels, labelsStart, taggedLabels.length) & (upRankLimit - 1)
+    this.#ranks[handle] = isUp ? hashBelowLimit : upRankLimit + hashBelowLimit
   }
 
   /**
    * Identifies the tenant of a series by the values of the labels that its scope restricts. The scope alone would not
    * do, because it may allow several tenants. Replica labels are left out, because `extra_label` may set them.
    */
-  #tenantOf({ matchers }: Scope, sent: Uint8Array): string {
+  #tenantOf({ matchers }: Scope, sentLabels: Uint8Array): string {
     const restricted = matchers.filter(({ name }) => !this.#replicaLabels.includes(name))
     const labels = restricted.map(({ name, kind, value }) => [
       name,
-      kind === '=' ? value : labelValue(decodeLabels(sent), name),
+      kind === '=' ? value : labelValue(decodeLabels(sentLabels), name),
     ])
     return [...new Set(labels.map((label) => JSON.stringify(label)))].sort().join()
   }
@@ -137,24 +162,30 @@ export class Sources {
   remove(handle: SeriesHandle): void {
     const source = this.#byHandle[handle]!
     this.#byHandle[handle] = null
-    if (--source.handles === 0) this.#byKey.delete(source.key)
+    source.openSeriesCount--
+    if (source.openSeriesCount === 0) this.#byKey.delete(source.key)
   }
 
   /** Summarizes samples, which must all have a source, for the election. */
-  claims({ length, handles, times, values, histograms, zeros }: WriteColumns, isOverdue: boolean): Map<Source, Claim> {
+  claims(samples: WriteColumns, { isOverdue }: Pick<Claim, 'isOverdue'>): Map<Source, Claim> {
+    const { length, handles, times, values, histograms, zeros } = samples
     const drafts = new Map<Source, ClaimDraft>()
     let draft: ClaimDraft | undefined
     const add = (handle: SeriesHandle, timeMs: number, value: number): void => {
-      // A start zero is synthetic, so its time is not that of a scrape.
+      // Skip the zeros that were added at the start times of counters, because they come from no scrape.
       if (zeros?.get(handle)?.has(timeMs)) return
       const source = this.#byHandle[handle]!
       if (draft?.source !== source) draft = drafts.get(source)
-      if (draft === undefined) drafts.set(source, (draft = new ClaimDraft(source)))
+      if (draft === undefined) {
+        draft = new ClaimDraft(source)
+        drafts.set(source, draft)
+      }
       draft.add(this.#ranks[handle]!, timeMs, value)
     }
+
     for (let i = 0; i < length; i++) add(handles[i]!, times[i]!, values[i]!)
     for (const { handle, timeMs, histogram } of histograms) add(handle, timeMs, histogram.sum)
-    return new Map(drafts.values().map((one) => [one.source, one.finish(isOverdue)]))
+    return new Map(drafts.values().map((complete) => [complete.source, complete.finish(isOverdue)]))
   }
 }
 
@@ -162,20 +193,20 @@ export class Sources {
  * Builds a claim without samples, whose only purpose is to tell the election the last timeline of the source with this
  * key. The timeline must have at least one term.
  */
-export function reminderOf(key: string, known: Timeline): Claim {
+export function reminderClaim(key: string, timeline: Timeline): Claim {
   // A key is `target replica tenant`, and the tenant may contain spaces.
-  const [target, , ...tenant] = key.split(' ')
-  const { replica, toMs } = known.terms.at(-1)!
+  const [target, _replicaHash, ...tenantParts] = key.split(' ')
+  const { replica, toMs } = timeline.terms.at(-1)!
   return {
-    tenant: tenant.join(' '),
-    site: 0,
+    tenant: tenantParts.join(' '),
+    site: 0, // the key does not tell the site
     target: Number(target),
     replica,
     times: [toMs],
     sampleMs: null,
     probe: null,
     isOverdue: false,
-    known,
+    known: timeline,
   }
 }
 
@@ -183,9 +214,9 @@ export function reminderOf(key: string, known: Timeline): Claim {
 class ClaimDraft {
   readonly source: Source
   readonly #times = new Set<number>()
-  #lastMs = NaN
+  #lastAddedMs = NaN
   /** The time of the newest sample that is not a staleness marker. */
-  #sampleMs = -Infinity
+  #newestSampleMs = -Infinity
   /** The samples of the series with the lowest rank so far; null if there were only staleness markers. */
   #probe: Probe | null = null
 
@@ -194,9 +225,13 @@ class ClaimDraft {
   }
 
   add(rank: number, timeMs: number, value: number): void {
-    if (timeMs !== this.#lastMs) this.#times.add((this.#lastMs = timeMs))
+    if (timeMs !== this.#lastAddedMs) {
+      this.#lastAddedMs = timeMs
+      this.#times.add(timeMs)
+    }
     if (isStale(value)) return
-    if (timeMs > this.#sampleMs) this.#sampleMs = timeMs
+
+    if (timeMs > this.#newestSampleMs) this.#newestSampleMs = timeMs
     if (this.#probe === null || rank < this.#probe.rank) this.#probe = { rank, times: [], values: [] }
     if (rank !== this.#probe.rank) return
     this.#probe.times.push(timeMs)
@@ -212,7 +247,7 @@ class ClaimDraft {
       target,
       replica,
       times,
-      sampleMs: this.#probe && this.#sampleMs,
+      sampleMs: this.#probe === null ? null : this.#newestSampleMs,
       probe: this.#probe,
       isOverdue,
     }
