@@ -12,7 +12,7 @@ import type { Disk } from '../../core/ports/disk.ts'
  * theirs.
  */
 export const backupIdleMsMax = 15 * 60_000
-export const backupPieceBytes = 4 << 20
+export const backupPieceBytes = 4 * 1024 * 1024
 
 /** `paths` are the files that may be read, relative to the part's directory. Each read restarts `expiry`. */
 type Part = { readonly paths: ReadonlySet<string>; expiry: Timer }
@@ -37,11 +37,12 @@ export class BackupFiles {
     const directory = `${this.#root}/${name}`
     disk.makeDirectory(this.#root)
     disk.rename(snapshot, directory)
+
     const files = filesBelow(disk, directory).map((path) => ({
       path: path.slice(directory.length + 1),
       bytes: disk.stat(path).sizeBytes,
     }))
-    this.#parts.set(name, { paths: new Set(files.map(({ path }) => path)), expiry: this.#expire(name) })
+    this.#parts.set(name, { paths: new Set(files.map(({ path }) => path)), expiry: this.#scheduleRemoval(name) })
     return files
   }
 
@@ -51,12 +52,16 @@ export class BackupFiles {
     if (part === undefined)
       throw new PromhiveError('NOT_FOUND', `backup ${quote(name)} has expired, or its node has restarted`)
     if (!part.paths.has(path)) throw new PromhiveError('NOT_FOUND', `backup ${name} has no file ${quote(path)}`)
+
     part.expiry.cancel()
-    part.expiry = this.#expire(name)
+    part.expiry = this.#scheduleRemoval(name)
+
     const file = this.#disk.open(`${this.#root}/${name}/${path}`, 'read')
     try {
-      const bytes = new Uint8Array(Math.max(0, Math.min(backupPieceBytes, file.size() - position)))
-      return bytes.subarray(0, file.read(bytes, position))
+      const remainingBytes = Math.max(0, file.size() - position)
+      const piece = new Uint8Array(Math.min(backupPieceBytes, remainingBytes))
+      const readBytes = file.read(piece, position)
+      return piece.subarray(0, readBytes)
     } finally {
       file.close()
     }
@@ -70,7 +75,7 @@ export class BackupFiles {
     this.#disk.remove(`${this.#root}/${name}`)
   }
 
-  #expire(name: string): Timer {
+  #scheduleRemoval(name: string): Timer {
     return this.#clock.after(backupIdleMsMax, () => {
       try {
         this.remove(name)

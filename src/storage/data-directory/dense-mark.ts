@@ -26,30 +26,33 @@ export function denseNotice(directory: string): string {
  * only file is the stub of a layout.json that `markDense` writes, which `hasLayout` does not count.
  */
 export function isUsedByServer(disk: Disk, directory: string): boolean {
-  const own = `${directory}/promhive`
-  if (!disk.exists(own)) return false
-  const hasOnlyStub = disk.list(own).join() === 'layout.json' && !hasLayout(disk, directory)
+  const promhiveDirectory = `${directory}/promhive`
+  if (!disk.exists(promhiveDirectory)) return false
+  const names = disk.list(promhiveDirectory)
+  const hasOnlyLayoutFile = names.length === 1 && names[0] === 'layout.json'
+  const hasOnlyStub = hasOnlyLayoutFile && !hasLayout(disk, directory)
   return !hasOnlyStub
 }
 
 /** Marks a snapshot, or a data directory that is not in use. */
 export function markDense(disk: Disk, directory: string): void {
-  const own = `${directory}/promhive`
-  const layout = readLayout(disk, `${own}/layout.json`).value
-  if (layout !== null) return writeLayout(disk, own, { ...layout, version: denseLayout.version })
+  const promhiveDirectory = `${directory}/promhive`
+  const layout = readLayout(disk, `${promhiveDirectory}/layout.json`).value
+  if (layout !== null) return writeLayout(disk, promhiveDirectory, { ...layout, version: denseLayout.version })
 
   // Without a valid layout, as in a snapshot, only a stub is written
-  makeDurableDirectory(disk, own)
-  replaceFile(disk, `${own}/layout.json`, utf8Bytes(layoutStub))
+  makeDurableDirectory(disk, promhiveDirectory)
+  replaceFile(disk, `${promhiveDirectory}/layout.json`, utf8Bytes(layoutStub))
 }
 
 /** Undoes `markDense`, once the last dense block is gone. */
 export function unmarkDense(disk: Disk, directory: string): void {
-  const own = `${directory}/promhive`
+  const promhiveDirectory = `${directory}/promhive`
   // Older releases restore no backup that has this folder
-  if (!isUsedByServer(disk, directory)) return disk.remove(own)
-  if (!hasLayout(disk, directory)) return disk.remove(`${own}/layout.json`)
+  if (!isUsedByServer(disk, directory)) return disk.remove(promhiveDirectory)
+  if (!hasLayout(disk, directory)) return disk.remove(`${promhiveDirectory}/layout.json`)
 
-  const layout = readLayout(disk, `${own}/layout.json`).value
-  if (layout?.version === denseLayout.version) writeLayout(disk, own, { ...layout, version: layoutVersion })
+  const layout = readLayout(disk, `${promhiveDirectory}/layout.json`).value
+  if (layout?.version === denseLayout.version)
+    writeLayout(disk, promhiveDirectory, { ...layout, version: layoutVersion })
 }

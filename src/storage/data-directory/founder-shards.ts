@@ -36,23 +36,24 @@ const sealedDirectory = (dataDirectory: string): string => `${reshardingDirector
  * @param workers of the single server, which must get no more samples.
  */
 export async function prepareResharding(workers: StorageWorkers, deps: ReshardingDependencies): Promise<boolean> {
-  const why = await obstacleOf(workers, deps)
+  const why = await reasonToKeepShards(workers, deps)
   if (why !== null) {
     deps.logger.warn({ why }, 'The hive keeps the shards of the single server, despite --cluster.shards')
     return false
   }
 
-  const write = async (directory: string): Promise<void> =>
-    void (await workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
+  const writeSnapshot = async (directory: string): Promise<void> => {
+    await workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
+  }
   // The founder keeps its own labels and id, so the blocks carry no origin (the identity of the storage they come from)
-  await seal({ ...deps, origin: () => Promise.resolve(null) }, write, sealedDirectory(deps.dataDirectory))
+  await seal({ ...deps, origin: () => Promise.resolve(null) }, writeSnapshot, sealedDirectory(deps.dataDirectory))
   // The list of applied deletions is in the old shards, so it is saved for the new ones
   await saveDeletions(deps, workers, deps.logger)
   return true
 }
 
 /** Why the shards cannot be changed; null if they can. */
-async function obstacleOf(
+async function reasonToKeepShards(
   workers: StorageWorkers,
   { disk, dataDirectory }: ReshardingDependencies,
 ): Promise<string | null> {
@@ -63,11 +64,15 @@ async function obstacleOf(
 
   // The heads are written as blocks, and then the blocks of each time range are merged
   const headBytes = responses.reduce((sum, response) => sum + response.headBytes, 0)
-  const sizes = new Map(responses.flatMap(({ blocks }) => blocks.map(({ meta, sizeBytes }) => [meta, sizeBytes])))
-  const merges = overlappingRuns([...sizes.keys()].sort((a, b) => a.minTime - b.minTime))
+  const bytesByBlock = new Map(
+    responses.flatMap(({ blocks }) => blocks.map(({ meta, sizeBytes }) => [meta, sizeBytes])),
+  )
+  const metasByStart = [...bytesByBlock.keys()].sort((a, b) => a.minTime - b.minTime)
+  const mergeSizes = overlappingRuns(metasByStart)
     .filter((run) => run.length > 1)
-    .map((run) => run.reduce((sum, meta) => sum + sizes.get(meta)!, 0))
-  const bytes = headBytes + Math.max(0, largest(merges))
+    .map((run) => run.reduce((sum, meta) => sum + bytesByBlock.get(meta)!, 0))
+
+  const bytes = headBytes + Math.max(0, largest(mergeSizes))
   const missingBytes = lackingBytes(disk, dataDirectory, { kind: 'addition', bytes })
   return missingBytes > 0 ? `the disk lacks ${Math.ceil(missingBytes / 1e6)} MB to rewrite them` : null
 }
@@ -78,16 +83,19 @@ async function obstacleOf(
  */
 export function finishResharding(disk: Disk, dataDirectory: string, hiveShards: number): void {
   const sealed = sealedDirectory(dataDirectory)
+  if (!disk.exists(sealed)) return
   // After a failed attempt, an older release may have founded the hive on the old shards, which then have newer samples
-  if (!disk.exists(sealed) || shardsOf(disk, dataDirectory) === hiveShards) return
+  if (shardsOf(disk, dataDirectory) === hiveShards) return
 
-  const own = `${dataDirectory}/promhive`
+  const promhiveDirectory = `${dataDirectory}/promhive`
   removeOldBlocks(disk, dataDirectory)
-  for (const name of shardedEntries) disk.remove(`${own}/${name}`)
-  // Sealed blocks wait in this directory for the hive. `seal` has included those that an interrupted join has left here
-  disk.remove(broughtDirectory(dataDirectory))
-  disk.syncDirectory(own)
+  for (const name of shardedEntries) disk.remove(`${promhiveDirectory}/${name}`)
+  // Sealed blocks wait in this directory for the hive. If an interrupted join has left some, `seal` has included them
+  const waitingDirectory = broughtDirectory(dataDirectory)
+  disk.remove(waitingDirectory)
+  disk.syncDirectory(promhiveDirectory)
 
-  disk.rename(sealed, broughtDirectory(dataDirectory))
-  for (const changed of [own, reshardingDirectory(dataDirectory)]) disk.syncDirectory(changed)
+  disk.rename(sealed, waitingDirectory)
+  disk.syncDirectory(promhiveDirectory)
+  disk.syncDirectory(reshardingDirectory(dataDirectory))
 }

@@ -12,11 +12,13 @@ import { listNumbered } from '../../core/ports/foreign-files.ts'
 import { denseLayout, layoutVersion, neededVersion } from './newer-formats.ts'
 import { readState, writeState, type StateFormat } from '../../core/ports/state-file.ts'
 
+const firstVersion = 1
+const isSupportedVersion = (value: unknown): value is number =>
+  value === firstVersion || value === layoutVersion || value === denseLayout.version
+
 const layoutShape = object({
   version: (value, path): number =>
-    value === 1 || value === layoutVersion || value === denseLayout.version
-      ? value
-      : fail(path, `${JSON.stringify(value)} is not supported`),
+    isSupportedVersion(value) ? value : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
   /** 1 in a new directory. This release only keeps the value, which the checksum covers. */
   generation: integer,
@@ -25,8 +27,8 @@ const layoutShape = object({
   /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
   /**
-   * The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write
-   * the file.
+   * The identity of a hive, if all blocks of the shards are marked with it. A single server and older releases drop the
+   * field when they write the file.
    */
   hive: withDefault<string | undefined>(text, undefined),
   /**
@@ -43,7 +45,7 @@ const format: StateFormat<Layout> = {
   checked: ({ version, shards, generation, clean }) => JSON.stringify([version, shards, generation, clean]),
   mayLackCheck: () => true,
 }
-const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt: undefined } as const
+const newLayout = { version: firstVersion, generation: 1, needs: '', hive: undefined, salt: undefined } as const
 
 /** Where a server that founds a hive prepares its samples for another number of shards (founder-shards.ts). */
 export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
@@ -91,20 +93,17 @@ export function openLayout(
 
   // Shards are numbered from 0 without gaps, and their count is a power of two
   const numbers = new Set(shardNames.map(Number))
-  const hasAllShards =
-    shardNames.length > 0 &&
-    (shardNames.length & (shardNames.length - 1)) === 0 &&
-    shardNames.every((_, shard) => numbers.has(shard))
+  const hasNoGaps = shardNames.every((_, shard) => numbers.has(shard))
+  const hasAllShards = shardNames.length > 0 && isPowerOfTwoOrZero(shardNames.length) && hasNoGaps
   if (!hasAllShards && !isInHive)
     throw new PromhiveError(
       'STORAGE_CORRUPT',
       `cannot open ${path}: ${problem}, and ${promhiveDirectory}/shards has ${shardNames.length} directories`,
-      {
-        path,
-      },
+      { path },
     )
 
-  const [shards, source] = isInHive ? [shardsWanted, 'the hive'] : [shardNames.length, 'their directories']
+  const shards = isInHive ? shardsWanted : shardNames.length
+  const source = isInHive ? 'the hive' : 'their directories'
   logger.error({ path, problem, shards }, `the layout is damaged: the number of shards is taken from ${source}`)
   if (disk.exists(path)) disk.rename(path, `${promhiveDirectory}/damaged-layout.json`)
   return { layout: { ...newLayout, shards, clean: false }, damaged: true }
@@ -115,8 +114,12 @@ export function readLayout(disk: Disk, path: string): Result<Layout> {
   const { value: layout, problem } = readState(disk, path, format)
   if (problem !== null) return failure(problem)
   if (layout === null) return failure('the file is missing')
-  if ((layout.shards & (layout.shards - 1)) !== 0) return failure(`${layout.shards} shards are not a power of two`)
+  if (!isPowerOfTwoOrZero(layout.shards)) return failure(`${layout.shards} shards are not a power of two`)
   return success(layout)
+}
+
+function isPowerOfTwoOrZero(value: number): boolean {
+  return (value & (value - 1)) === 0
 }
 
 export function writeLayout(disk: Disk, directory: string, layout: Layout): void {

@@ -31,6 +31,9 @@ export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
   // `rootBytes` are reserved for the user root
   const { freeBytes, totalBytes, rootBytes = 0 } = space
   const isFilling = freeBytes < freeShareMin * (totalBytes - rootBytes)
-  // The blocks may have been removed by hand
-  return isFilling && ifUsable(() => blockNames(disk, source.directory))?.length !== 0
+  if (!isFilling) return false
+
+  // The blocks may have been removed by hand. If the directory cannot be read, they count as still there.
+  const areBlocksGone = ifUsable(() => blockNames(disk, source.directory))?.length === 0
+  return !areBlocksGone
 }

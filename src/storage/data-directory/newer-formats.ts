@@ -34,20 +34,34 @@ export const placesVersion = 1
 
 /** A larger number is treated as damage, not as a version. */
 const versionMax = 1_000
+/** Log segments and snapshots begin with a magic number and a version, of four little-endian bytes each. */
+const versionOffset = 4
+const headerBytes = 8
+const littleEndian = true
+
+type BinaryFormat = Readonly<{
+  /** How the names of such files begin. */
+  prefix: string
+  magic: number
+  supportedVersion: number
+  /** Returns null if a file is valid, else the problem. */
+  check: (bytes: Uint8Array, name: string) => string | null
+}>
 
 /** Throws STORAGE_NEWER if files below the directory, ‹data›/promhive, need a newer version. */
 export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void {
-  const refuseIfNewer = (name: string, version: number, known: number): void => {
-    if (version <= known || version > versionMax) return
-    const { needs } = jsonOf(disk, `${promhiveDirectory}/layout.json`)
-    const wanted =
-      typeof needs === 'string' && needs !== neededVersion && needs !== denseLayout.needs
-        ? `Promhive ${needs} or newer`
-        : 'the Promhive that wrote it, or a newer one'
+  const refuseIfNewer = (name: string, version: number, supportedVersion: number): void => {
+    if (version <= supportedVersion || version > versionMax) return
+    const { needs } = readJsonObject(disk, `${promhiveDirectory}/layout.json`)
+    const namesNewerRelease = typeof needs === 'string' && needs !== neededVersion && needs !== denseLayout.needs
+    const releaseToStart = namesNewerRelease
+      ? `Promhive ${needs} or newer`
+      : 'the Promhive that wrote it, or a newer one'
     const path = `${promhiveDirectory}/${name}`
+    const problem = `it has version ${version} of its format, and this program reads ${supportedVersion}`
     throw new PromhiveError(
       'STORAGE_NEWER',
-      `cannot open ${path}: it has version ${version} of its format, and this program reads ${known}. Start ${wanted}; nothing was changed`,
+      `cannot open ${path}: ${problem}. Start ${releaseToStart}; nothing was changed`,
       { path, version, needs },
     )
   }
@@ -57,63 +71,73 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
     'takeover.json': takeoverVersion,
     'remote-write/places.json': placesVersion,
   }
-  for (const [name, known] of Object.entries(jsonFiles)) {
-    const { version } = jsonOf(disk, `${promhiveDirectory}/${name}`)
-    if (typeof version === 'number') refuseIfNewer(name, version, known)
+  for (const [name, supportedVersion] of Object.entries(jsonFiles)) {
+    const { version } = readJsonObject(disk, `${promhiveDirectory}/${name}`)
+    if (typeof version === 'number') refuseIfNewer(name, version, supportedVersion)
   }
 
-  // Log segments and snapshots begin with a magic number and a version, of four bytes each
-  const checkBinaryFiles = (directory: string, prefix: string, magic: number, known: number, check: Check): void => {
+  const checkBinaryFiles = (directory: string, format: BinaryFormat): void => {
     for (const name of disk.list(`${promhiveDirectory}/${directory}`)) {
-      if (!name.startsWith(prefix) || name.endsWith('.tmp')) continue
-      const [fileMagic, fileVersion] = firstWords(disk, `${promhiveDirectory}/${directory}/${name}`)
-      if (fileMagic !== magic || fileVersion <= known) continue
-      if (!hasDamagedVersion(disk.read(`${promhiveDirectory}/${directory}/${name}`), name, known, check))
-        refuseIfNewer(`${directory}/${name}`, fileVersion, known)
+      if (!name.startsWith(format.prefix) || name.endsWith('.tmp')) continue
+      const path = `${promhiveDirectory}/${directory}/${name}`
+      const { magic, version } = readHeader(disk, path)
+      if (magic !== format.magic || version <= format.supportedVersion) continue
+      if (!hasDamagedVersion(disk.read(path), name, format))
+        refuseIfNewer(`${directory}/${name}`, version, format.supportedVersion)
     }
   }
-  checkBinaryFiles('log', '', segmentMagic, segmentVersion, (bytes, name) =>
-    checkSegmentHead(bytes, Number.parseInt(name)),
-  )
+  checkBinaryFiles('log', {
+    prefix: '',
+    magic: segmentMagic,
+    supportedVersion: segmentVersion,
+    check: (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)),
+  })
   for (const shard of listNumbered(disk, `${promhiveDirectory}/shards`))
-    checkBinaryFiles(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
+    checkBinaryFiles(`shards/${shard}`, {
+      prefix: 'snapshot-',
+      magic: snapshotMagic,
+      supportedVersion: snapshotVersion,
+      check: checkSnapshot,
+    })
 
-  // The magic number of remote write's base files is three fixed bytes and the version as an ASCII digit
+  const supportedBase = splitBaseMagic(baseMagic)
   for (const name of disk.list(`${promhiveDirectory}/remote-write`)) {
     if (!name.startsWith('base-')) continue
-    const [magic] = firstWords(disk, `${promhiveDirectory}/remote-write/${name}`)
-    const versionOf = (word: number): number => (word >>> 24) - 0x30
-    // The shift drops the version's byte, so that only the three fixed bytes are compared
-    if ((magic ^ baseMagic) << 8 === 0 && versionOf(magic) < 10)
-      refuseIfNewer(`remote-write/${name}`, versionOf(magic), versionOf(baseMagic))
+    const { magic } = readHeader(disk, `${promhiveDirectory}/remote-write/${name}`)
+    const { fixedBytes, version } = splitBaseMagic(magic)
+    if (fixedBytes === supportedBase.fixedBytes && version < 10)
+      refuseIfNewer(`remote-write/${name}`, version, supportedBase.version)
   }
 }
 
-/** Returns null if a file is valid, else the problem. */
-type Check = (bytes: Uint8Array, name: string) => string | null
+/** The magic number of remote write's base files is three fixed bytes, and then the version as one ASCII digit. */
+function splitBaseMagic(magic: number): Readonly<{ fixedBytes: number; version: number }> {
+  const lastByte = magic >>> 24
+  return { fixedBytes: magic & 0xffffff, version: lastByte - '0'.charCodeAt(0) }
+}
 
 /**
  * Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not a
  * newer program.
  */
-function hasDamagedVersion(file: Uint8Array, name: string, known: number, check: Check): boolean {
+function hasDamagedVersion(file: Uint8Array, name: string, { supportedVersion, check }: BinaryFormat): boolean {
   const bytes = new Uint8Array(file)
-  for (let version = known; version >= 1; version--) {
-    new DataView(bytes.buffer).setUint32(4, version, true)
+  for (let version = supportedVersion; version >= 1; version--) {
+    new DataView(bytes.buffer).setUint32(versionOffset, version, littleEndian)
     if (check(bytes, name) === null) return true
   }
   return false
 }
 
 /** The content of a JSON file. Empty if it is missing or damaged, which is reported by the code that needs the file. */
-function jsonOf(disk: Disk, path: string): Readonly<Record<string, unknown>> {
+function readJsonObject(disk: Disk, path: string): Readonly<Record<string, unknown>> {
   const value = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(path))))
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
-/** The first two little-endian 32-bit numbers of a file; zeros if it cannot be read. */
-function firstWords(disk: Disk, path: string): [number, number] {
-  const bytes = new Uint8Array(8)
+/** Both numbers are 0 if the file cannot be read. */
+function readHeader(disk: Disk, path: string): Readonly<{ magic: number; version: number }> {
+  const bytes = new Uint8Array(headerBytes)
   // The code that needs the file reports why it is unusable
   ifUsable(() => {
     const file = disk.open(path, 'read')
@@ -124,5 +148,5 @@ function firstWords(disk: Disk, path: string): [number, number] {
     }
   })
   const view = new DataView(bytes.buffer)
-  return [view.getUint32(0, true), view.getUint32(4, true)]
+  return { magic: view.getUint32(0, littleEndian), version: view.getUint32(versionOffset, littleEndian) }
 }

@@ -16,12 +16,14 @@ export function warnOfEarlierDeletions(
 ): void {
   // `needs` is the oldest release that can read the directory. Later releases write a higher one, so this warns once
   if (needs !== '0.1.0') return
+
   // For each shard, the log offset before which it has finished its deletions; 0 if it has had none
   const offsets = Array.from(
     { length: shards },
     (_, shard) => loadManifest(disk, shardDirectory(dataDirectory, shard)).deletedUntil,
   )
-  if (offsets.some((offset) => offset > 0))
+  const hasHadDeletions = offsets.some((offset) => offset > 0)
+  if (hasHadDeletions)
     logger.warn(
       {},
       'Promhive 0.1.0 has deleted series in this directory and may have left some behind: send these delete_series requests again',

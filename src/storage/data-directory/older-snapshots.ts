@@ -25,7 +25,7 @@ type RecoveryOptions = Readonly<{
   samplesPerChunk: number
   chunkRangeMs: number
   blockSegmentBytesMax: number
-  /** True for an agent, which has no blocks. */
+  /** True in agent mode, which has no blocks. */
   forgetsChunks?: boolean | undefined
 }>
 
@@ -39,6 +39,9 @@ export type RecoveryDependencies = Readonly<{
   hive?: string | undefined
 }>
 
+/** The offset of the first record that a log ever gets. */
+const firstLogOffset = 1
+
 /**
  * To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the
  * next start.
@@ -46,13 +49,13 @@ export type RecoveryDependencies = Readonly<{
 export async function recoverSnapshots(
   options: RecoveryOptions,
   shards: readonly number[],
-  given: RecoveryDependencies,
+  deps: RecoveryDependencies,
 ): Promise<void> {
   for (const shard of shards) {
     try {
-      await recoverShard(options, shard, given)
+      await recoverShard(options, shard, deps)
     } catch (thrown) {
-      given.logger.error(
+      deps.logger.error(
         { shard, err: messageOf(thrown) },
         'cannot recover a head snapshot that an older version has renamed: the next start tries again',
       )
@@ -60,39 +63,42 @@ export async function recoverSnapshots(
   }
 }
 
-async function recoverShard(options: RecoveryOptions, id: number, dependencies: RecoveryDependencies): Promise<void> {
-  const { disk, logger, log } = dependencies
+async function recoverShard(options: RecoveryOptions, shardId: number, deps: RecoveryDependencies): Promise<void> {
+  const { disk, logger, log } = deps
   const { dataDirectory, samplesPerChunk, chunkRangeMs } = options
-  const directory = shardDirectory(dataDirectory, id)
+  const directory = shardDirectory(dataDirectory, shardId)
 
   // The names come newest first. This is the newer snapshot that has already got its name back, if any.
   let takenBack: SetAsideSnapshot | null = null
-  for (const name of setAsideNames(disk, dataDirectory, id)) {
+  for (const name of setAsideNames(disk, dataDirectory, shardId)) {
     const snapshot = SetAsideSnapshot.load(disk, directory, name, { samplesPerChunk, chunkRangeMs })
-    if (snapshot?.shard.id !== id) continue
+    if (snapshot?.shard.id !== shardId) continue
     const path = `${directory}/${name}`
 
     // `lacksUntilMs` changes when a shard skips records. If it is equal, no server has skipped any between the two
     // files, so this is simply the predecessor of the snapshot that got its name back.
     if (takenBack?.shard.lacksUntilMs === snapshot.shard.lacksUntilMs) {
-      takeBackSnapshot(disk, dataDirectory, id, name)
+      takeBackSnapshot(disk, dataDirectory, shardId, name)
       continue
     }
 
     // The log, if it continues where the snapshot ends
     const continuingLog = log !== null && (await snapshot.isContinuedBy(log)) ? log : null
-    const isNewest = snapshot.offset > newestSnapshotOffset(disk, dataDirectory, id)
-    if (isNewest && snapshot.chunksLost === 0 && (log === null || continuingLog !== null)) {
-      takeBackSnapshot(disk, dataDirectory, id, name)
+    const isNewest = snapshot.offset > newestSnapshotOffset(disk, dataDirectory, shardId)
+    const isLogBroken = log !== null && continuingLog === null
+    if (isNewest && snapshot.chunksLost === 0 && !isLogBroken) {
+      takeBackSnapshot(disk, dataDirectory, shardId, name)
       takenBack = snapshot
-      logger.info({ shard: id, path }, 'a head snapshot that an older version has renamed is valid, and is used again')
+      logger.info(
+        { shard: shardId, path },
+        'a head snapshot that an older version has renamed is valid, and is used again',
+      )
       continue
     }
 
     // If the log still has its first record, the server has replayed all samples of the snapshot from there
-    const isLogComplete = continuingLog?.first(id) === 1
-    if (!isLogComplete && options.forgetsChunks !== true)
-      await writeBlocks(options, snapshot, continuingLog, dependencies)
+    const isLogComplete = continuingLog?.first(shardId) === firstLogOffset
+    if (!isLogComplete && options.forgetsChunks !== true) await writeBlocks(options, snapshot, continuingLog, deps)
     disk.remove(path)
     disk.syncDirectory(directory)
   }
@@ -108,9 +114,12 @@ async function writeBlocks(
   const { shard, offset, chunksLost } = snapshot
 
   let isManifestDamaged = false
+  const onDamaged = (): void => {
+    isManifestDamaged = true
+  }
   // The shard has finished the deletions before the offset `deletedUntil` (0 if there were none), and will not repeat
   // them for the new blocks. Later deletions reach all blocks when the log is replayed.
-  const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), () => (isManifestDamaged = true))
+  const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), onDamaged)
   const hasCaughtUp = continuingLog !== null && (await snapshot.catchUp(continuingLog))
 
   // A log that begins after the snapshot was only trimmed, so its offsets are comparable with the snapshot's. Any other

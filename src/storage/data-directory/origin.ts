@@ -29,6 +29,9 @@ import { messageOf } from '../../core/base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 
+/** Stands for the address of a bucket where the storage has used none. */
+const noBucket = ''
+
 const historyDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/history`
 
 /**
@@ -39,8 +42,8 @@ export async function originOf(
   { disk, dataDirectory, clock }: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
   holders: Pick<SeriesHolders, 'requestAll'>,
 ): Promise<StorageOrigin | null> {
-  const earlier = readOrigin(disk, dataDirectory, silentLogger)
-  const { labels, id, tokens, renewedMs, startedMs } = identityOf({ disk, dataDirectory })
+  const previousOrigin = readOrigin(disk, dataDirectory, silentLogger)
+  const { labels, id, tokens, renewedMs, startedMs } = readIdentity({ disk, dataDirectory })
 
   // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its
   // original
@@ -51,28 +54,32 @@ export async function originOf(
   const takenMs = mayBeCopy ? sharedUntilMs : Math.ceil(clock.nowMs())
 
   // Each deletion is passed on once, with the labels of the server that made it (`owner`), if those are known
-  const requests = new Map(
-    [...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]),
+  const requests = [...(previousOrigin?.deletions ?? []), ...requestsOf(await readLedgers(holders))]
+  const requestsById = new Map(requests.map((request) => [request.id, request]))
+  const buckets = usedBuckets({ disk, dataDirectory })
+  const deletions = Array.from(
+    requestsById.values(),
+    ({ owner = labels, bucket = buckets.beforeUpgrade, ...request }) =>
+      owner.length === 0 ? { ...request, bucket } : { ...request, bucket, owner, isInherited: true },
   )
-  const used = usedBuckets({ disk, dataDirectory })
-  const deletions = Array.from(requests.values(), ({ owner = labels, bucket = used.beforeUpgrade, ...request }) =>
-    owner.length === 0 ? { ...request, bucket } : { ...request, bucket, owner, isInherited: true },
-  )
-  if (labels.length + id.length + deletions.length === 0) return null
-  return { labels, id, takenMs, deletions, ...(used.last !== '' && { bucket: used.last }) }
+
+  const hasIdentity = labels.length > 0 || id !== ''
+  if (!hasIdentity && deletions.length === 0) return null
+  const origin = { labels, id, takenMs, deletions }
+  return buckets.last === noBucket ? origin : { ...origin, bucket: buckets.last }
 }
 
 /**
- * The addresses of the buckets that the storage has used last, and last under a release before 0.8; '' for none. Until
- * a restored storage has listed a bucket, its last one is that of its origin.
+ * The addresses of two buckets: the one that the storage has used `last`, and the last one under a release before 0.8
+ * (`beforeUpgrade`). Until a restored storage has listed a bucket, its last one is that of its origin.
  */
 export function usedBuckets({ disk, dataDirectory }: Files): UsedBuckets {
   const stored = readServers(disk, `${historyDirectory(dataDirectory)}/servers.json`)?.used
-  return stored ?? { last: readOrigin(disk, dataDirectory, silentLogger)?.bucket ?? '', beforeUpgrade: '' }
+  return stored ?? { last: readOrigin(disk, dataDirectory, silentLogger)?.bucket ?? noBucket, beforeUpgrade: noBucket }
 }
 
 /** The stored identity or, if its file is missing or damaged, the one that the origin gives. */
-function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
+function readIdentity({ disk, dataDirectory }: Files): StoredIdentity {
   const stored = readIdentityFile(disk, historyDirectory(dataDirectory)).value
   return stored ?? identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ?? noIdentity
 }
@@ -82,8 +89,11 @@ function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
  * gets the bucket.
  */
 export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger: Logger): void {
-  const identity = identityOf({ disk, dataDirectory })
-  if (identity.renewedMs === 0 || identity.startedMs > 0) return
+  const identity = readIdentity({ disk, dataDirectory })
+  const wasRenewed = identity.renewedMs !== 0
+  const isStartRecorded = identity.startedMs > 0
+  if (!wasRenewed || isStartRecorded) return
+
   try {
     makeDurableDirectory(disk, historyDirectory(dataDirectory))
     writeIdentityFile(disk, historyDirectory(dataDirectory), { ...identity, startedMs: Math.ceil(nowMs) })
@@ -106,10 +116,12 @@ export function unknownOriginOf(
   const path = `${directory}/unknown-origin`
 
   // `isAlone`: this is a single server, or the only node of its hive
-  const { labels, renewedMs } = identityOf(files)
+  const { labels, renewedMs } = readIdentity(files)
+  const isAloneWithoutClaim = isAlone && renewedMs === 0
   // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions
   // before it joined.
-  const isUnknown = labels.length === 0 && ((isAlone && renewedMs === 0) || (isInHive && hasSamples))
+  const isNodeWithSamples = isInHive && hasSamples
+  const isUnknown = labels.length === 0 && (isAloneWithoutClaim || isNodeWithSamples)
   if (isUnknown && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
 
   const settle = (): void => {
@@ -124,8 +136,8 @@ export function unknownOriginOf(
  * replace any stopped server in a bucket.
  */
 export function noteRunWithoutBucket({ disk, dataDirectory }: Files, id: string, logger: Logger): void {
-  const known = identityOf({ disk, dataDirectory })
-  if (known.id !== '' || known.labels.length > 0) return
+  const identity = readIdentity({ disk, dataDirectory })
+  if (identity.id !== '' || identity.labels.length > 0) return
   try {
     writeOrigin(disk, `${dataDirectory}/promhive`, {
       deletions: [],
@@ -167,8 +179,8 @@ export async function inheritDeletions(
     // `recordOnly` makes a deletion that enters the ledger, but deletes no samples
     for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
     // The origin keeps the deletions until the shards have applied these records
-    if (!(await appender.barrier()).pending)
-      writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
+    const { pending } = await appender.barrier()
+    if (!pending) writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'Cannot record the deletions of the backup: the next start tries again')
   }

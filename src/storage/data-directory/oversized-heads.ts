@@ -43,9 +43,11 @@ export class OversizedHeads {
   /** Whether the snapshots alone have too many series. */
   areInSnapshots(): boolean {
     const { disk, dataDirectory, shards } = this.#deps
-    return (
-      this.bytesMax < Infinity && snapshotSizes(disk, dataDirectory, shards).series * smallSeriesBytes > this.bytesMax
-    )
+    const hasLimit = this.bytesMax < Infinity
+    if (!hasLimit) return false
+
+    const { series } = snapshotSizes(disk, dataDirectory, shards)
+    return series * smallSeriesBytes > this.bytesMax
   }
 
   /** @param log null in a hive. */
@@ -57,8 +59,11 @@ export class OversizedHeads {
     )
 
     // The growth of heads is limited from the fraction `reserveFrom` of their memory on. Each shard shrinks to its
-    // share of that size. `isAlone` (not in a hive) lets it also remove series that have not ended
-    const request = { bytesMax: (memory.headBytes * reserveFrom) / shards.length, isAlone: log !== null }
+    // share of that size.
+    const bytesPerShard = (memory.headBytes * reserveFrom) / shards.length
+    // Outside a hive (`isAlone`), a shard may also remove series that have not ended
+    const request = { bytesMax: bytesPerShard, isAlone: log !== null }
+
     let remainingBytes = 0
     for (const shard of shards) {
       const worker = workerOf(shard)
@@ -82,9 +87,10 @@ export class OversizedHeads {
 
 /** A view of the log that removes no records, because remote write may still need them. Null gives an empty log. */
 function withoutTrimming(log: ReadableLog | null): ReadableLog {
+  const emptyLogOffsets = { first: 1, end: 0 }
   return {
-    first: (shard) => log?.first(shard) ?? 1,
-    end: (shard) => log?.end(shard) ?? 0,
+    first: (shard) => log?.first(shard) ?? emptyLogOffsets.first,
+    end: (shard) => log?.end(shard) ?? emptyLogOffsets.end,
     async *read(shard, from) {
       if (log !== null) yield* log.read(shard, from)
     },

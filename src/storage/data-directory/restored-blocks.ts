@@ -12,29 +12,31 @@ import { readMeta } from '../tsdb/block/meta.ts'
 
 const format: StateFormat<Readonly<{ keys: readonly string[] }>> = { shape: object({ keys: list(text) }) }
 
-const pathIn = (directory: string): string => `${directoryOf(`${directory}/${originFile}`)}/restored-blocks.json`
+const originPath = (directory: string): string => `${directory}/${originFile}`
+const listPath = (directory: string): string => `${directoryOf(originPath(directory))}/restored-blocks.json`
 
 /**
  * Records all blocks in a directory. A backup without an origin gets no list, because nothing tells which deletions it
  * lacks.
  */
 export function recordRestoredBlocks(disk: Disk, directory: string): void {
+  if (!disk.exists(originPath(directory))) return
   // A backup that has a list is itself a restored directory, to which blocks may have been added
-  if (!disk.exists(`${directory}/${originFile}`) || disk.exists(pathIn(directory))) return
+  if (disk.exists(listPath(directory))) return
 
   const keys = blockNames(disk, directory).map((name) => importKey(readMeta(disk, `${directory}/${name}`)))
-  writeState(disk, pathIn(directory), format, { keys })
+  writeState(disk, listPath(directory), format, { keys })
 }
 
 /**
- * Returns the `importKey` of each restored block, which also depends on its numbers of series and samples. Names would
- * not do, because a shard names a new block after its time window, so two different blocks may have the same name.
+ * Returns the `importKey` of each restored block. Unlike the name, this key also depends on the block's numbers of
+ * series and samples. A shard names a new block after its time window, so two different blocks may have the same name.
  * @param directory the data directory before its first start, and its promhive/ afterwards.
  */
 export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {
-  const path = pathIn(directory)
-  const { value: found, problem } = readState(disk, path, format)
-  if (problem === null) return found?.keys ?? []
+  const path = listPath(directory)
+  const { value: stored, problem } = readState(disk, path, format)
+  if (problem === null) return stored?.keys ?? []
 
   logger.warn({ path, err: problem }, 'the file is damaged: deletions since the backup are not repeated')
   return []

@@ -33,7 +33,7 @@ export class RunningLayout {
 
   /** Updates the version at a start: dense blocks may have been copied in, or the last one may have expired. */
   matchBlocks(): void {
-    this.#attempt(() => {
+    this.#tryOrWarn(() => {
       if (hasDenseBlocks(this.#deps.disk, this.#dataDirectory)) this.markDense()
       else if (this.isDense) this.#write({ version: layoutVersion })
     })
@@ -43,7 +43,7 @@ export class RunningLayout {
   markSplit(): void {
     if (this.#layout.version >= layoutVersion) return
     this.#layout = { ...this.#layout, version: layoutVersion }
-    this.#attempt(() => this.#write({}))
+    this.#tryOrWarn(() => this.#write())
   }
 
   /** Records a clean shutdown. */
@@ -51,13 +51,13 @@ export class RunningLayout {
     this.#write({ clean: true })
   }
 
-  #write(change: Partial<Layout>): void {
+  #write(change: Partial<Layout> = {}): void {
     const layout = { ...this.#layout, ...change }
     writeLayout(this.#deps.disk, `${this.#dataDirectory}/promhive`, layout)
     this.#layout = layout
   }
 
-  #attempt(change: () => void): void {
+  #tryOrWarn(change: () => void): void {
     try {
       change()
     } catch (thrown) {

@@ -38,39 +38,41 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
 
 /**
  * Writes all samples as foreign blocks to `target`, and leaves the storage as it is.
- * @param write writes the head as blocks into the given directory, and links the blocks that the storage has open.
+ * @param writeBlocks writes the head as blocks into the given directory, and links the storage's open blocks.
  * @param target `isSealed` and `startOver` look only at the default, so another directory does not trigger a reset.
  */
 export async function seal(
   deps: SealDependencies,
-  write: (directory: string) => Promise<void>,
+  writeBlocks: (directory: string) => Promise<void>,
   target = sealedDirectory(deps.dataDirectory),
 ): Promise<void> {
   const { disk, random, dataDirectory } = deps
-  const unfinished = `${target}.tmp`
-  const blocks = `${unfinished}/blocks`
-  disk.remove(unfinished)
-  makeDurableDirectory(disk, blocks)
-  await write(blocks)
+  const unfinishedDirectory = `${target}.tmp`
+  const blocksDirectory = `${unfinishedDirectory}/blocks`
+  disk.remove(unfinishedDirectory)
+  makeDurableDirectory(disk, blocksDirectory)
+  await writeBlocks(blocksDirectory)
 
   const origin = await deps.origin()
   // The deletions of a server that has never had a bucket must not reach the hive's bucket
-  if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinished, origin)
+  if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinishedDirectory, origin)
 
   // The blocks get new names. A random salt keeps these apart from the names of other nodes' blocks
   const salt = (): string => random.bytes(8).join()
-  // Rewrites the shards' blocks in `blocks` as foreign ones
-  finishSteps(makeForeign(disk, blocks, dataDirectory, salt))
+  // Rewrites the shards' blocks in `blocksDirectory` as foreign ones
+  finishSteps(makeForeign(disk, blocksDirectory, dataDirectory, salt))
 
-  // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in
-  // promhive/brought to be distributed.
-  for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
-    for (const name of blockNames(disk, from))
-      if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`))
-        linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+  // Add the foreign blocks that `writeBlocks` has left out, and the blocks from an earlier join that are still waiting
+  // in promhive/brought to be distributed.
+  for (const directory of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
+    for (const name of blockNames(disk, directory)) {
+      const original = `${directory}/${name}`
+      const link = `${blocksDirectory}/${name}`
+      if (!disk.exists(link) && isForeign(disk, original)) linkBlock(disk, original, link)
+    }
 
-  disk.syncDirectory(blocks)
-  disk.rename(unfinished, target)
+  disk.syncDirectory(blocksDirectory)
+  disk.rename(unfinishedDirectory, target)
   disk.syncDirectory(directoryOf(target))
 }
 
@@ -88,15 +90,19 @@ function isForeign(disk: Disk, block: string): boolean {
  * promhive/recovered (older-snapshots.ts) stays. The storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {
-  const own = `${dataDirectory}/promhive`
+  const promhiveDirectory = `${dataDirectory}/promhive`
   const sealed = sealedDirectory(dataDirectory)
   if (!disk.exists(sealed)) return
+
   removeOldBlocks(disk, dataDirectory)
-  for (const name of disk.list(own))
-    if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
-  disk.syncDirectory(own)
+  for (const name of disk.list(promhiveDirectory)) {
+    const path = `${promhiveDirectory}/${name}`
+    if (path !== sealed && name !== 'recovered') disk.remove(path)
+  }
+  disk.syncDirectory(promhiveDirectory)
+
   disk.rename(sealed, broughtDirectory(dataDirectory))
-  disk.syncDirectory(own)
+  disk.syncDirectory(promhiveDirectory)
 }
 
 /** Removes the blocks that the sealed ones replace, and sets damaged ones aside. */
@@ -110,21 +116,21 @@ export function removeOldBlocks(disk: Disk, dataDirectory: string): void {
 
 /** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */
 export function placeSealed(disk: Disk, dataDirectory: string, node: number): void {
-  const brought = broughtDirectory(dataDirectory)
+  const waitingDirectory = broughtDirectory(dataDirectory)
   // The empty file `told-‹node›` records that this node has got the blocks. brought-blocks.ts writes such files for the
   // other nodes, and finally removes the directory
-  const marker = `${brought}/told-${node}`
-  if (!disk.exists(brought) || disk.exists(marker)) return
+  const placedMarker = `${waitingDirectory}/told-${node}`
+  if (!disk.exists(waitingDirectory) || disk.exists(placedMarker)) return
 
   // Moves the external labels and deletions that accompany the blocks into the storage
-  takeOrigin(disk, brought, dataDirectory)
-  for (const name of blockNames(disk, `${brought}/blocks`)) {
+  takeOrigin(disk, waitingDirectory, dataDirectory)
+  for (const name of blockNames(disk, `${waitingDirectory}/blocks`)) {
     const path = `${dataDirectory}/${name}`
     if (disk.exists(path)) continue
     disk.remove(`${path}.tmp`)
-    linkBlock(disk, `${brought}/blocks/${name}`, `${path}.tmp`)
+    linkBlock(disk, `${waitingDirectory}/blocks/${name}`, `${path}.tmp`)
     disk.rename(`${path}.tmp`, path)
   }
   disk.syncDirectory(dataDirectory)
-  replaceFile(disk, marker, new Uint8Array(0))
+  replaceFile(disk, placedMarker, new Uint8Array(0))
 }

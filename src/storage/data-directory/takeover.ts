@@ -2,9 +2,11 @@
 // The samples of its head are appended to Promhive's log once, before anything else. Its files are not changed.
 //
 //   wal/ chunks_head/   samples from the newest block's end on ─┐
-//   wbl/ chunks_head/   all late samples ───────────────────────┴▶ appender ─▶ log          promhive/takeover.json: which files were read
+//   wbl/ chunks_head/   all late samples ───────────────────────┴▶ appender ─▶ log
 //
-//   takeover.json   {"version":2,"head":"‹names and sizes›","crc":‹CRC32C of that text›}      version 1 has no checksum
+// promhive/takeover.json records which files were read. Its version 1 has no checksum.
+//
+//   {"version":2,"head":"‹names and sizes›","crc":‹CRC32C of that text›}
 //
 // A late sample is one that arrived out of order. Prometheus' write-ahead log (WAL) has all of them, even those that it
 // refused, and its write-behind log (WBL) has those that it accepted. So the import refuses late samples while it reads
@@ -55,6 +57,10 @@ export type Takeover = Readonly<{
  * the others as too old. All files are read again for each slice, so shorter ones would cost too much.
  */
 const sliceMsMin = 60_000
+/** The number of samples for which a batch has room at first. */
+const initialBatchCapacity = 1 << 16
+const pageCacheBytes = 1 << 20
+const noStartTime = 0
 
 /**
  * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After
@@ -65,7 +71,7 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   const { disk, logger } = deps
   if (!hasHead(disk, dataDirectory)) return null
 
-  const head = headState(disk, dataDirectory)
+  const head = headFingerprint(disk, dataDirectory)
   const record = readRecordedHead(disk, recordPath(dataDirectory))
   if (record.problem !== null) {
     // The file is written at the end of a takeover. Samples that have been deleted since must not come back
@@ -86,27 +92,27 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
 /** Appends the samples that no block has, and logs what was left out. */
 async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover> {
   const { disk, appender, decompress, logger, chunkRangeMs } = deps
-  const { fromMs, blocks, lateSamples } = newestBlockEnd(disk, dataDirectory, decompress)
+  const { fromMs, blocks, lateSamples } = inspectBlocks(disk, dataDirectory, decompress)
   logger.info(
     { blocks, from: fromMs === -Infinity ? 'the start' : printMoment(momentOf(fromMs)) },
     'Taking over the head of a Prometheus',
   )
 
-  // Each step of the import passes some samples to `gathered`, which then appends them
-  const gathered = new GatheredBatch(appender)
+  // Each step of the import passes some samples to `batch`, which then appends them
+  const batch = new GatheredBatch(appender)
   const sliceMs = Math.max(chunkRangeMs / 2, sliceMsMin)
-  const steps = importHead(disk, dataDirectory, decompress, gathered, { fromMs, sliceMs })
+  const steps = importHead(disk, dataDirectory, decompress, batch, { fromMs, sliceMs })
   let step = steps.next()
   const { outOfOrderWindowMs } = appender
   try {
     // Refuses the late samples of the WAL, whatever is configured. `GatheredBatch.late` opens the window for the WBL.
     appender.outOfOrderWindowMs = 0
-    for (; step.done !== true; step = steps.next()) await gathered.append()
-    await gathered.append()
+    for (; step.done !== true; step = steps.next()) await batch.append()
+    await batch.append()
   } finally {
     appender.outOfOrderWindowMs = outOfOrderWindowMs
   }
-  gathered.release()
+  batch.release()
 
   const { series, samples, orphans, damages } = step.value
   for (const damage of damages)
@@ -114,8 +120,8 @@ async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Pr
   if (orphans > 0)
     logger.warn({ samples: orphans }, 'Samples of the head are of series that its log does not name: they are left out')
 
-  const refused = gathered.refused(lateSamples)
-  const { firstRefusal } = gathered
+  const refused = batch.refused(lateSamples)
+  const { firstRefusal } = batch
   if (refused > 0) {
     const hint =
       'Prometheus leaves out of its log what is out of order as well, and what an interrupted takeover had brought is refused as there already'
@@ -132,7 +138,7 @@ async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Pr
  */
 export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
   const { value: head, problem } = readRecordedHead(disk, recordPath(dataDirectory))
-  return problem !== null || head === headState(disk, dataDirectory)
+  return problem !== null || head === headFingerprint(disk, dataDirectory)
 }
 
 /**
@@ -140,7 +146,7 @@ export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
  * on this evidence, so a damaged record does not count here.
  */
 export function hasTakenOver(disk: Disk, dataDirectory: string, original: string): boolean {
-  return readRecordedHead(disk, recordPath(dataDirectory)).value === headState(disk, original)
+  return readRecordedHead(disk, recordPath(dataDirectory)).value === headFingerprint(disk, original)
 }
 
 function recordPath(dataDirectory: string): string {
@@ -165,9 +171,9 @@ class GatheredBatch implements HeadSink {
   /** Labels and handles are indexed by the import's number of the series. */
   readonly #labels: Labels[] = []
   readonly #handles: (SeriesHandle | undefined)[] = []
-  readonly #columns = new SampleColumns(1 << 16)
+  readonly #columns = new SampleColumns(initialBatchCapacity)
   /** For each sample in `#columns`, the handle of its series. */
-  #sampleHandles = new Uint32Array(1 << 16)
+  #sampleHandles = new Uint32Array(initialBatchCapacity)
   #histograms: HistogramSample[] = []
   #exemplars: ExemplarSample[] = []
 
@@ -192,13 +198,13 @@ class GatheredBatch implements HeadSink {
   }
 
   samples(series: number, columns: SampleColumns): void {
-    const handle = this.#handle(series)
+    const handle = this.#openedHandle(series)
     const into = this.#columns
     into.reserve(columns.length)
     if (this.#sampleHandles.length < into.times.length) {
-      const owners = new Uint32Array(into.times.length)
-      owners.set(this.#sampleHandles.subarray(0, into.length))
-      this.#sampleHandles = owners
+      const grownHandles = new Uint32Array(into.times.length)
+      grownHandles.set(this.#sampleHandles.subarray(0, into.length))
+      this.#sampleHandles = grownHandles
     }
 
     for (let i = 0; i < columns.length; i++) {
@@ -208,35 +214,39 @@ class GatheredBatch implements HeadSink {
           handle,
           timeMs: columns.times[i]!,
           histogram,
-          startTimeMs: columns.startTimes?.[i] ?? 0,
+          startTimeMs: columns.startTimes?.[i] ?? noStartTime,
         })
         continue
       }
 
-      const at = into.length++
-      into.times[at] = columns.times[i]!
-      into.bits[at * 2] = columns.bits[i * 2]! // copied as bits, because of staleness markers
-      into.bits[at * 2 + 1] = columns.bits[i * 2 + 1]!
+      const position = into.length++
+      into.times[position] = columns.times[i]!
+      // The value is copied as two words of bits, which preserves staleness markers
+      into.bits[position * 2] = columns.bits[i * 2]!
+      into.bits[position * 2 + 1] = columns.bits[i * 2 + 1]!
       if (columns.startTimes !== null) {
         into.startTimes ??= new Float64Array(into.times.length)
-        into.startTimes[at] = columns.startTimes[i]!
+        into.startTimes[position] = columns.startTimes[i]!
       }
-      this.#sampleHandles[at] = handle
+      this.#sampleHandles[position] = handle
     }
   }
 
   exemplar(series: number, time: number, value: number, labels: Labels): void {
-    this.#exemplars.push({ handle: this.#handle(series), labels, value, timeMs: time, hasTime: true })
+    this.#exemplars.push({ handle: this.#openedHandle(series), labels, value, timeMs: time, hasTime: true })
   }
 
   async append(): Promise<void> {
     const { length, values, times, startTimes } = this.#columns
-    if (length + this.#histograms.length + this.#exemplars.length === 0) return
+    const isEmpty = length === 0 && this.#histograms.length === 0 && this.#exemplars.length === 0
+    if (isEmpty) return
+
     const result = await this.#appender.append({
       length,
       handles: this.#sampleHandles,
       values,
       times,
+      // Unused, because each sample has its time in `times`
       timeMs: 0,
       startTimes,
       histograms: this.#histograms,
@@ -259,33 +269,36 @@ class GatheredBatch implements HeadSink {
     for (const handle of this.#handles) if (handle !== undefined) this.#appender.release(handle)
   }
 
-  #handle(series: number): SeriesHandle {
-    return (this.#handles[series] ??= this.#appender.open(this.#labels[series]!))
+  #openedHandle(series: number): SeriesHandle {
+    this.#handles[series] ??= this.#appender.open(this.#labels[series]!)
+    return this.#handles[series]
   }
 }
 
 /**
- * The end of the newest complete block of the Prometheus: earlier samples are in blocks.
- * Blocks with only late samples, or only some series, do not count.
- * lateSamples: number of samples in later blocks of late samples. These samples are in the WAL as well.
+ * Inspects the blocks of the Prometheus. Returns:
+ * - `fromMs`: the end of the newest complete block, so earlier samples are in blocks. Blocks with only late samples, or
+ *   only some series, do not count.
+ * - `blocks`: the number of blocks.
+ * - `lateSamples`: the number of samples in later blocks of late samples. These samples are in the WAL as well.
  */
-function newestBlockEnd(
+function inspectBlocks(
   disk: Disk,
   dataDirectory: string,
   decompress: Decompressors,
 ): { fromMs: number; blocks: number; lateSamples: number } {
-  const { blocks } = openBlocks(disk, new PageCache(1 << 20), dataDirectory)
+  const { blocks } = openBlocks(disk, new PageCache(pageCacheBytes), dataDirectory)
   try {
     // Only Promhive's blocks belong to a shard
-    const ofPrometheus = blocks.filter(({ meta }) => meta.shard === null)
-    const whole = wholeBlocks(disk, dataDirectory, decompress, ofPrometheus)
-    const fromMs = whole.at(-1)?.meta.maxTime ?? -Infinity
+    const prometheusBlocks = blocks.filter(({ meta }) => meta.shard === null)
+    const completeBlocks = wholeBlocks(disk, dataDirectory, decompress, prometheusBlocks)
+    const fromMs = completeBlocks.at(-1)?.meta.maxTime ?? -Infinity
     // Other blocks that reach beyond `fromMs` were made of late samples
-    const late = ofPrometheus.filter(({ meta }) => meta.maxTime > fromMs && !isOfSomeSeries(meta))
+    const lateBlocks = prometheusBlocks.filter(({ meta }) => meta.maxTime > fromMs && !isOfSomeSeries(meta))
     return {
       fromMs,
-      blocks: ofPrometheus.length,
-      lateSamples: late.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0),
+      blocks: prometheusBlocks.length,
+      lateSamples: lateBlocks.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0),
     }
   } finally {
     for (const block of blocks) block.close()
@@ -298,7 +311,7 @@ function isOfSomeSeries({ compaction: { hints } }: BlockMeta): boolean {
 }
 
 /** Names and sizes of the head's files. The text changes if a Prometheus has run on the directory since. */
-function headState(disk: Disk, dataDirectory: string): string {
+function headFingerprint(disk: Disk, dataDirectory: string): string {
   const files = [
     ...logSegments(disk, `${dataDirectory}/wal`),
     ...segmentPaths(disk, `${dataDirectory}/wbl`),

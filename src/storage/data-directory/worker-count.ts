@@ -11,11 +11,11 @@ import { snapshotSizes } from '../shards/shared/shard-files.ts'
 import { shardsOf } from './layout.ts'
 
 const format = { shape: object({ workers: count }) }
-const pathOf = (dataDirectory: string): string => `${dataDirectory}/promhive/workers.json`
+const filePath = (dataDirectory: string): string => `${dataDirectory}/promhive/workers.json`
 
 export function readWorkerCount(disk: Disk, dataDirectory: string): number {
   try {
-    const state = readState(disk, pathOf(dataDirectory), format).value
+    const state = readState(disk, filePath(dataDirectory), format).value
     return state === null ? 1 : Math.max(1, state.workers)
   } catch {
     // Opening the storage reports a directory that cannot be read
@@ -25,14 +25,15 @@ export function readWorkerCount(disk: Disk, dataDirectory: string): number {
 
 /** Whether one worker is enough for a single server, by its last load and its series. The server may be running. */
 export function needsOneWorker(disk: Disk, dataDirectory: string): boolean {
-  const shards = Array.from({ length: shardsOf(disk, dataDirectory) ?? 0 }, (_, shard) => shard)
+  const shardCount = shardsOf(disk, dataDirectory) ?? 0
+  const shards = Array.from({ length: shardCount }, (_, shard) => shard)
   const { series } = snapshotSizes(disk, dataDirectory, shards)
   return readWorkerCount(disk, dataDirectory) === 1 && series <= seriesOfOneWorker
 }
 
 export function writeWorkerCount(disk: Disk, dataDirectory: string, workers: number, logger: Logger): void {
   try {
-    writeState(disk, pathOf(dataDirectory), format, { workers })
+    writeState(disk, filePath(dataDirectory), format, { workers })
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'Cannot store the number of storage workers for the next start')
   }

@@ -11,7 +11,7 @@ type Endpoint = Pick<RemoteWriteOptions, 'name' | 'url' | 'writeRelabelRules'>
 export function forwarding(endpoints: readonly Endpoint[]): (metric: string) => string[] {
   const filters = endpoints.map(({ name, url, writeRelabelRules }) => ({
     title: name || redactUrl(url),
-    filter: compileRelabel(filtersByName(writeRelabelRules)),
+    filter: compileRelabel(nameOnlyRules(writeRelabelRules)),
   }))
   return (metric) => {
     const labels = labelsFromObject({ [metricNameLabel]: metric })
@@ -20,10 +20,10 @@ export function forwarding(endpoints: readonly Endpoint[]): (metric: string) => 
 }
 
 /** The rules that keep or drop series by their original name only. */
-function filtersByName(rules: readonly RelabelRule[]): RelabelRule[] {
-  const renaming = rules.findIndex(mayRename)
-  return rules
-    .slice(0, renaming === -1 ? rules.length : renaming)
+function nameOnlyRules(rules: readonly RelabelRule[]): RelabelRule[] {
+  const firstRenameIndex = rules.findIndex(mayRename)
+  const rulesBeforeRename = firstRenameIndex === -1 ? rules : rules.slice(0, firstRenameIndex)
+  return rulesBeforeRename
     .filter(({ action }) => action === 'keep' || action === 'drop')
     .filter(({ sourceLabels }) => sourceLabels.every((label) => label === metricNameLabel))
 }

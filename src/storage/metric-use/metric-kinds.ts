@@ -11,18 +11,21 @@ export const withoutPartSuffix = (name: string): string => name.replace(partSuff
  */
 export function familiesOf<T extends Readonly<{ name: string }>>(metrics: readonly T[]): Map<string, T[]> {
   const names = new Set(metrics.map(({ name }) => name))
-  const has = (base: string, suffix: string): boolean => names.has(`${base}_${suffix}`)
+  const hasPart = (base: string, suffix: string): boolean => names.has(`${base}_${suffix}`)
   return Map.groupBy(metrics, ({ name }) => {
     const base = withoutPartSuffix(name)
-    return has(base, 'bucket') || (has(base, 'count') && has(base, 'sum')) ? base : name
+    const isHistogramOrSummary = hasPart(base, 'bucket') || (hasPart(base, 'count') && hasPart(base, 'sum'))
+    return isHistogramOrSummary ? base : name
   })
 }
 
-const generated =
-  /^(up|ALERTS|ALERTS_FOR_STATE|scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes))$/
+const generatedPatterns = [
+  /^(up|ALERTS|ALERTS_FOR_STATE)$/,
+  /^scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes)$/,
+]
 
 /** Whether the server adds the metric to every scrape, or writes it for alerts. */
-export const isGenerated = (name: string): boolean => generated.test(name)
+export const isGenerated = (name: string): boolean => generatedPatterns.some((pattern) => pattern.test(name))
 
 const healthPatterns = [
   // Promhive, and the programs that it replaces

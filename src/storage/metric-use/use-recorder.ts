@@ -43,14 +43,14 @@ const orNull =
   (value, path) =>
     value === null ? null : shape(value, path)
 /** A stored `MetricUseRow`. Its durations count only the time in which reads were recorded. */
-const row = object({
+const rowShape = object({
   name: text,
   observedMs: count,
   sinceLossMs: orNull(count),
   absentMs: count,
   lastUse: orNull(object({ atMs: integer, idleMs: count })),
 })
-const format = { shape: object({ metrics: list(row) }) }
+const format = { shape: object({ metrics: list(rowShape) }) }
 
 export class UseRecorder {
   readonly #deps: UseRecorderDependencies
@@ -59,37 +59,38 @@ export class UseRecorder {
   readonly #serial = new Serial()
   #isLoaded = false
   /** When the workers were last asked. */
-  #collected: Readonly<{ wallMs: number; monotonicMs: number }>
-  /** The monotonic times of the next write, and of the next request to other nodes. */
+  #lastCollection: Readonly<{ wallMs: number; monotonicMs: number }>
+  /** The monotonic time of the next write. */
   #storeAtMs: number
-  #exchangeAtMs: number
+  /** The monotonic time of the next request to other nodes. */
+  #mergeAtMs: number
 
   constructor(deps: UseRecorderDependencies) {
     this.#deps = deps
     this.#path = `${deps.dataDirectory}/promhive/metric-use.json`
-    this.#collected = { wallMs: deps.clock.nowMs(), monotonicMs: deps.clock.monotonicMs() }
-    this.#storeAtMs = this.#collected.monotonicMs
-    this.#exchangeAtMs = this.#collected.monotonicMs
+    this.#lastCollection = { wallMs: deps.clock.nowMs(), monotonicMs: deps.clock.monotonicMs() }
+    this.#storeAtMs = this.#lastCollection.monotonicMs
+    this.#mergeAtMs = this.#lastCollection.monotonicMs
   }
 
   /** To be called every `collectUseEveryMs`. */
   async maintain(): Promise<void> {
     const { clock } = this.#deps
     await this.#collect()
-    if (clock.monotonicMs() >= this.#exchangeAtMs) await this.#exchange()
+    if (clock.monotonicMs() >= this.#mergeAtMs) await this.#mergeOtherNodes()
     if (clock.monotonicMs() >= this.#storeAtMs) await this.#store()
   }
 
-  /** What this node knows, for another one. */
+  /** This node's table, for another node that requests it. */
   async rows(): Promise<MetricUseRow[]> {
     await this.#collect()
     return this.#table.rows()
   }
 
-  /** The record with the latest reads of all nodes, and warnings about those that it may lack. */
+  /** The record with the latest reads of all nodes, and warnings about reads that it may lack. */
   async current(): Promise<Readonly<{ table: Pick<UseTable, 'get' | 'rows'>; warnings: readonly string[] }>> {
     await this.#collect()
-    return { table: this.#table, warnings: await this.#exchange() }
+    return { table: this.#table, warnings: await this.#mergeOtherNodes() }
   }
 
   /** Stores the last reads. The workers must still be running. */
@@ -106,14 +107,18 @@ export class UseRecorder {
     const { clock, hive, recentUse } = this.#deps
     return this.#serial.run(async () => {
       const now = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() }
-      const elapsedMs = now.monotonicMs - this.#collected.monotonicMs
+      const elapsedMs = now.monotonicMs - this.#lastCollection.monotonicMs
       this.#load()
+
       // After a step back of the clock, new reads have earlier times than the last collection
-      const reports = await recentUse(Math.floor(Math.min(this.#collected.wallMs, now.wallMs - elapsedMs)))
-      this.#collected = now
+      const fromMs = Math.floor(Math.min(this.#lastCollection.wallMs, now.wallMs - elapsedMs))
+      const reports = await recentUse(fromMs)
+      this.#lastCollection = now
 
       // The elapsed time counts as observed only if no read on any node can have gone unrecorded
-      if (hive?.allRecord() ?? true) this.#table.advance(Math.round(Math.min(elapsedMs, intervalMsMax)))
+      const observedMs = Math.round(Math.min(elapsedMs, intervalMsMax))
+      if (hive === null || hive.allRecord()) this.#table.advance(observedMs)
+
       for (const report of reports) {
         // A report is urgent if a metric in use would count as unused without it. The file is then written soon
         const { value: isUrgent } = (await takeSlices(this.#table.record(report), clock))!
@@ -136,7 +141,7 @@ export class UseRecorder {
   }
 
   /** Merges the rows of the other nodes into the table. Returns warnings about the nodes whose reads are unknown. */
-  async #exchange(): Promise<string[]> {
+  async #mergeOtherNodes(): Promise<string[]> {
     const { clock, hive } = this.#deps
     if (hive === null) return []
     if (!hive.allRecord()) return ['the use of metrics is not observed until all nodes run release 0.9.0 or newer']
@@ -145,7 +150,7 @@ export class UseRecorder {
     const onMissing = (node: string): void =>
       void warnings.push(`the node ${node} has not responded, so the latest reads on it are unknown`)
     this.#table.merge(await hive.rows(onMissing))
-    this.#exchangeAtMs = clock.monotonicMs() + storeEveryMs
+    this.#mergeAtMs = clock.monotonicMs() + storeEveryMs
     return warnings
   }
 

@@ -45,40 +45,44 @@ export class UseTable {
   }
 
   /** Counts time in which all reads were recorded, and forgets the metrics that ended long ago. */
-  advance(ms: number): void {
+  advance(elapsedMs: number): void {
     for (const row of this.#rows.values()) {
-      row.observedMs += ms
-      row.absentMs += ms
-      if (row.sinceLossMs !== null) row.sinceLossMs += ms
-      if (row.lastUse !== null) row.lastUse = { atMs: row.lastUse.atMs, idleMs: row.lastUse.idleMs + ms }
+      row.observedMs += elapsedMs
+      row.absentMs += elapsedMs
+      if (row.sinceLossMs !== null) row.sinceLossMs += elapsedMs
+      if (row.lastUse !== null) row.lastUse = { atMs: row.lastUse.atMs, idleMs: row.lastUse.idleMs + elapsedMs }
       if (row.absentMs > idleMsMin) this.#rows.delete(row.name)
     }
   }
 
   /**
-   * Adds what a storage worker reports. Returns whether the report must be stored soon, because without it a metric in
-   * use would count as unused.
+   * Adds what a storage worker reports: the metrics that are `present` in its heads, and the reads by exact `names` and
+   * by `patterns`. Returns whether the report must be stored soon, because without it a metric in use would count as
+   * unused.
    */
   *record({ present, names, patterns, lostReads }: RecentUse): Steps<boolean> {
     for (const name of present) {
-      const row = this.#rowOf(name)
+      const row = this.#getOrAddRow(name)
       if (row !== undefined) row.absentMs = 0
     }
 
     let isUrgent = lostReads
-    const use = (row: Row, atMs: number): void => {
+    const noteRead = (row: Row, atMs: number): void => {
       isUrgent ||= row.lastUse === null || row.lastUse.idleMs >= dayMs
       // `idleMs` is 0 after another read since the last `advance`. Of such reads, the one with the latest time counts
-      row.lastUse = { atMs: row.lastUse?.idleMs === 0 ? Math.max(atMs, row.lastUse.atMs) : atMs, idleMs: 0 }
+      const latestMs = row.lastUse?.idleMs === 0 ? Math.max(atMs, row.lastUse.atMs) : atMs
+      row.lastUse = { atMs: latestMs, idleMs: 0 }
     }
+
     for (const { name, atMs } of names) {
       // A feature flag lets queries read a native histogram by the names of classic series
       const row = this.#rows.get(name) ?? this.#rows.get(withoutPartSuffix(name))
-      if (row !== undefined) use(row, atMs)
+      if (row !== undefined) noteRead(row, atMs)
     }
     for (const { matchers, atMs } of patterns) {
-      const ofName = compileMatchers(matchers)
-      for (const row of this.#rows.values()) if (ofName.every((matcher) => matcher.matches(row.name))) use(row, atMs)
+      const nameMatchers = compileMatchers(matchers)
+      for (const row of this.#rows.values())
+        if (nameMatchers.every((matcher) => matcher.matches(row.name))) noteRead(row, atMs)
       yield
     }
 
@@ -91,7 +95,7 @@ export class UseTable {
   merge(rows: readonly MetricUseRow[]): void {
     for (const other of rows) {
       const isNew = !this.#rows.has(other.name)
-      const row = this.#rowOf(other.name)
+      const row = this.#getOrAddRow(other.name)
       if (row === undefined) continue
 
       row.observedMs = Math.max(row.observedMs, other.observedMs)
@@ -105,9 +109,10 @@ export class UseTable {
     }
   }
 
-  /** Adds the row if there is room. */
-  #rowOf(name: string): Row | undefined {
-    if (!this.#rows.has(name) && this.#rows.size < rowsMax && name.length <= nameLengthMax)
+  /** Undefined if the row is missing, and the limits do not allow it. */
+  #getOrAddRow(name: string): Row | undefined {
+    const isWithinLimits = this.#rows.size < rowsMax && name.length <= nameLengthMax
+    if (!this.#rows.has(name) && isWithinLimits)
       this.#rows.set(name, { name, observedMs: 0, sinceLossMs: null, absentMs: 0, lastUse: null })
     return this.#rows.get(name)
   }

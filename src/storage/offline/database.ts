@@ -22,8 +22,10 @@ import { wholeBlocks } from '../tsdb/wal-import/whole-blocks.ts'
 import { isTakenOver } from '../data-directory/takeover.ts'
 import { namesOfFiles, OwnHead } from './head.ts'
 
-const cacheBytes = 64 << 20
+const cacheBytes = 64 * 1024 * 1024
 const attemptsMax = 2
+const initialSeriesCapacity = 8
+const anySeries: readonly Matcher[] = [{ name: '__name__', kind: '=~', value: '.*' }]
 
 function requireDirectory(disk: Disk, path: string): void {
   if (!disk.exists(path))
@@ -31,6 +33,8 @@ function requireDirectory(disk: Disk, path: string): void {
 }
 
 type OnDamagedBlock = (message: string) => void
+/** `isGone`: the cause is a missing file. */
+type HeadProblem = Readonly<{ message: string; isGone: boolean }>
 
 /**
  * All blocks, sorted by start. Without `onDamaged`, throws for a damaged block, unless it was compacted into another
@@ -54,14 +58,15 @@ export function openAllBlocks(disk: Disk, path: string, onDamaged?: OnDamagedBlo
 /** The block with this name; '' is the newest by name. */
 export function openOneBlock(disk: Disk, path: string, blockId: string): BlockReader {
   requireDirectory(disk, path)
-  let name = blockId
-  if (name === '') {
-    const names = disk.list(path).filter(isUlid)
-    name = names.reduce((latest, each) => (latest === '' || ulidTimeMs(each) > ulidTimeMs(latest) ? each : latest), '')
-    if (name === '') throw new PromhiveError('NOT_FOUND', 'no blocks found')
-  }
+  const name = blockId === '' ? newestBlockName(disk, path) : blockId
   if (!disk.exists(`${path}/${name}`)) throw new PromhiveError('NOT_FOUND', `invalid block ID ${name}`)
   return BlockReader.open(disk, new PageCache(cacheBytes), `${path}/${name}`)
+}
+
+function newestBlockName(disk: Disk, path: string): string {
+  const names = disk.list(path).filter(isUlid)
+  if (names.length === 0) throw new PromhiveError('NOT_FOUND', 'no blocks found')
+  return names.reduce((newest, name) => (ulidTimeMs(name) > ulidTimeMs(newest) ? name : newest))
 }
 
 /** The matchers of a selector on the command line. Throws BAD_REQUEST. */
@@ -101,14 +106,14 @@ export class ToolDatabase {
     onDamagedBlock?: OnDamagedBlock,
   ): Promise<ToolDatabase> {
     requireDirectory(disk, path)
-    const reading = readOnlyDisk(disk)
+    const readOnly = readOnlyDisk(disk)
     for (let attempt = 1; ; attempt++) {
-      const before = namesOfFiles(reading, path)
-      const problems: { message: string; isGone: boolean }[] = []
+      const filesBefore = namesOfFiles(readOnly, path)
+      const problems: HeadProblem[] = []
       let database: ToolDatabase | null = null
       let failure: PromhiveError | null = null
       try {
-        database = await ToolDatabase.#open(reading, path, decompress, problems, onDamagedBlock)
+        database = await ToolDatabase.#open(readOnly, path, decompress, problems, onDamagedBlock)
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError) || thrown.code !== 'NOT_FOUND') throw thrown
         failure = thrown
@@ -116,29 +121,29 @@ export class ToolDatabase {
 
       // Another attempt helps only if a file was missing and a running server has changed the directory meanwhile
       const foundAllFiles = failure === null && !problems.some(({ isGone }) => isGone)
-      if (foundAllFiles || namesOfFiles(reading, path) === before) {
+      if (foundAllFiles || namesOfFiles(readOnly, path) === filesBefore) {
         if (database === null) throw failure!
         return database
       }
 
       database?.close()
       if (attempt === attemptsMax) {
-        const why = failure?.message ?? problems.find(({ isGone }) => isGone)!.message
+        const reason = failure?.message ?? problems.find(({ isGone }) => isGone)!.message
         throw new PromhiveError(
           'UNAVAILABLE',
-          `cannot read ${path}: files come and go while it is read, try again: ${why}`,
+          `cannot read ${path}: files come and go while it is read, try again: ${reason}`,
           { path },
         )
       }
     }
   }
 
-  /** One attempt of `open`. Adds to `problems`, where `isGone` means that a file is missing. */
+  /** One attempt of `open`. Adds to `problems`. */
   static async #open(
     disk: Disk,
     path: string,
     decompress: Decompressors,
-    problems: { message: string; isGone: boolean }[],
+    problems: HeadProblem[],
     onDamagedBlock?: OnDamagedBlock,
   ): Promise<ToolDatabase> {
     // The head is loaded before the blocks are listed, so samples that a server cuts meanwhile are in one of them
@@ -170,12 +175,12 @@ export class ToolDatabase {
 
   private constructor(
     blocks: readonly BlockReader[],
-    head: readonly HeadSeries[],
+    prometheusSeries: readonly HeadSeries[],
     promhiveHead: OwnHead | null,
     damages: readonly string[],
   ) {
     this.blocks = blocks
-    this.#prometheusSeries = head
+    this.#prometheusSeries = prometheusSeries
     this.#promhiveHead = promhiveHead
     this.damages = damages
   }
@@ -187,7 +192,8 @@ export class ToolDatabase {
 
   /** Like `select`, for all series of the heads. */
   selectHeads(startMs: number, endMs: number): Generator<ToolSeries> {
-    return this.#select([], [[{ name: '__name__', kind: '=~', value: '.*' }]], startMs, endMs)
+    const noBlocks: BlockReader[] = []
+    return this.#select(noBlocks, [anySeries], startMs, endMs)
   }
 
   *#select(
@@ -196,9 +202,9 @@ export class ToolDatabase {
     startMs: number,
     endMs: number,
   ): Generator<ToolSeries> {
-    const compiled = selectors.map(compileMatchers)
+    const compiledSelectors = selectors.map(compileMatchers)
     const cursors: SeriesCursor[] = []
-    for (const matchers of compiled) {
+    for (const matchers of compiledSelectors) {
       for (const block of blocks) {
         const set = block.selectCompiled(matchers, startMs, endMs)
         cursors.push(
@@ -209,6 +215,7 @@ export class ToolDatabase {
           ),
         )
       }
+
       const head = this.#prometheusSeries.filter(({ labels }) => matchesAll(matchers, labels))
       cursors.push(
         new SeriesCursor(
@@ -219,22 +226,25 @@ export class ToolDatabase {
       )
     }
 
-    const promhiveHead = this.#promhiveHead?.select(compiled, startMs, endMs)
+    const promhiveHead = this.#promhiveHead?.select(compiledSelectors, startMs, endMs)
     // This comes last, because samples in the head of a Promhive replace those in blocks with the same time
     if (promhiveHead !== undefined)
       cursors.push(new SeriesCursor(promhiveHead.length, promhiveHead.labels, promhiveHead.append))
 
     // Samples with the same time are resolved as by the server that uses the directory
-    const readAll = promhiveHead === undefined ? mergeKeepingFirst : mergeKeepingLast
+    const merge = promhiveHead === undefined ? mergeKeepingFirst : mergeKeepingLast
 
     // Merge the sorted cursors: each round yields the smallest labels, from all cursors that have them
     for (;;) {
       let labels: Labels | null = null
-      for (const { current } of cursors)
-        if (current !== null && (labels === null || compareLabels(current, labels) < 0)) labels = current
+      for (const { current } of cursors) {
+        if (current === null) continue
+        if (labels === null || compareLabels(current, labels) < 0) labels = current
+      }
       if (labels === null) return
+
       const sources = cursors.filter(({ current }) => current !== null && labelsEqual(current, labels))
-      yield { labels, read: (into) => readAll(sources, into) }
+      yield { labels, read: (into) => merge(sources, into) }
       for (const source of sources) source.advance()
     }
   }
@@ -253,7 +263,8 @@ function prometheusHead(
 ): { series: HeadSeries[]; damages: readonly PromhiveError[] } {
   const series: HeadSeries[] = []
   const sink = {
-    series: (_: number, labels: Labels) => void series.push({ labels, columns: new SampleColumns(8) }),
+    series: (_: number, labels: Labels) =>
+      void series.push({ labels, columns: new SampleColumns(initialSeriesCapacity) }),
     samples(index: number, columns: SampleColumns) {
       const into = series[index]!.columns
       for (let i = 0; i < columns.length; i++) copySample(columns, i, into)
@@ -261,13 +272,13 @@ function prometheusHead(
   }
 
   // `wholeBlocks` leaves out blocks of late samples, whose time range may still have other samples in the head
-  const from = wholeBlocks(disk, path, decompress, blocks).at(-1)?.meta.maxTime ?? -Infinity
-  const steps = importHead(disk, path, decompress, sink, { fromMs: from })
+  const fromMs = wholeBlocks(disk, path, decompress, blocks).at(-1)?.meta.maxTime ?? -Infinity
+  const steps = importHead(disk, path, decompress, sink, { fromMs })
   let step = steps.next()
   while (step.done !== true) step = steps.next()
 
   series.sort((a, b) => compareLabels(a.labels, b.labels))
-  for (const each of series) each.columns = inOrder(each.columns)
+  for (const headSeries of series) headSeries.columns = inOrder(headSeries.columns)
   return { series, damages: step.value.damages }
 }
 
@@ -279,7 +290,7 @@ class SeriesCursor {
   readonly #length: number
   readonly #labels: (index: number) => Labels
   readonly #append: (index: number, into: SampleColumns) => void
-  #at = -1
+  #index = -1
 
   constructor(length: number, labels: (index: number) => Labels, append: (index: number, into: SampleColumns) => void) {
     this.#length = length
@@ -289,12 +300,12 @@ class SeriesCursor {
   }
 
   advance(): void {
-    this.#at++
-    this.current = this.#at < this.#length ? this.#labels(this.#at) : null
+    this.#index++
+    this.current = this.#index < this.#length ? this.#labels(this.#index) : null
   }
 
   append(into: SampleColumns): void {
-    this.#append(this.#at, into)
+    this.#append(this.#index, into)
   }
 }
 
@@ -302,9 +313,9 @@ class SeriesCursor {
 function mergeKeepingFirst(sources: readonly SeriesCursor[], into: SampleColumns): void {
   into.clear()
   if (sources.length === 1) return sources[0]!.append(into)
-  const all = new SampleColumns()
-  for (const source of sources) source.append(all)
-  const ordered = inOrder(all)
+  const combined = new SampleColumns()
+  for (const source of sources) source.append(combined)
+  const ordered = inOrder(combined)
   for (let i = 0; i < ordered.length; i++) copySample(ordered, i, into)
 }
 
@@ -326,13 +337,17 @@ function mergeKeepingLast(sources: readonly SeriesCursor[], into: SampleColumns)
  */
 export function inOrder(columns: SampleColumns): SampleColumns {
   const { times, length } = columns
-  let sorted = true
-  for (let i = 1; i < length && sorted; i++) sorted = times[i]! > times[i - 1]!
-  if (sorted) return columns
+  let isSorted = true
+  for (let i = 1; i < length && isSorted; i++) isSorted = times[i]! > times[i - 1]!
+  if (isSorted) return columns
+
   const order = Uint32Array.from({ length }, (_, i) => i).sort((a, b) => times[a]! - times[b]! || a - b)
-  const out = new SampleColumns(length)
-  for (const i of order) if (out.length === 0 || out.times[out.length - 1] !== times[i]) copySample(columns, i, out)
-  return out
+  const ordered = new SampleColumns(length)
+  for (const i of order) {
+    const isDuplicate = ordered.length > 0 && ordered.times[ordered.length - 1] === times[i]
+    if (!isDuplicate) copySample(columns, i, ordered)
+  }
+  return ordered
 }
 
 function appendWithin(columns: SampleColumns, startMs: number, endMs: number, into: SampleColumns): void {
@@ -342,6 +357,7 @@ function appendWithin(columns: SampleColumns, startMs: number, endMs: number, in
 
 function matchesAll(matchers: readonly CompiledMatcher[], labels: Labels): boolean {
   return matchers.every((matcher) => {
+    // Labels are a flat list: name, value, name, value, …
     for (let i = 0; i < labels.length; i += 2) if (labels[i] === matcher.name) return matcher.matches(labels[i + 1]!)
     return matcher.isEmptyMatch
   })

@@ -56,6 +56,8 @@ type SpanFailure = Extract<ReturnType<LogReader['span']>, { failure: unknown }>[
 /** Only affects how chunks are filled, not what is read. */
 const samplesPerChunk = 120
 const chunkRangeMsDefault = 2 * 3_600_000
+const noMemoryLimit = Infinity
+const noExemplars = 0
 
 /** Promhive's head, as opposed to one that Prometheus has left in the same directory. */
 export class OwnHead {
@@ -70,14 +72,16 @@ export class OwnHead {
   /** The caller's blocks, from `replay` on. */
   #blocks: readonly BlockReader[] = []
   /** For sorting series: the rank of each label pair, by its id. Computed by the first `select`. */
-  #ranks: Uint32Array | null = null
+  #pairRanks: Uint32Array | null = null
 
   /**
    * Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has
    * used it.
    */
   static load(disk: Disk, path: string, report: ReportProblem): OwnHead | null {
-    if (disk.list(`${path}/promhive/log`).length === 0 && disk.list(`${path}/promhive/shards`).length === 0) return null
+    const isEmpty = (folder: string): boolean => disk.list(`${path}/promhive/${folder}`).length === 0
+    if (isEmpty('log') && isEmpty('shards')) return null
+
     refuseNewerFormats(disk, `${path}/promhive`)
     return new OwnHead(disk, path, report)
   }
@@ -87,20 +91,21 @@ export class OwnHead {
     this.#path = path
     this.#report = report
     this.#logger = problemLogger(report)
+
     // All chunks are read into memory, because their files may be replaced or removed at any time
     const chunks = new ChunkStore(
       disk,
       (shard) => `${shardDirectory(path, shard)}/chunks`,
-      Infinity,
+      noMemoryLimit,
       (problem) =>
         report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, {
           isGone: !disk.exists(problem.path),
         }),
     )
-    this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
+    this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: findChunkRangeMs(disk, path) })
 
     const buffer = new FileBuffer()
-    for (const id of shardsIn(disk, path)) this.#loadShard(id, buffer)
+    for (const id of listShardIds(disk, path)) this.#loadShard(id, buffer)
 
     // Load all chunks now, which is a side effect of `isLost`. No chunk has been freed, so the ids are 0 to `live` - 1
     for (let chunk = 0; chunk < chunks.live; chunk++) chunks.isLost(chunk)
@@ -109,14 +114,13 @@ export class OwnHead {
 
   /** Reads a shard's newest valid snapshot into the head, and its manifest. */
   #loadShard(id: number, buffer: FileBuffer): void {
-    const found = readSnapshot(this.#disk, this.#path, {
+    const hasSnapshot = newestSnapshotOffset(this.#disk, this.#path, id) !== 0
+    const snapshot = readSnapshot(this.#disk, this.#path, {
       shard: id,
       head: this.#head,
       buffer,
-      // If there is no snapshot (offset 0), try those that an older release has renamed because it could not read them
-      ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && {
-        names: setAsideNames(this.#disk, this.#path, id),
-      }),
+      // Without a snapshot, try those that an older release has renamed because it could not read them
+      ...(!hasSnapshot && { names: setAsideNames(this.#disk, this.#path, id) }),
       onDamaged: (name, problem) => {
         const path = `${shardDirectory(this.#path, id)}/${name}`
         this.#report(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, {
@@ -124,7 +128,7 @@ export class OwnHead {
         })
       },
     })
-    if (found !== null) this.#shard(id).restore(found.state)
+    if (snapshot !== null) this.#getOrCreateShard(id).restore(snapshot.state)
 
     const manifest = loadManifest(this.#disk, shardDirectory(this.#path, id), (path, problem) =>
       this.#report(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, {
@@ -137,10 +141,12 @@ export class OwnHead {
   /** Applies the log to its end. Its deletions are hidden in `blocks`, which must have been opened after `load`. */
   async replay(blocks: readonly BlockReader[]): Promise<void> {
     this.#blocks = blocks
-    const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, () => Promise.resolve())
+    const noPause = (): Promise<void> => Promise.resolve()
+    const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, noPause)
     try {
       for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`)
-      for (const id of new Set([...this.#shards.keys(), ...log.shards.keys()])) this.#replayShard(log, this.#shard(id))
+      const shardIds = new Set([...this.#shards.keys(), ...log.shards.keys()])
+      for (const id of shardIds) this.#replayShard(log, this.#getOrCreateShard(id))
     } finally {
       for (const { file } of log.segments) file.close()
     }
@@ -151,8 +157,8 @@ export class OwnHead {
     const reader = new LogReader(log.shards)
     const end = log.shards.get(shard.id)?.last ?? 0
     if (end < shard.applied) {
-      const what = `record ${shard.applied} of shard ${shard.id} is in a snapshot, the log ends at ${end}`
-      this.#report(`the log ends early: ${this.#path}/promhive/log: ${what}`)
+      const detail = `record ${shard.applied} of shard ${shard.id} is in a snapshot, the log ends at ${end}`
+      this.#report(`the log ends early: ${this.#path}/promhive/log: ${detail}`)
     }
 
     // Outputs of `shard.apply`, which the tools do not need
@@ -170,7 +176,7 @@ export class OwnHead {
         shard.apply(offset, publisher, sequence, bytes, counts, refusals)
       }
     }
-    for (const each of lost) this.#report(lostText(this.#path, shard.id, each))
+    for (const records of lost) this.#report(describeLostRecords(this.#path, shard.id, records))
   }
 
   /**
@@ -190,8 +196,9 @@ export class OwnHead {
 
     // Adjacent ranges with the same cause are reported together
     const why = failure.kind === 'corrupt' ? failure.why : 'they are not there any more'
-    const before = lost.at(-1)
-    if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
+    const previous = lost.at(-1)
+    const continuesPrevious = previous?.until === next - 1 && previous.why === why
+    if (continuesPrevious) previous.until = until
     else lost.push({ from: next, until, why })
 
     // A shard ignores samples before `cutUntil`, the end of its newest block. It usually learns that time from its
@@ -201,26 +208,28 @@ export class OwnHead {
 
     // A running server may just have truncated the log. Take the range out of `lost`, and report it with `isGone`, on
     // which `ToolDatabase.open` can try again
-    if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), { isGone: true })
+    if (failure.kind === 'truncated')
+      this.#report(describeLostRecords(this.#path, shard.id, lost.pop()!), { isGone: true })
   }
 
   /** The shard with this id, which is created at its first use. */
-  #shard(id: number): Shard {
-    const known = this.#shards.get(id)
-    if (known !== undefined) return known
+  #getOrCreateShard(id: number): Shard {
+    const existing = this.#shards.get(id)
+    if (existing !== undefined) return existing
 
-    const shard = new Shard(id, this.#head, new ExemplarRing(0), this.#logger)
+    const shard = new Shard(id, this.#head, new ExemplarRing(noExemplars), this.#logger)
     // The ledger lists earlier deletions, so that the shard skips their repeats
     shard.ledger = () => this.#manifests.get(id)?.ledger ?? []
     shard.onDeletions = (offset, deletions) => {
       // The blocks already have the deletions before this offset
-      if (offset < (this.#manifests.get(id)?.deletedUntil ?? 0)) return
+      const deletedUntil = this.#manifests.get(id)?.deletedUntil ?? 0
+      if (offset < deletedUntil) return
       for (const block of this.#blocks) {
         if (shardOf(block.meta) !== id) continue
         for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)
       }
     }
-    shard.onCutStaleSeries = () => this.#endSeries(shard)
+    shard.onCutStaleSeries = () => this.#emptyEndedSeries(shard)
     this.#shards.set(id, shard)
     return shard
   }
@@ -229,7 +238,7 @@ export class OwnHead {
    * Applies a record that orders a shard to move its ended series from the head to a block. A tool may not write a
    * block, so it empties these series as a server would, but keeps their samples in the head's out-of-order store.
    */
-  #endSeries(shard: Shard): void {
+  #emptyEndedSeries(shard: Shard): void {
     const head = this.#head
     const columns = new SampleColumns()
     for (const series of shard.endedSeries()) {
@@ -238,12 +247,12 @@ export class OwnHead {
       head.clearSamples(series)
       for (let i = 0; i < columns.length; i++) {
         // A float is passed as its two 32-bit halves, which preserves staleness markers
-        const given = {
+        const sample = {
           high: columns.bits[i * 2 + 1]!,
           low: columns.bits[i * 2]!,
           histogram: columns.histograms?.[i] ?? null,
         }
-        head.outOfOrder.insert(shard.id, series, columns.times[i]!, given)
+        head.outOfOrder.insert(shard.id, series, columns.times[i]!, sample)
       }
     }
   }
@@ -251,32 +260,33 @@ export class OwnHead {
   /** Series that match any of the selectors and have samples in the closed range, sorted by labels. */
   select(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): HeadSet {
     const head = this.#head
-    const found = selectors.length === 0 ? new Uint32Array(0) : seriesInRange(head, selectors, startMs, endMs)
-    const ranks = (this.#ranks ??= pairRanks(head))
-    found.sort((a, b) => compareSeries(head, ranks, a, b))
+    const seriesIds = selectors.length === 0 ? new Uint32Array(0) : seriesInRange(head, selectors, startMs, endMs)
+    this.#pairRanks ??= rankLabelPairs(head)
+    const ranks = this.#pairRanks
+    seriesIds.sort((a, b) => compareSeries(head, ranks, a, b))
     return {
-      length: found.length,
-      labels: (index) => head.labels(found[index]!),
-      append: (index, into) => readSeries(head, found[index]!, startMs, endMs, into),
+      length: seriesIds.length,
+      labels: (index) => head.labels(seriesIds[index]!),
+      append: (index, into) => readSeries(head, seriesIds[index]!, startMs, endMs, into),
     }
   }
 }
 
 /** Names of the files that a running server adds and removes. If they do not change, what was read is consistent. */
 export function namesOfFiles(disk: Disk, path: string): string {
-  const shards = shardsIn(disk, path).map((id) => shardDirectory(path, id))
+  const shards = listShardIds(disk, path).map((id) => shardDirectory(path, id))
   const directories = [path, `${path}/promhive/log`, ...shards.flatMap((shard) => [shard, `${shard}/chunks`])]
   return JSON.stringify(directories.map((directory) => disk.list(directory)))
 }
 
-function shardsIn(disk: Disk, path: string): number[] {
+function listShardIds(disk: Disk, path: string): number[] {
   const names = disk.list(`${path}/promhive/shards`).filter((name) => /^\d+$/.test(name))
   return names.map(Number).sort((a, b) => a - b)
 }
 
 /** The length of the windows for which blocks were cut. It determines which late samples a shard has accepted. */
-function chunkRange(disk: Disk, path: string): number {
-  let shortest = Infinity
+function findChunkRangeMs(disk: Disk, path: string): number {
+  let shortestMs = Infinity
   for (const ulid of blockNames(disk, path)) {
     try {
       const meta = readMeta(disk, `${path}/${ulid}`)
@@ -284,25 +294,29 @@ function chunkRange(disk: Disk, path: string): number {
       const { level, sources } = meta.compaction
       const isUnmerged = isDense(meta) ? sources.length === 1 : level === 1
       if (meta.shard !== null && isUnmerged && !isPartOfWindow(meta))
-        shortest = Math.min(shortest, meta.maxTime - meta.minTime)
+        shortestMs = Math.min(shortestMs, meta.maxTime - meta.minTime)
     } catch {
       // This is reported when the blocks are opened
     }
   }
-  return shortest === Infinity ? chunkRangeMsDefault : shortest
+  return shortestMs === Infinity ? chunkRangeMsDefault : shortestMs
 }
 
-function lostText(path: string, shard: number, { from, until, why }: Readonly<LostRecords>): string {
+function describeLostRecords(path: string, shard: number, { from, until, why }: Readonly<LostRecords>): string {
   const records = from === until ? `record ${from}` : `records ${from} to ${until}`
   return `the log is damaged: ${path}/promhive/log: ${records} of shard ${shard}: ${why}`
 }
 
 /** Rank of each label pair, sorted by name, then by value. */
-function pairRanks({ pairs, postings }: Head): Uint32Array {
-  const used = Uint32Array.from({ length: pairs.count }, (_, pair) => pair).filter((pair) => postings.count(pair) > 0)
-  used.sort((a, b) => compareText(pairs.name(a), pairs.name(b)) || compareText(pairs.value(a), pairs.value(b)))
+function rankLabelPairs({ pairs, postings }: Head): Uint32Array {
+  const usedPairs = Uint32Array.from({ length: pairs.count }, (_, pair) => pair).filter(
+    (pair) => postings.count(pair) > 0,
+  )
+  usedPairs.sort((a, b) => compareText(pairs.name(a), pairs.name(b)) || compareText(pairs.value(a), pairs.value(b)))
   const ranks = new Uint32Array(pairs.count)
-  used.forEach((pair, rank) => (ranks[pair] = rank))
+  usedPairs.forEach((pair, rank) => {
+    ranks[pair] = rank
+  })
   return ranks
 }
 
@@ -316,7 +330,9 @@ function compareSeries({ labelLists }: Head, ranks: Uint32Array, a: number, b: n
   const countA = pageA[startA]!
   const countB = pageB[startB]!
   for (let k = 1; k <= countA && k <= countB; k++) {
-    const difference = ranks[pageA[startA + k]!]! - ranks[pageB[startB + k]!]!
+    const pairA = pageA[startA + k]!
+    const pairB = pageB[startB + k]!
+    const difference = ranks[pairA]! - ranks[pairB]!
     if (difference !== 0) return difference
   }
   return countA - countB

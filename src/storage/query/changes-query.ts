@@ -43,10 +43,12 @@ export function changesQuery(
   input: ChangesInput,
 ): Readonly<{ query: string; timeMs: number; ranking: RankingRequest }> {
   const { selectors, isGrouped, lastTargets, comparesBuckets } = input
-  const types = declaredTypesOf(input.declarations, typeCharactersMax / Math.max(1, selectors.length))
+  const charactersPerLeaf = typeCharactersMax / Math.max(1, selectors.length)
+  const types = declaredTypesOf(input.declarations, charactersPerLeaf)
   const profileOptions = { types, comparesBuckets }
   const ranking = { selectors, isGrouped, lastTargets, profileOptions, comparison: comparisonOf(input) }
-  return { query: ['# What changed', ...changesSelectors(ranking)].join('\n'), timeMs: input.endMs, ranking }
+  const query = ['# What changed', ...changesSelectors(ranking)].join('\n')
+  return { query, timeMs: input.endMs, ranking }
 }
 
 /** The range selectors that the query reads, as PromQL. */
@@ -60,13 +62,15 @@ function changesSelectors({ selectors, comparison, profileOptions }: RankingRequ
 }
 
 /** One plan with the leaves of all selectors. Its root is never evaluated. */
-export function changesPlan(ranking: RankingRequest, planOf: (query: string) => Plan): Plan {
-  const plans = changesSelectors(ranking).map(planOf)
+export function changesPlan(ranking: RankingRequest, planQuery: (query: string) => Plan): Plan {
+  const plans = changesSelectors(ranking).map(planQuery)
   const { comparison, profileOptions } = ranking
   const leaves = plans
     .flatMap((plan) => plan.leaves)
     .map((planned) => ({ ...planned, leaf: { ...planned.leaf, comparison, profileOptions } }))
-  return { ...plans[0]!, leaves, stages: [[...leaves.keys()]] }
+  // A stage lists the indexes of the leaves that run together
+  const onlyStage = [...leaves.keys()]
+  return { ...plans[0]!, leaves, stages: [onlyStage] }
 }
 
 /** Ranks the series in the results of the leaves, and builds the response. A `limit` of 0 means all series. */
@@ -77,33 +81,39 @@ export function* changesSteps(
   budget: Budget,
 ): Steps<Changes> {
   const profiles: Profiles[] = results.flatMap((result) => result.profiles ?? [])
-  // A node of an older release returns raw samples instead of profiles. The array is a counter that is not needed here
-  for (const { raw } of results)
-    if (raw !== null)
-      profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, profileOptions, new Float64Array(1), budget))
+  // A node of an older release returns raw samples instead of profiles
+  for (const { raw } of results) {
+    if (raw === null) continue
+    const unusedCounter = new Float64Array(1)
+    profiles.push(yield* profileSteps(asSeriesSet(raw), comparison, profileOptions, unusedCounter, budget))
+  }
 
   const changes = yield* rankingSteps(profiles, comparison, budget)
-  // The series of `lastTargets`, which belong to the monitoring itself, come after all others. `withReplacements`
-  // merges a series that has ended with the one that replaces it, as after a change of a version label
-  const isLast = isOfTargets(lastTargets)
-  const groups = [changes.filter((change) => !isLast(change)), changes.filter(isLast)].flatMap((some) =>
-    isGrouped ? groupsOf(withReplacements(some)) : some.map((change) => [change]),
-  )
+  // `withReplacements` merges a series that has ended with the one that replaces it, as after a change of a version
+  const toGroups = (ranked: Change[]) =>
+    isGrouped ? groupsOf(withReplacements(ranked)) : ranked.map((change) => [change])
+  // The series of `lastTargets`, which belong to the monitoring itself, come after all others
+  const isOfMonitoring = makeTargetTest(lastTargets)
+  const ordinaryChanges = changes.filter((change) => !isOfMonitoring(change))
+  const monitoringChanges = changes.filter(isOfMonitoring)
+  const groups = [...toGroups(ordinaryChanges), ...toGroups(monitoringChanges)]
 
   const externalLabels = external === undefined ? [] : withoutLabels(external.labels, new Set(external.hidden))
-  const shown = (labels: Labels): Record<string, string> => labelsToObject(withDefaults(labels, externalLabels))
+  const responseLabels = (labels: Labels): Record<string, string> =>
+    labelsToObject(withDefaults(labels, externalLabels))
   const result: SeriesChange[] = []
-  for (const group of limit === 0 ? groups : groups.slice(0, limit)) {
+  const shownGroups = limit === 0 ? groups : groups.slice(0, limit)
+  for (const group of shownGroups) {
+    // The first series of a group represents it
     const change = group[0]!
     budget.reserve(comparison.steps * bytesPerValue + change.labels.length * bytesPerLabelText)
     const entry = {
-      metric: shown(change.labels),
-      ...figuresOf(change),
-      ...(isLast(change) && { isOfMonitoring: true }),
+      metric: responseLabels(change.labels),
+      ...responseFields(change),
+      ...(isOfMonitoring(change) && { isOfMonitoring: true }),
     }
-    result.push(
-      group.length === 1 ? entry : { ...entry, group: { series: group.length, labels: shown(commonLabels(group)) } },
-    )
+    if (group.length === 1) result.push(entry)
+    else result.push({ ...entry, group: { series: group.length, labels: responseLabels(commonLabels(group)) } })
 
     budget.tick(comparison.steps * bytesPerValue)
     if (budget.takePause()) yield
@@ -120,15 +130,19 @@ export function* changesSteps(
   }
 }
 
-function isOfTargets(targets: RankingRequest['lastTargets']): (change: Change) => boolean {
+function makeTargetTest(targets: RankingRequest['lastTargets']): (change: Change) => boolean {
   const byJob = Map.groupBy(targets, ({ job }) => job)
-  return ({ labels }) =>
-    byJob.get(labelValue(labels, 'job'))?.some(({ instance }) => instance === labelValue(labels, 'instance')) ?? false
+  return ({ labels }) => {
+    const jobTargets = byJob.get(labelValue(labels, 'job'))
+    if (jobTargets === undefined) return false
+    return jobTargets.some(({ instance }) => instance === labelValue(labels, 'instance'))
+  }
 }
 
 /** Writes the response as JSON, one entry at a time, because all entries together may be too long for a string. */
-export function* changesJsonSteps({ result, ...rest }: Changes, out: JsonBytes, budget: Budget): Steps<void> {
-  out.ascii(`${JSON.stringify(rest).slice(0, -1)},"result":[`)
+export function* changesJsonSteps({ result, ...otherFields }: Changes, out: JsonBytes, budget: Budget): Steps<void> {
+  const withoutClosingBrace = JSON.stringify(otherFields).slice(0, -1)
+  out.ascii(`${withoutClosingBrace},"result":[`)
   for (const [i, entry] of result.entries()) {
     const bytes = utf8Bytes(`${i === 0 ? '' : ','}${JSON.stringify(entry)}`)
     out.raw(bytes, 0, bytes.length)
@@ -138,7 +152,7 @@ export function* changesJsonSteps({ result, ...rest }: Changes, out: JsonBytes, 
   out.ascii(']}')
 }
 
-function figuresOf(change: Change): Omit<SeriesChange, 'metric'> {
+function responseFields(change: Change): Omit<SeriesChange, 'metric'> {
   const { score, before, during, quantity, presence, levels, bound, replaced } = change
   const values = Array.from(levels, (level) => (Number.isNaN(level) ? null : level))
   return {

@@ -24,6 +24,7 @@ export type EmptyResultDependencies = Readonly<{
 }>
 
 const queriesMax = 40
+const significantDigits = 6
 const comparisons = new Set(['==', '!=', '>', '<', '>=', '<='])
 /** Functions that have no result for a single sample. */
 const needTwoSamples = new Set([
@@ -37,8 +38,9 @@ const needTwoSamples = new Set([
   'double_exponential_smoothing',
 ])
 
-const isSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(valueType(expr))
-const filter = (message: string): QueryDiagnosis => ({ cause: 'filter', message })
+const returnsSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(valueType(expr))
+const filterDiagnosis = (message: string): QueryDiagnosis => ({ cause: 'filter', message })
+const printRounded = (value = NaN): string => String(Number(value.toPrecision(significantDigits)))
 
 /** If `expr` is empty although its inputs have series: the range that has too few samples, if that can be the cause. */
 function rangeNeedingSamples(expr: Expr, inputs: readonly Expr[]): Expr | undefined {
@@ -49,7 +51,7 @@ function rangeNeedingSamples(expr: Expr, inputs: readonly Expr[]): Expr | undefi
 /** Create an instance for each request, because it limits the total number of its queries. */
 export class EmptyResult {
   readonly #deps: EmptyResultDependencies
-  #queries = 0
+  #queryCount = 0
 
   constructor(deps: EmptyResultDependencies) {
     this.#deps = deps
@@ -58,29 +60,31 @@ export class EmptyResult {
   /** Null if the expression has a result. */
   async explain(expr: Expr): Promise<QueryDiagnosis | null> {
     if (expr.kind === 'paren') return this.explain(expr.expr)
-    if (!isSeries(expr) || (await this.#aggregate('count', expr)) !== undefined) return null
-    if (expr.kind === 'selector') return this.#ofSelector(expr)
+    if (!returnsSeries(expr)) return null
+    const seriesCount = await this.#aggregate('count', expr)
+    if (seriesCount !== undefined) return null
+    if (expr.kind === 'selector') return this.#explainSelector(expr)
 
-    const inputs = expr.kind === 'matrix' ? [expr.selector] : childrenOf(expr).filter(isSeries)
+    const inputs = expr.kind === 'matrix' ? [expr.selector] : childrenOf(expr).filter(returnsSeries)
     for (const input of inputs) {
       const inner = await this.explain(input)
       if (inner !== null) return inner
     }
 
     // All inputs have series, so this operation is the cause
-    if (expr.kind === 'binary') return this.#ofBinary(expr, inputs)
+    if (expr.kind === 'binary') return this.#explainBinary(expr, inputs)
     const range = rangeNeedingSamples(expr, inputs)
     if (range !== undefined)
       return {
         cause: 'range',
         message: `${printExpr(range)} has too few samples. A range should cover at least two scrapes.`,
       }
-    return filter(
-      `All its selectors have series, but ${expr.kind === 'call' ? expr.func : printExpr(expr)} returns none.`,
-    )
+
+    const operation = expr.kind === 'call' ? expr.func : printExpr(expr)
+    return filterDiagnosis(`All its selectors have series, but ${operation} returns none.`)
   }
 
-  async #ofSelector({ matchers, offset }: VectorSelector): Promise<QueryDiagnosis> {
+  async #explainSelector({ matchers, offset }: VectorSelector): Promise<QueryDiagnosis> {
     const { stored, timeMs, asStored } = this.#deps
     const selector = asStored(matchers)
     const text = selectorText(selector)
@@ -90,43 +94,49 @@ export class EmptyResult {
       ? { message: `${text} has ended.`, lastSampleMs: await stored.lastSampleMs(selector) }
       : await diagnose(stored, selector)
 
-    const hasLaterSamples =
-      (isCurrent && (await stored.existsAt(selector, stored.nowMs))) ||
-      (await stored.hasSamples(selector, timeMs - msOf(offset) + 1))
+    const existsNow = isCurrent && (await stored.existsAt(selector, stored.nowMs))
+    const hasLaterSamples = existsNow || (await stored.hasSamples(selector, timeMs - msOf(offset) + 1))
     if (hasLaterSamples)
       return { cause: 'selector', message: `${text} has no sample at this time, but has later ones.` }
     return { cause: 'selector', message, ...(lastSampleMs !== null && { lastSampleMs }) }
   }
 
   /** @param inputs the operands that are vectors. All of them have series. */
-  async #ofBinary(expr: Binary, inputs: readonly Expr[]): Promise<QueryDiagnosis> {
+  async #explainBinary(expr: Binary, inputs: readonly Expr[]): Promise<QueryDiagnosis> {
     const operator = printOperator(expr)
     if (expr.op === 'unless')
-      return filter(`Every series on the left of ${operator} has a match on the right, which removes it.`)
+      return filterDiagnosis(`Every series on the left of ${operator} has a match on the right, which removes it.`)
 
     // A vector is compared with a scalar
     if (inputs.length === 1) {
-      const [count, min, max] = await Promise.all(['count', 'min', 'max'].map((op) => this.#aggregate(op, inputs[0]!)))
-      const [low, high] = [min, max].map((value = NaN) => String(Number(value.toPrecision(6))))
+      const vector = inputs[0]!
+      const [count, min, max] = await Promise.all(['count', 'min', 'max'].map((op) => this.#aggregate(op, vector)))
+      const low = printRounded(min)
+      const high = printRounded(max)
       const values = low === high ? `the value is ${low}` : `values are from ${low} to ${high}`
       const condition =
-        inputs[0] === expr.left ? `${operator} ${printExpr(expr.right)}` : `${printExpr(expr.left)} ${operator}`
-      return filter(`${printExpr(inputs[0]!)} has ${count} series, and none passes ${condition}: ${values}.`)
+        vector === expr.left ? `${operator} ${printExpr(expr.right)}` : `${printExpr(expr.left)} ${operator}`
+      return filterDiagnosis(`${printExpr(vector)} has ${count} series, and none passes ${condition}: ${values}.`)
     }
 
     // With `bool`, a comparison keeps every pair of matching series, so a result shows that there are such pairs
-    if (comparisons.has(expr.op) && (await this.#aggregate('count', { ...expr, returnBool: true })) !== undefined)
-      return filter(`Both sides of ${operator} have matching series, but the comparison holds for none.`)
+    if (comparisons.has(expr.op)) {
+      const pairCount = await this.#aggregate('count', { ...expr, returnBool: true })
+      if (pairCount !== undefined)
+        return filterDiagnosis(`Both sides of ${operator} have matching series, but the comparison holds for none.`)
+    }
+
     const message = `Both sides of ${operator} have series, but no two with the same labels. on (…) or ignoring (…) says which labels count.`
     return { cause: expr.op === 'and' ? 'filter' : 'join', message }
   }
 
   /** Queries `op(expr)`. Undefined if the expression has no series. */
   async #aggregate(op: string, expr: Expr): Promise<number | undefined> {
-    if (++this.#queries > queriesMax)
+    this.#queryCount++
+    if (this.#queryCount > queriesMax)
       throw new PromhiveError('TOO_LARGE', `cannot examine more than ${queriesMax} parts of an expression`)
-    return this.#deps.valueOf(
-      `${op}(${valueType(expr) === 'matrix' ? `last_over_time(${printExpr(expr)})` : printExpr(expr)})`,
-    )
+
+    const vector = valueType(expr) === 'matrix' ? `last_over_time(${printExpr(expr)})` : printExpr(expr)
+    return this.#deps.valueOf(`${op}(${vector})`)
   }
 }

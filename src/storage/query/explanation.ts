@@ -17,7 +17,7 @@ import { childrenOf, type Node, type Plan } from '../../promql/plan/node.ts'
 import { printAggregateHead, printMatcher, printOperator } from '../../promql/print.ts'
 import { checkFunctions } from '../../promql/series-operations.ts'
 
-const reasons: Readonly<Record<KeptReason, string>> = {
+const reasonTexts: Readonly<Record<KeptReason, string>> = {
   otherSources: 'the bucket, another server or a node of an older release may have some of the series',
   fewSeries: 'there are only a few series',
   largeSide: 'the other side is too large to be sent to every worker',
@@ -49,22 +49,27 @@ export class Explanation {
     const received = { series: 0, bytes: 0 }
     for (const packed of results) {
       // Packed labels have an entry in `ends` for each series. Raw series are not packed, and count in addition
-      received.series += packed.labels.reduce((sum, { ends }) => sum + ends.length, packed.result.raw?.length ?? 0)
+      const packedSeries = packed.labels.reduce((sum, { ends }) => sum + ends.length, 0)
+      const rawSeries = packed.result.raw?.length ?? 0
+      received.series += packedSeries + rawSeries
       received.bytes += encodePeerMessage(packed).length
     }
     this.#received.set(index, received)
     this.#totals.bytesToCoordinator += received.bytes
     this.#totals.bytesToShards += encodePeerMessage(leaf).length * workers
 
-    // Every worker gets the vector operands of pushed-down operations, such as the other side of a join. Scalars
-    // (Float64Array) are not shown
-    for (const [i, { operands }] of (leaf.pushdown?.operations ?? []).entries())
-      for (const operand of operands)
-        if (operand !== null && !(operand instanceof Float64Array))
-          this.#sent.set(chain!.links[i]!.node, {
-            series: operand.vector.length * workers,
-            bytes: encodePeerMessage(operand).length * workers,
-          })
+    // Every worker gets the vector operands of pushed-down operations, such as the other side of a join
+    const pushedOperations = leaf.pushdown?.operations ?? []
+    for (const [i, { operands }] of pushedOperations.entries()) {
+      for (const operand of operands) {
+        const isScalar = operand instanceof Float64Array
+        if (operand === null || isScalar) continue
+        this.#sent.set(chain!.links[i]!.node, {
+          series: operand.vector.length * workers,
+          bytes: encodePeerMessage(operand).length * workers,
+        })
+      }
+    }
   }
 
   /**
@@ -76,18 +81,19 @@ export class Explanation {
     const details = this.#pushdownDetails(tasks)
     const describe = (node: Node): PlanNode => {
       // Hide the wrappers that the planner has added
-      if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
+      if (node.kind === 'constant' || isDuplicateCheck(node)) return describe(childrenOf(node)[0]!)
       if (node.kind !== 'leaf')
         return {
-          operation: operationOf(node),
+          operation: operationText(node),
           runsOn: 'coordinator',
-          inputs: inputsOf(node).map(describe),
+          inputs: shownInputs(node).map(describe),
           ...details.get(node),
         }
 
       const { leaf, params } = this.#plan.leaves[node.leaf]!
       // If the leaf has a chain, the transfer is shown at the chain's last operation
-      const toCoordinator = (tasks[node.leaf]?.chain ?? null) === null ? this.#received.get(node.leaf) : undefined
+      const chain = tasks[node.leaf]?.chain ?? null
+      const toCoordinator = chain === null ? this.#received.get(node.leaf) : undefined
       return {
         ...this.#leafNode(leaf, node.part, params.map(describe), narrowed.get(node.leaf)),
         ...(toCoordinator !== undefined && { toCoordinator }),
@@ -100,15 +106,18 @@ export class Explanation {
   /** By operation: what was transferred if it ran on the shards, or why it stayed on the coordinator. */
   #pushdownDetails(tasks: readonly LeafTask[]): Map<Node, Partial<PlanNode>> {
     const details = new Map<Node, Partial<PlanNode>>()
-    const add = (node: Node, more: Partial<PlanNode>): unknown => details.set(node, { ...details.get(node), ...more })
+    const add = (node: Node, fields: Partial<PlanNode>): unknown =>
+      details.set(node, { ...details.get(node), ...fields })
     for (const { index, chain, kept } of tasks) {
-      if (kept !== null) add(kept.node, { reason: reasons[kept.reason] })
+      if (kept !== null) add(kept.node, { reason: reasonTexts[kept.reason] })
       if (chain === null) continue
-      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])]
-        .map(({ node }) => node)
-        .filter((node) => !isCheck(node))
-      for (const node of nodes)
-        add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
+
+      const pushedDown = chain.top === null ? chain.links : [...chain.links, chain.top]
+      const nodes = pushedDown.map(({ node }) => node).filter((node) => !isDuplicateCheck(node))
+      for (const node of nodes) {
+        const toShards = this.#sent.get(node)
+        add(node, { runsOn: 'shards', ...(toShards !== undefined && { toShards }) })
+      }
       add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
     }
 
@@ -130,28 +139,32 @@ export class Explanation {
       runsOn: 'shards',
       inputs,
     })
-    let node = onShards(this.#query.slice(span.from, span.to), [])
+
+    const selectorText = this.#query.slice(span.from, span.to)
+    let node = onShards(selectorText, [])
     if (narrowedBy !== undefined) node = { ...node, narrowedBy: printMatcher(narrowedBy) }
+
     if (work.kind === 'range')
       node = onShards(`${work.call.func}[${printDuration(work.call.rangeMs)}]`, [...params, node])
     else if (work.kind === 'lookback' && work.mode === 'time') node = onShards('timestamp', [node])
     else if (work.kind === 'lookback' && work.mode === 'startTime') node = onShards('start_timestamp', [node])
+
     for (const operation of operations) node = onShards(rowOperationText(operation), [node])
     return part < 0 ? node : onShards(printAggregateHead(aggregates[part]!).trim(), [node])
   }
 }
 
 /** Whether the planner has added the node to check for duplicate series. The query's text has no such call. */
-function isCheck(node: Node): boolean {
+function isDuplicateCheck(node: Node): boolean {
   return node.kind === 'call' && checkFunctions.has(node.func)
 }
 
 /** The node's inputs in the tree. Number operands are left out, because they are shown as part of the operator. */
-function inputsOf(node: Node): readonly Node[] {
+function shownInputs(node: Node): readonly Node[] {
   return node.kind === 'binary' ? childrenOf(node).filter(({ kind }) => kind !== 'number') : childrenOf(node)
 }
 
-function operationOf(node: Exclude<Node, { kind: 'leaf' | 'constant' }>): string {
+function operationText(node: Exclude<Node, { kind: 'leaf' | 'constant' }>): string {
   switch (node.kind) {
     case 'number':
       return formatFloatG(node.value)
@@ -172,16 +185,20 @@ function operationOf(node: Exclude<Node, { kind: 'leaf' | 'constant' }>): string
     case 'call':
       return node.func
     case 'binary': {
-      const numberOf = (side: Node): string => (side.kind === 'number' ? formatFloatG(side.value) : '')
-      return `${numberOf(node.left)} ${printOperator(node)} ${numberOf(node.right)}`.trim()
+      const numberText = (side: Node): string => (side.kind === 'number' ? formatFloatG(side.value) : '')
+      return `${numberText(node.left)} ${printOperator(node)} ${numberText(node.right)}`.trim()
     }
   }
 }
 
 function rowOperationText(operation: RowOperation): string {
-  if (operation.kind !== 'operator') return operation.kind === 'negate' ? '-' : operation.func
+  if (operation.kind === 'negate') return '-'
+  if (operation.kind !== 'operator') return operation.func
+
+  // `scalar` has a value for each step
   const { scalar, isSwapped } = operation
-  const value = scalar.every((one) => Object.is(one, scalar[0])) ? formatFloatG(scalar[0] ?? NaN) : 'scalar'
+  const isConstant = scalar.every((stepValue) => Object.is(stepValue, scalar[0]))
+  const value = isConstant ? formatFloatG(scalar[0] ?? NaN) : 'scalar'
   const operator = printOperator({ ...operation, matching: null })
   return isSwapped ? `${value} ${operator}` : `${operator} ${value}`
 }

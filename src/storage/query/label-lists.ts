@@ -9,14 +9,16 @@ import { operations, type Holds, type ListResponse, type ListRequest } from '../
 
 /** Number of cached responses, and limit of the size of each. */
 const responsesMax = 64
-const responseBytesMax = 16 << 10
+const responseBytesMax = 16 * 1024
+const onlyWorker = 0
 
 /** A cached response. `holds` says for which time ranges, and for which value of the counter, it is valid. */
-type Kept = Readonly<{ response: ListResponse; holds: Holds }>
+type CachedResponse = Readonly<{ response: ListResponse; holds: Holds }>
 
 export class LabelLists {
   readonly #workers: StorageWorkers
-  readonly #kept = new Map<string, Kept>()
+  readonly #cache = new Map<string, CachedResponse>()
+
   constructor(workers: StorageWorkers) {
     this.#workers = workers
   }
@@ -26,33 +28,38 @@ export class LabelLists {
    * once the response has been sent.
    */
   async request(request: ListRequest, signal: Cancellation): Promise<ListResponse | null> {
-    if (request.matchers.length > 0 || request.kind === 'series')
-      return this.#workers.requestOnly(operations.listed, request, signal)
+    const isCacheable = request.matchers.length === 0 && request.kind !== 'series'
+    if (!isCacheable) return this.#workers.requestOnly(operations.listed, request, signal)
+
     const key = `${request.kind} ${request.limit} ${request.name}`
-    const kept = this.#kept.get(key)
-    if (kept !== undefined) {
-      if (this.#holds(kept.holds, request)) return kept.response
-      this.#kept.delete(key)
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) {
+      if (this.#isValidFor(cached.holds, request)) return cached.response
+      this.#cache.delete(key)
     }
+
     const response = await this.#workers.requestOnly(operations.listed, request, signal)
-    // Only small responses are cached: the worker has copied them, while larger ones are in shared pages that it will
-    // reuse
-    if (response === null || response.holds === null || response.data.length !== 1) return response
-    const { buffer, length } = response.data[0]!
-    if (!(buffer instanceof ArrayBuffer) || length > responseBytesMax) return response
-    if (this.#kept.size >= responsesMax) this.#kept.delete(this.#kept.keys().next().value!)
-    this.#kept.set(key, { response, holds: response.holds })
+    if (response === null || response.holds === null || !isSmallCopy(response)) return response
+
+    if (this.#cache.size >= responsesMax) {
+      const oldestKey = this.#cache.keys().next().value!
+      this.#cache.delete(oldestKey)
+    }
+    this.#cache.set(key, { response, holds: response.holds })
     return response
   }
 
-  /** Whether a cached response is valid for a request. `labelStamp(0)` is the present counter of the only worker. */
-  #holds({ stamp, startAfter, startUntil, endFrom, endBefore }: Holds, { startMs, endMs }: ListRequest): boolean {
-    return (
-      startMs > startAfter &&
-      startMs <= startUntil &&
-      endMs >= endFrom &&
-      endMs < endBefore &&
-      stamp === this.#workers.labelStamp(0)
-    )
+  /** Whether a cached response is valid for a request. `labelStamp` is the worker's present counter. */
+  #isValidFor({ stamp, startAfter, startUntil, endFrom, endBefore }: Holds, { startMs, endMs }: ListRequest): boolean {
+    const isStartValid = startMs > startAfter && startMs <= startUntil
+    const isEndValid = endMs >= endFrom && endMs < endBefore
+    return isStartValid && isEndValid && stamp === this.#workers.labelStamp(onlyWorker)
   }
+}
+
+/** Only small responses can be cached: the worker copies them, while larger ones are in shared pages that it reuses. */
+function isSmallCopy({ data }: ListResponse): boolean {
+  if (data.length !== 1) return false
+  const { buffer, length } = data[0]!
+  return buffer instanceof ArrayBuffer && length <= responseBytesMax
 }

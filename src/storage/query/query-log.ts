@@ -57,32 +57,32 @@ export class QueryLog {
    * Opens a file without using it yet, so that a configuration can be rejected if this throws. Returns null for ''.
    */
   open(path: string): LineFile | null {
-    return path === '' ? null : this.#deps.open(path, (lines, why) => this.#lost(lines, why))
+    return path === '' ? null : this.#deps.open(path, (lines, reason) => this.#noteLostLines(lines, reason))
   }
 
   /** Switches to this file; null turns the log off. The previous file is closed once its lines have been written. */
   async use(file: LineFile | null): Promise<void> {
-    const before = this.#file
+    const previous = this.#file
     this.#file = file
     this.#enabled.set(file === null ? 0 : 1)
-    await before?.close()
+    await previous?.close()
   }
 
   write(logged: LoggedQuery): void {
-    this.#file?.write(lineOf(logged, this.#deps.clock.nowMs()))
+    this.#file?.write(formatLine(logged, this.#deps.clock.nowMs()))
   }
 
-  #lost(lines: number, why: string): void {
+  #noteLostLines(lines: number, reason: string): void {
     this.#failures.inc(lines)
-    const now = this.#deps.clock.monotonicMs()
-    if (now - this.#warnedAtMs < warnEveryMs) return
-    this.#warnedAtMs = now
-    this.#deps.logger.warn({ lines, err: why }, 'lines of the query log are lost')
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (nowMs - this.#warnedAtMs < warnEveryMs) return
+    this.#warnedAtMs = nowMs
+    this.#deps.logger.warn({ lines, err: reason }, 'lines of the query log are lost')
   }
 }
 
 /** Formats a line with the members in Prometheus' order. Without a trace, its identifiers are zeros. */
-function lineOf(
+function formatLine(
   { query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery,
   nowMs: number,
 ): string {
@@ -91,10 +91,13 @@ function lineOf(
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   const evaluatedMs = prepareMs + evalMs + sortMs
   const { total, read, peak, series, perStep } = samples
-  const points = (counts: Float64Array): [number, number][] =>
-    Array.from(counts, (count, k) => [(startMs + k * stepMs) / 1000, count])
+  const stepPoints = (counts: Float64Array): [number, number][] =>
+    Array.from(counts, (count, step) => [(startMs + step * stepMs) / 1000, count])
+  // Go writes the fraction of a second without trailing zeros
+  const time = alertTimeText(nowMs).replace(/\.?0+Z$/, 'Z')
+
   return JSON.stringify({
-    time: alertTimeText(nowMs).replace(/\.?0+Z$/, 'Z'),
+    time,
     level: 'INFO',
     source: 'query-log.ts',
     msg: 'promql query logged',
@@ -110,9 +113,9 @@ function lineOf(
         execTotalTime: (queuedMs + evaluatedMs) / 1000,
       },
       samples: {
-        ...(perStep === null ? {} : { totalQueryableSamplesPerStep: points(perStep.total) }),
+        ...(perStep === null ? {} : { totalQueryableSamplesPerStep: stepPoints(perStep.total) }),
         totalQueryableSamples: total,
-        ...(perStep === null ? {} : { samplesReadPerStep: points(perStep.read) }),
+        ...(perStep === null ? {} : { samplesReadPerStep: stepPoints(perStep.read) }),
         samplesRead: read,
         seriesTouched: series,
         peakSamples: peak,

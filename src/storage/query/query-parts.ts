@@ -6,46 +6,49 @@ import { valueType } from '../../promql/check.ts'
 import { limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from '../../promql/print.ts'
 
 export function queryParts(expr: Expr): QueryParts {
-  return { whole: partOf(expr, limitedText()), comparison: comparisonOf(expr) }
+  return { whole: toPart(expr, limitedText()), comparison: splitComparison(expr) }
 }
 
-/** @param counted returns its argument, and enforces a limit on the total size of the texts. */
-function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
-  const part = (name: string, parts: readonly Expr[]): QueryPart => ({
-    text: counted(printExpr(expr)),
+/** @param countText returns its argument, and enforces a limit on the total size of the texts. */
+function toPart(expr: Expr, countText: (text: string) => string): QueryPart {
+  const makePart = (name: string, operands: readonly Expr[]): QueryPart => ({
+    text: countText(printExpr(expr)),
     name,
     type: valueType(expr),
-    parts: parts.filter(({ kind }) => kind !== 'number' && kind !== 'string').map((one) => partOf(one, counted)),
+    parts: operands.filter((operand) => !isLiteral(operand)).map((operand) => toPart(operand, countText)),
   })
   switch (expr.kind) {
     case 'number':
     case 'string':
     case 'selector':
     case 'matrix':
-      return part(printExpr(expr), [])
+      return makePart(printExpr(expr), [])
     case 'paren':
-      return partOf(expr.expr, counted)
+      return toPart(expr.expr, countText)
     case 'unary':
-      return part(expr.op, [expr.expr])
+      return makePart(expr.op, [expr.expr])
     case 'subquery':
-      return part(printSubquerySuffix(expr), [expr.expr])
+      return makePart(printSubquerySuffix(expr), [expr.expr])
     case 'call':
-      return part(expr.func, expr.args)
+      return makePart(expr.func, expr.args)
     case 'aggregate':
-      return part(
-        withConstants(printAggregateHead(expr).trim(), expr.param),
+      return makePart(
+        withConstant(printAggregateHead(expr).trim(), expr.param),
         expr.param === null ? [expr.expr] : [expr.param, expr.expr],
       )
     case 'binary':
-      return part(withConstants(printOperator(expr), expr.right), [expr.left, expr.right])
+      return makePart(withConstant(printOperator(expr), expr.right), [expr.left, expr.right])
   }
 }
 
 /** Appends an operand to the name if it is a number or a string. Such constants are not shown as parts of their own. */
-const withConstants = (name: string, beside: Expr | null): string =>
-  beside?.kind === 'number' || beside?.kind === 'string' ? `${name} ${printExpr(beside)}` : name
+const withConstant = (name: string, operand: Expr | null): string =>
+  operand !== null && isLiteral(operand) ? `${name} ${printExpr(operand)}` : name
 
-const mirrored: Readonly<Record<string, string>> = {
+const isLiteral = ({ kind }: Expr): boolean => kind === 'number' || kind === 'string'
+
+/** For each comparison, the one that means the same if its sides are swapped. */
+const mirroredOperators: Readonly<Record<string, string>> = {
   '>': '<',
   '<': '>',
   '>=': '<=',
@@ -55,28 +58,33 @@ const mirrored: Readonly<Record<string, string>> = {
 }
 
 /** Splits `x > 5` or `5 < x` into expression, operator and threshold. Null for any other form. */
-function comparisonOf(expr: Expr): QueryParts['comparison'] {
-  if (expr.kind === 'paren') return comparisonOf(expr.expr)
-  if (expr.kind !== 'binary' || expr.returnBool || !(expr.op in mirrored)) return null
-  const left = numberOf(expr.left)
-  const right = numberOf(expr.right)
+function splitComparison(expr: Expr): QueryParts['comparison'] {
+  if (expr.kind === 'paren') return splitComparison(expr.expr)
+  if (expr.kind !== 'binary') return null
+  const isFilteringComparison = expr.op in mirroredOperators && !expr.returnBool
+  if (!isFilteringComparison) return null
+
+  const left = constantValue(expr.left)
+  const right = constantValue(expr.right)
   if (right !== null && left === null) return { text: printExpr(expr.left), operator: expr.op, threshold: right }
   if (left !== null && right === null)
-    return { text: printExpr(expr.right), operator: mirrored[expr.op]!, threshold: left }
+    return { text: printExpr(expr.right), operator: mirroredOperators[expr.op]!, threshold: left }
   return null
 }
 
 /** The value of a constant expression; null if it needs samples. */
-function numberOf(expr: Expr): number | null {
+function constantValue(expr: Expr): number | null {
   if (expr.kind === 'number') return expr.value
-  if (expr.kind === 'paren') return numberOf(expr.expr)
+  if (expr.kind === 'paren') return constantValue(expr.expr)
   if (expr.kind === 'unary') {
-    const value = numberOf(expr.expr)
-    return value === null ? null : expr.op === '-' ? -value : value
+    const value = constantValue(expr.expr)
+    if (value === null) return null
+    return expr.op === '-' ? -value : value
   }
   if (expr.kind !== 'binary') return null
-  const left = numberOf(expr.left)
-  const right = numberOf(expr.right)
+
+  const left = constantValue(expr.left)
+  const right = constantValue(expr.right)
   if (left === null || right === null) return null
   // For thresholds such as 5 * 1024 ^ 3
   const calculated: Readonly<Record<string, number>> = {

@@ -36,8 +36,13 @@ export function traceQuery(
 ): void {
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   // `past` adds a child span that has already ended. The phases are shown one after the other from the start
-  const whole = span.past('promqlExec', startMs, endMs, { query })
-  let at = startMs
-  const parts = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }
-  for (const [name, ms] of Object.entries(parts)) if (ms > 0) whole.past(name, at, (at += ms))
+  const querySpan = span.past('promqlExec', startMs, endMs, { query })
+  const phases = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }
+  let phaseStartMs = startMs
+  for (const [name, durationMs] of Object.entries(phases)) {
+    if (durationMs > 0) {
+      querySpan.past(name, phaseStartMs, phaseStartMs + durationMs)
+      phaseStartMs += durationMs
+    }
+  }
 }

@@ -2,7 +2,7 @@
 // workers, next to the data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves
 // (the parts that read samples) go to all sources (queryable.ts), and one worker combines their results.
 //
-//   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
+//   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, evaluate ─▶ JSON
 //
 // That worker is the coordinator (worker-query.ts). A slot is the right to run, which limits the concurrency. A
 // `Reservation` holds a query's memory, and is also the signal that cancels its work.
@@ -13,7 +13,7 @@ import { joinedColumns } from '../../core/base/grow-column.ts'
 import { releasePages } from '../../core/base/memory/shared-pages.ts'
 import type { Logger } from '../../core/base/logger.ts'
 import type { Span } from '../../core/base/span.ts'
-import type { MetricsRegistry, Numbers } from '../../core/base/metrics.ts'
+import type { MetricsRegistry } from '../../core/base/metrics.ts'
 import type { Matcher } from '../../core/model/matcher.ts'
 import type { Requester } from '../../core/model/usage/requester.ts'
 import type { Clock } from '../../core/ports/clock.ts'
@@ -26,7 +26,6 @@ import type { LoggedQuery, QueryLog } from './query-log.ts'
 import { RunningQueries } from './running-queries.ts'
 import { operations } from '../shards/shared/operations.ts'
 import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
-import { CostMetrics } from './cost-metrics.ts'
 import { QueryCosts } from './costs/query-costs.ts'
 import type { QueryCost } from '../../promql/engine.ts'
 import type {
@@ -35,6 +34,7 @@ import type {
   CostResponse,
   FinalResponse,
   PlanResponse,
+  ProvideRequest,
   QueryRequest,
   QueryResponse,
   SampleCounts,
@@ -42,7 +42,8 @@ import type {
 } from '../shards/shared/query-protocol.ts'
 import { priorities, type Priority } from '../../core/base/query-memory/pool.ts'
 import type { Reservation, ResponseHold } from '../../core/base/query-memory/reservation.ts'
-import { PhaseMetrics, traceQuery } from './query-phases.ts'
+import { QueryMetrics } from './query-metrics.ts'
+import { traceQuery } from './query-phases.ts'
 import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
@@ -130,6 +131,14 @@ export type QueryInput = Readonly<{
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null; requester?: Requester }>
 }>
 
+/** `stepMs` is 0 for an instant query. */
+type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+
+const noLimit = 0
+const onlyWorker = 0
+/** A response up to this size fits into the buffer of a socket. */
+const smallResponseBytesMax = 64 * 1024
+
 export class QueryService {
   /** Running queries of clients, without those of rules. */
   readonly running = new RunningQueries()
@@ -140,18 +149,8 @@ export class QueryService {
   /** Rules are counted separately, so that a tenant's dashboards do not delay its alerts. */
   readonly #tenantSlots: Readonly<Record<'rules' | 'clients', TenantSlots>>
   /** Counts queries in stages, to choose their coordinators round-robin. */
-  #turn = 0
-  readonly #queriesGauge: Numbers
-  readonly #queued: PhaseMetrics
-  readonly #prepared: PhaseMetrics
-  readonly #evaluated: PhaseMetrics
-  readonly #sorted: PhaseMetrics
-  readonly #samplesTotal: Numbers
-  readonly #samplesRead: Numbers
-  /** Null if the feature query-cost is off. */
-  readonly #cost: CostMetrics | null
-  /** Counts partial responses. */
-  readonly #partial: Numbers
+  #stagedQueries = 0
+  readonly #metrics: QueryMetrics
   readonly #reuse: ReuseControl
 
   constructor(options: QueryServiceOptions) {
@@ -159,43 +158,10 @@ export class QueryService {
     this.costs = new QueryCosts(options.clock, options.scopeLabel ?? (() => ''))
     this.#slots = new QuerySlots(options.active, options.clock)
     this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
-    const { metrics } = options
-    this.#queriesGauge = metrics.gauge(
-      'prometheus_engine_queries',
-      'The current number of queries being executed or waiting.',
-    )
-    metrics
-      .gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.')
-      .set(options.concurrencyMax)
-    const durations = metrics.summary(
-      'prometheus_engine_query_duration_seconds',
-      'Query timings',
-      [0.5, 0.9, 0.99],
-      ['slice'],
-    )
-    const histograms = metrics.histogram(
-      'prometheus_engine_query_duration_histogram_seconds',
-      'The duration of various parts of PromQL query execution.',
-      [0.01, 0.1, 1, 10],
-      ['slice'],
-    )
-    this.#samplesTotal = metrics.counter(
-      'prometheus_engine_query_samples_total',
-      'The total number of samples loaded by all queries (full window per step for range-vector).',
-    )
-    this.#samplesRead = metrics.counter(
-      'prometheus_engine_query_samples_read_total',
-      'The total number of samples read by all queries (only new points per step for range-vector).',
-    )
-    this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
-    const partialHelp = 'Queries that could not read all samples, those of rules included.'
-    this.#partial = metrics.counter('promhive_partial_responses_total', partialHelp)
+
+    const { metrics, concurrencyMax } = options
+    this.#metrics = new QueryMetrics(metrics, { concurrencyMax, hasCostFeature: options.costLimits() !== null })
     this.#reuse = new ReuseControl({ metrics, logger: options.logger, isOn: options.reusesSteps === true })
-    const slice = (name: string): PhaseMetrics => new PhaseMetrics(durations, histograms, name)
-    this.#queued = slice('queue_time')
-    this.#prepared = slice('prepare_time')
-    this.#evaluated = slice('inner_eval')
-    this.#sorted = slice('result_sort')
   }
 
   get queryable(): Queryable {
@@ -204,46 +170,42 @@ export class QueryService {
 
   async instant(query: QueryInput & Readonly<{ timeMs: number }>, signal: Cancellation): Promise<QueryAnswer> {
     const range = { startMs: query.timeMs, endMs: query.timeMs, stepMs: 0 }
-    return this.#forClient<QueryResponse>(
-      await this.#withEstimate(this.#request(query, range, 'json'), query, signal),
-      query,
-      signal,
-    )
+    const request = this.#buildRequest(query, range, 'json')
+    return this.#runForClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
   }
 
   async range(
     query: QueryInput & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>,
     signal: Cancellation,
   ): Promise<QueryAnswer> {
-    const request = this.#request(query, query, query.asColumns ? 'columns' : 'json')
-    return this.#forClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
+    const request = this.#buildRequest(query, query, query.asColumns ? 'columns' : 'json')
+    return this.#runForClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
   }
 
-  /**
-   * Estimates what a query would read, from a few series of each selector.
-   * @param range stepMs is 0 for an instant query.
-   */
+  /** Estimates what a query would read, from a few series of each selector. */
   async cost(
     query: QueryInput,
-    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    range: QueryRange,
     signal: Cancellation,
   ): Promise<Readonly<{ estimate: QueryCost; warnings: readonly string[] }>> {
-    // The limits of query-cost do not apply to an estimate (0: no limit)
-    const request = { ...this.#request(query, range, 'cost'), seriesMax: 0, samplesReadMax: 0 }
-    const { cost, warnings } = await this.#run<CostResponse>(request, null, signal)
+    // The limits of query-cost do not apply to an estimate
+    const request = { ...this.#buildRequest(query, range, 'cost'), seriesMax: noLimit, samplesReadMax: noLimit }
+    const noOrigin = null
+    const { cost, warnings } = await this.#run<CostResponse>(request, noOrigin, signal)
     return { estimate: cost, warnings }
   }
 
-  /**
-   * Evaluates a query, and returns where its operations have run instead of its result.
-   * @param range stepMs is 0 for an instant query.
-   */
+  /** Evaluates a query, and returns where its operations have run instead of its result. */
   async explain(
     query: QueryInput,
-    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    range: QueryRange,
     signal: Cancellation,
   ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>> {
-    const { plan, warnings } = await this.#forClient<PlanResponse>(this.#request(query, range, 'plan'), query, signal)
+    const { plan, warnings } = await this.#runForClient<PlanResponse>(
+      this.#buildRequest(query, range, 'plan'),
+      query,
+      signal,
+    )
     return { plan: JSON.parse(plan) as QueryPlan, warnings }
   }
 
@@ -262,7 +224,8 @@ export class QueryService {
     origin: QueryOrigin | null = null,
     scope?: readonly Matcher[],
   ): Promise<QueryVector> {
-    return vectorOf(await this.#run<VectorResponse>(this.#ruleRequest(expr, timeMs, origin, scope), origin, signal))
+    const request = this.#ruleRequest(expr, timeMs, origin, scope)
+    return vectorOf(await this.#run<VectorResponse>(request, origin, signal))
   }
 
   /**
@@ -285,18 +248,15 @@ export class QueryService {
     const input = {
       query,
       timeoutMs: null,
-      limit: 0,
+      limit: noLimit,
       lookbackMs: null,
       stats: 'none',
       useStartTimestamps: null,
       cost: null,
     } as const
     const range = { startMs: timeMs, endMs: timeMs, stepMs: 0 }
-    return this.#request(
-      { ...input, ...(scope && { scope }), bucket: { isRule: !isOfClient(origin) } },
-      range,
-      'vector',
-    )
+    const bucket = { isRule: !isOfClient(origin) }
+    return this.#buildRequest({ ...input, ...(scope && { scope }), bucket }, range, 'vector')
   }
 
   /** For rules: the newest float of each matching series in the range, which may be a staleness marker. */
@@ -322,14 +282,12 @@ export class QueryService {
   }
 
   /** Combines the input with the server's settings into a request for a worker. `form` selects the kind of response. */
-  #request(
-    input: Omit<QueryInput, 'origin'>,
-    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
-    form: QueryRequest['form'],
-  ): QueryRequest {
+  #buildRequest(input: Omit<QueryInput, 'origin'>, range: QueryRange, form: QueryRequest['form']): QueryRequest {
     const options = this.#options
     const ceilings = options.costLimits()
     const limits = ceilings === null ? null : lowerLimits(ceilings, input.cost ?? noCostLimits, options.timeoutMs)
+    const serverTimeoutMs = limits === null ? options.timeoutMs : limits.durationMaxMs
+
     const request: QueryRequest = {
       query: input.query,
       scope: input.scope,
@@ -342,10 +300,10 @@ export class QueryService {
       limit: input.limit,
       stats: input.stats,
       lookbackMs: input.lookbackMs ?? options.lookbackMs,
-      timeoutMs: Math.min(limits === null ? options.timeoutMs : limits.durationMaxMs, input.timeoutMs ?? Infinity),
+      timeoutMs: Math.min(serverTimeoutMs, input.timeoutMs ?? Infinity),
       samplesMax: options.samplesMax,
-      seriesMax: limits?.seriesMax ?? 0,
-      samplesReadMax: limits?.samplesReadMax ?? 0,
+      seriesMax: limits?.seriesMax ?? noLimit,
+      samplesReadMax: limits?.samplesReadMax ?? noLimit,
       estimate: null,
       defaultSubqueryStepMs: options.evaluationIntervalMs(),
       plainLeaves: options.supportsLeafOperations?.() === false,
@@ -360,7 +318,7 @@ export class QueryService {
   }
 
   /** Runs a query and lists it in `running`, through which it can be cancelled. A disconnect cancels it too. */
-  async #forClient<T extends FinalResponse>(
+  async #runForClient<T extends FinalResponse>(
     request: QueryRequest,
     { origin, partialResponse = true, isStreamed = false }: QueryInput,
     signal: Cancellation,
@@ -371,6 +329,7 @@ export class QueryService {
     const onDisconnect = (): void => cancel.cancel()
     if (signal.aborted) onDisconnect()
     else signal.addEventListener('abort', onDisconnect, { once: true })
+
     const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
     try {
       return await this.#run<T>(
@@ -396,29 +355,26 @@ export class QueryService {
     const demand = { priority, signal, timeoutMs: request.timeoutMs, advice: adviceFor(request) }
     /** When the last attempt began to run; null if none has. */
     let startedMs = null as number | null
-    const queued = (): number => startedMs! - receivedMs
+    const timeQueuedMs = (): number => startedMs! - receivedMs
     const quotas = (request.scope && this.#options.quotasOf?.(request.scope)) ?? []
     let releaseTenantSlots: (() => void) | null = null
 
-    this.#queriesGauge.inc()
+    this.#metrics.currentQueries.inc()
     try {
       if (quotas.length > 0) {
-        releaseTenantSlots = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(
-          quotas,
-          request.timeoutMs,
-          signal,
-        )
+        const tenantSlots = priority === priorities.rule ? this.#tenantSlots.rules : this.#tenantSlots.clients
+        releaseTenantSlots = await tenantSlots.enter(quotas, request.timeoutMs, signal)
         demand.timeoutMs -= clock.monotonicMs() - receivedMs
       }
 
       // The callback runs again if the query has to restart with more memory
       const response = await workers.queryMemory.run(demand, async (reservation) => {
-        const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
+        const remainingMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
         const releaseSlot =
           this.#slots.tryEnter(request.query, priority) ??
-          (await this.#slots.wait(request.query, priority, leftMs(), reservation))
+          (await this.#slots.wait(request.query, priority, remainingMs(), reservation))
         startedMs = clock.monotonicMs()
-        const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
+        const attempt = { ...request, queuedMs: timeQueuedMs(), timeoutMs: request.timeoutMs - timeQueuedMs() }
         return this.#respond<T>(attempt, releaseSlot, reservation, origin).catch((thrown: unknown) => {
           if (request.batch === undefined) throw thrown
           // A failed batch is not logged, and does not wait for more memory, because its queries then run alone
@@ -427,30 +383,23 @@ export class QueryService {
         })
       })
 
-      this.#recordSuccess(request, origin, response, receivedMs, queued())
+      this.#recordSuccess(request, origin, response, receivedMs, timeQueuedMs())
       return response
     } catch (thrown) {
       // A query that never left the queue is not recorded
       if (startedMs === null) throw thrown
-      this.#queued.observe(queued())
-      this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
+      this.#metrics.queued.observe(timeQueuedMs())
+      this.#metrics.cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
       if (!isParseError(thrown)) {
-        const queuedMs = queued()
-        const evalMs = clock.monotonicMs() - startedMs
-        this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
-        if (origin?.span)
-          traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), {
-            queuedMs,
-            prepareMs: 0,
-            evalMs,
-            sortMs: 0,
-          })
+        const timings = { queuedMs: timeQueuedMs(), prepareMs: 0, evalMs: clock.monotonicMs() - startedMs, sortMs: 0 }
+        this.#log(request, { origin, error: messageOf(thrown), timings, samples: noSamples })
+        if (origin?.span) traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), timings)
       }
       throw thrown
     } finally {
       releaseTenantSlots?.()
-      this.#queriesGauge.inc(-1)
+      this.#metrics.currentQueries.inc(-1)
     }
   }
 
@@ -462,19 +411,23 @@ export class QueryService {
     receivedMs: number,
     queuedMs: number,
   ): void {
-    const { clock } = this.#options
+    const { clock, log } = this.#options
+    const metrics = this.#metrics
     this.#reuse.record(request, response)
-    for (const [i, one] of partsOf(response).entries()) {
+
+    for (const [i, part] of responseParts(response).entries()) {
       const query = request.batch?.[i] ?? request.query
-      this.#queued.observe(queuedMs)
-      this.#prepared.observe(one.prepareMs)
-      this.#evaluated.observe(one.evalMs)
-      this.#sorted.observe(one.sortMs)
-      this.#samplesTotal.inc(one.samples.total)
-      this.#samplesRead.inc(one.samples.read)
-      if (request.form !== 'cost') this.#cost?.answered(one.samples)
-      if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
-      if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
+      const { samples } = part
+      metrics.queued.observe(queuedMs)
+      metrics.prepared.observe(part.prepareMs)
+      metrics.evaluated.observe(part.evalMs)
+      metrics.sorted.observe(part.sortMs)
+      metrics.samplesTotal.inc(samples.total)
+      metrics.samplesRead.inc(samples.read)
+      if (request.form !== 'cost') metrics.cost?.answered(samples)
+
+      if (log.isOn) this.#log({ ...request, query }, { origin, error: null, timings: { queuedMs, ...part }, samples })
+      if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...part })
     }
   }
 
@@ -489,44 +442,44 @@ export class QueryService {
     origin: QueryOrigin | null,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const canceled = (): void =>
+      const onCancel = (): void =>
         reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
       const timer = this.#options.clock.after(request.timeoutMs, () => {
         reject(new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation'))
         reservation.cancel()
       })
-      if (reservation.aborted) canceled()
-      else reservation.addEventListener('abort', canceled)
+      if (reservation.aborted) onCancel()
+      else reservation.addEventListener('abort', onCancel)
 
       // Keeps the memory reserved until the work has stopped, which may be after the promise has been rejected
       const release = reservation.retain()
-      const end = (): void => {
+      const cleanUp = (): void => {
         timer.cancel()
-        reservation.removeEventListener('abort', canceled)
+        reservation.removeEventListener('abort', onCancel)
         releaseSlot()
         release()
       }
 
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
-          reservation.onEnd = () => this.costs.recordWork(request, origin, reservation.workMs, partsOf(response))
+          reservation.onEnd = () => this.costs.recordWork(request, origin, reservation.workMs, responseParts(response))
           // After an abort, the promise is already rejected and nobody will send the response, so its pages are freed
-          if (!reservation.aborted)
-            resolve(
-              request.isStreamed === true && isLarge(response)
-                ? { ...response, hold: reservation.keepForResponse() }
-                : response,
-            )
-          else if ('data' in response) releasePages(response.data)
-          end()
+          if (reservation.aborted) {
+            if ('data' in response) releasePages(response.data)
+          } else {
+            const holdsMemory = request.isStreamed === true && isLarge(response)
+            resolve(holdsMemory ? { ...response, hold: reservation.keepForResponse() } : response)
+          }
+          cleanUp()
         },
         (thrown: unknown) => {
           // The queries of a failed batch, and a restarted query, count when they run again
-          if (request.batch === undefined && !reservation.isRestarted && !isParseError(thrown))
+          const runsAgain = request.batch !== undefined || reservation.isRestarted
+          if (!runsAgain && !isParseError(thrown))
             reservation.onEnd = () =>
               this.costs.recordWork(request, origin, reservation.workMs, [{ samples: noSamples }])
-          end()
+          cleanUp()
           reject(thrown instanceof Error ? thrown : new Error(String(thrown)))
         },
       )
@@ -535,10 +488,7 @@ export class QueryService {
 
   #log(
     { query, startMs, endMs, stepMs }: QueryRequest,
-    origin: QueryOrigin | null,
-    error: string | null,
-    timings: LoggedQuery['timings'],
-    samples: SampleCounts,
+    { origin, error, timings, samples }: Pick<LoggedQuery, 'origin' | 'error' | 'timings' | 'samples'>,
   ): void {
     const { log } = this.#options
     if (log.isOn) log.write({ query, startMs, endMs, stepMs, error, timings, samples, origin })
@@ -553,21 +503,20 @@ export class QueryService {
     const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
     // Null unless a single worker has all samples
     const direct = queryable.direct()
-    const isolate = async (): Promise<Visibility> =>
-      this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? {
-        isolation: [],
-      }
+    const isolate = async (): Promise<Visibility> => {
+      const ruleTimeMs = signal.rank.priority === priorities.rule ? request.startMs : undefined
+      return this.#options.isolation?.(ruleTimeMs) ?? { isolation: [] }
+    }
     const read = new Read(signal, origin?.span ?? null)
     read.isOfRule = origin !== null && 'ruleGroup' in origin
-    if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
+    if (direct === null) return this.#runInStages<T>(queryable, request, signal, read, isolate)
 
     const visibility = await isolate()
     read.acknowledged = visibility
     // Null if the response would need a warning about missing samples, which only a query in stages can add
     const response = await direct.query({ ...request, isolation: visibility.isolation }, read)
-    return response
-      ? (this.#withStream(response, 0, signal) as T)
-      : this.#inStages<T>(queryable, request, signal, read, async () => visibility)
+    if (response) return this.#withStream(response, onlyWorker, signal) as T
+    return this.#runInStages<T>(queryable, request, signal, read, async () => visibility)
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
@@ -576,8 +525,16 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
+  /** `reuseKey` is set if the query may reuse steps. Requests with the same key share them. */
+  #chooseCoordinator({ reuseKey }: QueryRequest): number {
+    const { workers } = this.#options
+    if (reuseKey !== undefined) return workerOfKey(reuseKey, workers.count)
+    const turn = this.#stagedQueries++
+    return turn % workers.count
+  }
+
   /** Runs the leaves that the coordinator asks for and gives it their results, until it returns the response. */
-  async #inStages<T>(
+  async #runInStages<T>(
     queryable: Queryable,
     request: QueryRequest,
     signal: Reservation,
@@ -585,9 +542,7 @@ export class QueryService {
     isolate: () => Promise<Visibility>,
   ): Promise<T> {
     const { workers } = this.#options
-    // Set if the query may reuse steps. Requests with the same key share them
-    const { reuseKey } = request
-    const coordinator = reuseKey === undefined ? this.#turn++ % workers.count : workerOfKey(reuseKey, workers.count)
+    const coordinator = this.#chooseCoordinator(request)
     // Joins and label functions may run on the shards only for leaves that read nothing before this time
     const pushdownFromMs = await queryable.pushdownFromMs(request)
     // Fetch the isolation while the coordinator plans
@@ -624,17 +579,14 @@ export class QueryService {
 
         // Warnings and reads of the bucket apply to a whole stage, and would affect all queries of a batch. So the
         // batch fails, and its queries run alone.
-        canBatch &&= read.warnings.length + read.infos.length + overlays.length + hidden.length === 0
+        canBatch &&= [read.warnings, read.infos, overlays, hidden].every(({ length }) => length === 0)
         if (!canBatch && request.batch !== undefined) return failedBatch as T
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
 
-        stage = await workers.request(
-          coordinator,
-          operations.queryProvide,
-          { id, results, overlays, hidden, isPlain: canBatch },
-          signal,
-          columnBuffers([...plainResults(results).flat(), ...overlays.flatMap((overlay) => overlay.results)]),
-        )
+        const provided: ProvideRequest = { id, results, overlays, hidden, isPlain: canBatch }
+        const bucketResults = overlays.flatMap((overlay) => overlay.results)
+        const transferred = columnBuffers([...plainResults(results).flat(), ...bucketResults])
+        stage = await workers.request(coordinator, operations.queryProvide, provided, signal, transferred)
       }
 
       id = null
@@ -642,7 +594,7 @@ export class QueryService {
       const { lacks, warnings, infos } = read
       // Add the sources' warnings and infos, if there are some. `vectors` marks a batch, and `values` a rule's result
       if (canBatch || 'vectors' in answer) return answer as T
-      if (lacks.length > 0) this.#partial.inc()
+      if (lacks.length > 0) this.#metrics.partialResponses.inc()
       return {
         ...answer,
         ...('values' in answer && { canBatch }),
@@ -659,13 +611,15 @@ export class QueryService {
 /** An empty response makes the caller run the batch's queries one by one. */
 const failedBatch: BatchResponse = { vectors: [] }
 
-function partsOf(response: FinalResponse): readonly Exclude<FinalResponse, BatchResponse>[] {
+function responseParts(response: FinalResponse): readonly Exclude<FinalResponse, BatchResponse>[] {
   return 'vectors' in response ? response.vectors : [response]
 }
 
-/** Whether a response keeps its memory reserved while it is sent. A smaller one fits into the buffer of a socket. */
+/** Whether a response keeps its memory reserved while it is sent. */
 function isLarge(response: FinalResponse): boolean {
-  return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
+  if (!('data' in response)) return false
+  const hasSeveralPages = !response.isLast || response.data.length > 1
+  return hasSeveralPages || response.data[0]!.length > smallResponseBytesMax
 }
 
 /**
@@ -687,8 +641,8 @@ function isOfClient(origin: QueryOrigin | null): boolean {
 /** What the error suggests if a query needs too much memory. */
 function adviceFor({ stepMs, ranking }: QueryRequest): string {
   if (ranking !== undefined) return 'narrow match[], lower the limit'
-  const fewer = 'select fewer series, aggregate them (for example with sum by)'
-  return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
+  const fewerSeries = 'select fewer series, aggregate them (for example with sum by)'
+  return stepMs === 0 ? `${fewerSeries}, shorten the ranges` : `${fewerSeries}, use a larger step or a shorter range`
 }
 
 const noSamples: SampleCounts = { total: 0, read: 0, peak: 0, series: 0, perStep: null }

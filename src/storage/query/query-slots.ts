@@ -8,7 +8,7 @@ import type { ActiveQueries } from './active-queries.ts'
 
 const ruleSlots = 2
 
-type Waiter = Readonly<{ query: string; priority: Priority; enter: (leave: () => void) => void }>
+type Waiter = Readonly<{ query: string; priority: Priority; enter: (freeSlot: () => void) => void }>
 
 export class QuerySlots {
   readonly #active: ActiveQueries
@@ -23,44 +23,57 @@ export class QuerySlots {
 
   /** Returns the function that frees the slot, or null if none is free. */
   tryEnter(query: string, priority: Priority): (() => void) | null {
-    // The ordinary slots are those of the file of active queries. If none is free (null), a rule takes one of its own
+    // The ordinary slots are those of the file of active queries
     const slot = this.#active.insert(query)
-    if (slot === null && (priority !== priorities.rule || this.#freeRuleSlots === 0)) return null
-    if (slot === null) this.#freeRuleSlots--
-    return () => {
-      if (slot === null) this.#freeRuleSlots++
-      else this.#active.remove(slot)
-      const next = this.#waiting[0]
-      const leave = next === undefined ? null : this.tryEnter(next.query, next.priority)
-      if (leave !== null) next!.enter(leave)
+    if (slot !== null) {
+      return () => {
+        this.#active.remove(slot)
+        this.#admitNext()
+      }
     }
+
+    if (priority !== priorities.rule || this.#freeRuleSlots === 0) return null
+    this.#freeRuleSlots--
+    return () => {
+      this.#freeRuleSlots++
+      this.#admitNext()
+    }
+  }
+
+  #admitNext(): void {
+    const next = this.#waiting[0]
+    if (next === undefined) return
+    const freeSlot = this.tryEnter(next.query, next.priority)
+    if (freeSlot !== null) next.enter(freeSlot)
   }
 
   /** Waits for a slot after `tryEnter` has found none. Resolves with the function that frees the slot. */
   wait(query: string, priority: Priority, timeoutMs: number, signal: Cancellation): Promise<() => void> {
     return new Promise((resolve, reject) => {
-      const done = (): void => {
+      const stopWaiting = (): void => {
         timer.cancel()
-        signal.removeEventListener('abort', canceled)
+        signal.removeEventListener('abort', onCancel)
         this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
       }
       const fail = (thrown: PromhiveError): void => {
-        done()
+        stopWaiting()
         reject(thrown)
       }
-      const enter = (leave: () => void): void => {
-        done()
-        resolve(leave)
+      const enter = (freeSlot: () => void): void => {
+        stopWaiting()
+        resolve(freeSlot)
       }
-      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
+      const onCancel = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
       const timer = this.#clock.after(timeoutMs, () =>
         fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')),
       )
+
       const waiter: Waiter = { query, priority, enter }
       // A lower number is a higher priority. The query is inserted after all with the same or a higher one
-      this.#waiting.splice(this.#waiting.findLastIndex((other) => other.priority <= priority) + 1, 0, waiter)
-      if (signal.aborted) canceled()
-      else signal.addEventListener('abort', canceled, { once: true })
+      const position = this.#waiting.findLastIndex((other) => other.priority <= priority) + 1
+      this.#waiting.splice(position, 0, waiter)
+      if (signal.aborted) onCancel()
+      else signal.addEventListener('abort', onCancel, { once: true })
     })
   }
 }

@@ -47,7 +47,8 @@ type HeadTotals = Readonly<Record<'series' | 'labelPairs' | 'chunks' | 'minTimeM
 
 /**
  * Reads of this server's own series, without other servers in the bucket or in `remote_read`, like federation and
- * remote read in Prometheus. Each series is in one of the responses.
+ * remote read in Prometheus. There is one method for each of the named operations of the storage workers. It returns
+ * the responses of all workers or nodes, and each series is in one of them.
  */
 type RawReads<Names extends keyof Operations, Options = unknown> = {
   readonly [Name in Names]: (

@@ -18,21 +18,23 @@ import { freeColumn } from '../../core/base/short-lived-columns.ts'
 export function responseStream(
   workers: StorageWorkers,
   worker: number,
-  first: readonly Uint8Array[],
+  firstPiece: readonly Uint8Array[],
   reservation: Reservation,
 ): AsyncIterable<Uint8Array> {
   /** The pieces whose pages are in use, oldest first. */
-  const held = [first]
+  const heldPieces = [firstPiece]
   let isComplete = false
   let fetching: Promise<ResponsePiece> | null = null
   // The worker knows the query by the slot of its reservation
   const request = { id: reservation.slot }
+
   const fetchPiece = async (): Promise<ResponsePiece> => {
     const piece = await workers.request(worker, operations.queryMore, request, reservation)
     isComplete = piece.isLast
-    held.push(piece.data)
+    heldPieces.push(piece.data)
     return piece
   }
+
   const close = (): void => {
     // Keeps the memory reserved until the worker has dropped the query
     const release = reservation.retain()
@@ -40,7 +42,7 @@ export function responseStream(
       .then(() => (isComplete ? null : workers.request(worker, operations.queryDrop, request)))
       .catch(() => {}) // a worker that has ended has nothing left to drop
       .finally(() => {
-        for (const data of held.splice(0)) releasePiece(data)
+        for (const data of heldPieces.splice(0)) releasePiece(data)
         release()
       })
   }
@@ -48,7 +50,7 @@ export function responseStream(
   else reservation.addEventListener('abort', close)
 
   return (async function* () {
-    let piece: ResponsePiece = { data: first, isLast: false }
+    let piece: ResponsePiece = { data: firstPiece, isLast: false }
     while (!reservation.aborted) {
       // The worker writes the next piece while this one is sent
       fetching = piece.isLast ? null : fetchPiece()
@@ -56,7 +58,8 @@ export function responseStream(
       yield* piece.data
       if (fetching === null) return
       // The end of this piece may still be in the socket's buffer, but the piece before it is not
-      if (held[1] === piece.data) releasePiece(held.shift()!)
+      const holdsPreviousPiece = heldPieces[1] === piece.data
+      if (holdsPreviousPiece) releasePiece(heldPieces.shift()!)
       piece = await fetching
     }
     throw new PromhiveError('QUERY_CANCELED', 'query was canceled while its response was sent')

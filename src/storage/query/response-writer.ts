@@ -20,9 +20,9 @@ export class ResponseWriter {
   readonly #memory: MemoryAccount
   readonly #isStreamed: boolean
   /** The number of pieces that have been passed on. */
-  #pieces = 0
+  #passedPieces = 0
   /** The number of pages that the current piece has begun. */
-  #pages = 0
+  #begunPages = 0
 
   /**
    * @param write must pause when the budget asks for it.
@@ -41,24 +41,33 @@ export class ResponseWriter {
     this.#written = new WrittenResponse(pages, () => {
       // Only the first piece reserves memory: once the client has a part of the response, it is too late to wait for
       // memory. The first page needs no reservation, because it is the worker's own
-      if (this.#pieces === 0 && this.#pages > 0) memory.reserve(sharedPageBytes)
-      if (++this.#pages > piecePages && isStreamed) budget.pauseSoon()
+      if (this.#passedPieces === 0 && this.#begunPages > 0) memory.reserve(sharedPageBytes)
+      this.#begunPages++
+      if (this.#isPieceFull()) budget.pauseSoon()
     })
     this.#steps = write(this.#written.out)
   }
 
   *nextPiece(): Steps<WorkerResponse<ResponsePiece>> {
     while (this.#steps.next().done !== true) {
-      if (!this.#isStreamed || this.#pages <= piecePages) {
+      if (!this.#isPieceFull()) {
         yield
         continue
       }
-      if (this.#pieces++ === 0) this.#memory.reserve(Math.max(0, streamPages - this.#pages) * sharedPageBytes)
+
+      const isFirstPiece = this.#passedPieces === 0
+      this.#passedPieces++
+      if (isFirstPiece) {
+        const furtherPages = Math.max(0, streamPages - this.#begunPages)
+        this.#memory.reserve(furtherPages * sharedPageBytes)
+      }
+
       // The page that is still being filled stays for the next piece
-      this.#pages = 1
+      this.#begunPages = 1
       const { data, transfer } = this.#written.takeFullPages()
       return { body: { data, isLast: false }, transfer }
     }
+
     const { data, transfer } = this.#written.finish()
     return { body: { data, isLast: true }, transfer }
   }
@@ -66,5 +75,9 @@ export class ResponseWriter {
   /** Releases the pages that have not been passed on. */
   drop(): void {
     this.#written.drop()
+  }
+
+  #isPieceFull(): boolean {
+    return this.#isStreamed && this.#begunPages > piecePages
   }
 }

@@ -9,25 +9,25 @@ import type { QueryRequest, SampleCounts } from '../shards/shared/query-protocol
  * allows.
  */
 export function labelTextBytes(value: QueryValue): number {
-  const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
+  const textLength = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
   // `samples` is the result of a bare range selector. A `matrix` lists the rows that it shows in `order`
-  if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
+  if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => textLength(labels))
   if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
+
   // `limit` may have left out series, so scale to those that remain
   const { labels, length } = value.vector
-  return (
-    (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
-  )
+  const shownSeries = value.kind === 'matrix' ? value.order.length : length
+  return (listBytes(labels, textLength) * shownSeries) / Math.max(1, labels.length)
 }
 
 export function sampleCounts({ stats: requested, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {
-  const perStep = requested === 'all' && promql.perStepStats
+  const showsSteps = requested === 'all' && promql.perStepStats
   return {
     total: stats.totalQueryableSamples,
     read: stats.samplesRead,
     peak: stats.peakSamples,
     series: stats.seriesTouched,
-    perStep: perStep ? { total: stats.totalQueryableSamplesPerStep, read: stats.samplesReadPerStep } : null,
+    perStep: showsSteps ? { total: stats.totalQueryableSamplesPerStep, read: stats.samplesReadPerStep } : null,
   }
 }
 

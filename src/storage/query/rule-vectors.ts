@@ -3,12 +3,17 @@
 import type { QueryVector } from '../../alerting/rules/querying.ts'
 import type { SampleCounts, VectorResponse } from '../shards/shared/query-protocol.ts'
 
-/**
- * The cost of a query, where reading one series costs 1. Planning the query and sending its leaves take about as long
- * as 500 series, and 100 samples as long as one series.
- */
-export function costOf({ series, total }: SampleCounts): number {
-  return 500 + series + total / 100
+/** Planning a query and sending its requests to the workers take about as long as reading this many series. */
+const baseCost = 500
+/** Reading this many samples takes about as long as reading one series. */
+const samplesPerCost = 100
+const batchCostLimit = 500_000
+/** A batch gets one unit of cost for this much memory for queries. */
+const queryBytesPerCost = 2_048
+
+/** The cost of a query, where reading one series costs 1. */
+export function costOf({ series, total: samples }: SampleCounts): number {
+  return baseCost + series + samples / samplesPerCost
 }
 
 /**
@@ -16,9 +21,10 @@ export function costOf({ series, total }: SampleCounts): number {
  * that it hardly delays its first rule.
  */
 export function batchCostMax(queryBytes: number): number {
-  return Math.min(500_000, queryBytes / 2_048)
+  return Math.min(batchCostLimit, queryBytes / queryBytesPerCost)
 }
 
+/** `lacks` are the warnings about samples that could not be read. */
 export function vectorOf({
   labels,
   values,

@@ -13,7 +13,7 @@ export type KnownQuery = Readonly<{
 const slowestMax = 20
 const rememberedMs = 3_600_000
 /** Longer texts are cut, because the list is only for recognizing a query. */
-const textMax = 10_000
+const queryLengthMax = 10_000
 
 export class RunningQueries {
   readonly #running = new Map<number, Readonly<{ query: string; startedMs: number; client: string; cancel: Cancel }>>()
@@ -31,35 +31,38 @@ export class RunningQueries {
     const { query, startedMs, client } = this.#running.get(id)!
     this.#running.delete(id)
     const tookMs = nowMs - startedMs
+
     // A full list changes only for a query that is slower than its last entry, or if an entry has expired
-    const last = this.#slowest[slowestMax - 1]
-    if (last !== undefined && tookMs <= last.tookMs && !this.#slowest.some((one) => isOld(one, nowMs))) return
-    const known: KnownQuery = { id, query: query.slice(0, textMax), startedMs, tookMs, client }
-    const others = this.#slowest.filter((one) => !isOld(one, nowMs))
-    // A query that is repeated is listed once
-    if (others.some((one) => one.query === known.query && one.tookMs >= tookMs)) return
-    this.#slowest = [...others.filter((one) => one.query !== known.query), known]
-      .sort((a, b) => b.tookMs - a.tookMs)
-      .slice(0, slowestMax)
+    const quickest = this.#slowest[slowestMax - 1]
+    const isTooQuick = quickest !== undefined && tookMs <= quickest.tookMs
+    if (isTooQuick && !this.#slowest.some((listed) => isExpired(listed, nowMs))) return
+
+    const finished: KnownQuery = { id, query: query.slice(0, queryLengthMax), startedMs, tookMs, client }
+    const recent = this.#slowest.filter((listed) => !isExpired(listed, nowMs))
+    // A query that is repeated is listed once, with its slowest run
+    if (recent.some((listed) => listed.query === finished.query && listed.tookMs >= tookMs)) return
+    const otherQueries = recent.filter((listed) => listed.query !== finished.query)
+    this.#slowest = [...otherQueries, finished].sort((a, b) => b.tookMs - a.tookMs).slice(0, slowestMax)
   }
 
   list(nowMs: number): Readonly<{ running: readonly KnownQuery[]; slowest: readonly KnownQuery[] }> {
     const running = Array.from(this.#running, ([id, { query, startedMs, client }]) => ({
       id,
-      query: query.slice(0, textMax),
+      query: query.slice(0, queryLengthMax),
       startedMs,
       tookMs: nowMs - startedMs,
       client,
     }))
-    return { running, slowest: this.#slowest.filter((one) => !isOld(one, nowMs)) }
+    return { running, slowest: this.#slowest.filter((listed) => !isExpired(listed, nowMs)) }
   }
 
   /** Stops a query. Returns false if it has already ended. */
   stop(id: number): boolean {
-    const found = this.#running.get(id)
-    found?.cancel.cancel()
-    return found !== undefined
+    const running = this.#running.get(id)
+    running?.cancel.cancel()
+    return running !== undefined
   }
 }
 
-const isOld = ({ startedMs, tookMs }: KnownQuery, nowMs: number): boolean => nowMs - startedMs - tookMs > rememberedMs
+const isExpired = ({ startedMs, tookMs }: KnownQuery, nowMs: number): boolean =>
+  nowMs - startedMs - tookMs > rememberedMs

@@ -1,6 +1,8 @@
 // Restricts reads to the series of a tenant. It adds the scope to leaves and selectors: rewriting expressions would
 // miss the series that info() reads without naming them. Methods are listed one by one, so that a new one does not
 // compile until it is restricted.
+//
+// The scope is a list of matchers. A leaf is the part of a planned query that reads one selector.
 import type { Matcher } from '../../core/model/matcher.ts'
 import { narrowedSelector, narrowedSelectors } from '../../core/model/scope.ts'
 import type { RangeRequest, SelectRequest } from '../shards/shared/operations.ts'
@@ -21,20 +23,20 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
   return {
     direct() {
       const direct = inner.direct()
-      return (
-        direct && {
-          // On this path the worker plans the query and creates its leaves, so the worker has to add the scope
-          query: (query, read) => direct.query({ ...query, scope }, read),
-          list: (request, read) => direct.list(scopeSelectors(request), read),
-        }
-      )
+      if (direct === null) return null
+      return {
+        // On this path the worker plans the query and creates its leaves, so the worker has to add the scope
+        query: (query, read) => direct.query({ ...query, scope }, read),
+        list: (request, read) => direct.list(scopeSelectors(request), read),
+      }
     },
     pushdownFromMs: (query) => inner.pushdownFromMs(query),
     leaves(stage, query, read) {
       const { leaves, changes } = stage
+      const scopedStage = { ...stage, leaves: leaves.map(scopeSelector) }
       // A query that reuses steps may send selectors whose series are only counted. They need the scope too
-      const counted = changes?.counted && { changes: { ...changes, counted: changes.counted.map(scopeSelector) } }
-      return inner.leaves({ ...stage, leaves: leaves.map(scopeSelector), ...counted }, query, read)
+      if (changes?.counted) scopedStage.changes = { ...changes, counted: changes.counted.map(scopeSelector) }
+      return inner.leaves(scopedStage, query, read)
     },
     series: (selection, read) => inner.series(scopeSelectors(selection), read),
     labelTexts: (name, selection, read) => inner.labelTexts(name, scopeSelectors(selection), read),

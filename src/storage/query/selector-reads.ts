@@ -9,26 +9,29 @@ import { Read, type Queryable } from './queryable.ts'
 
 export function selectorReads(queryable: Queryable, signal: Cancellation): SeriesReads {
   return {
-    labelTexts: (name, selection) => complete(signal, (read) => queryable.labelTexts(name, selection, read)),
-    series: (selection) => complete(signal, (read) => queryable.series({ ...selection, isCheck: true }, read)),
-    latest: async (selection) =>
-      (await complete(signal, (read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(
-        ({ labels, times, values }) => labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
-      ),
+    labelTexts: (name, selection) => readCompletely(signal, (read) => queryable.labelTexts(name, selection, read)),
+    series: (selection) => readCompletely(signal, (read) => queryable.series({ ...selection, isCheck: true }, read)),
+    async latest(selection) {
+      const responses = await readCompletely(signal, (read) => queryable.latest({ ...selection, isCheck: true }, read))
+      return responses.flatMap(({ labels, times, values }) =>
+        labels.map((seriesLabels, i) => ({ labels: seriesLabels, timeMs: times[i]!, value: values[i]! })),
+      )
+    },
   }
 }
 
 /** Reads the newest sample of each series, even if it is a staleness marker. */
 export function lastSampleReads(queryable: Queryable, signal: Cancellation): LastSampleReads {
-  return async (matchers, startMs, endMs) =>
-    (await complete(signal, (read) => queryable.lastFloats({ matchers, startMs, endMs }, read))).flatMap(
-      ({ labels, times, values }) =>
-        labels.map((one, i) => ({ labels: one, timeMs: times[i]!, isMarker: isStale(values[i]!) })),
+  return async (matchers, startMs, endMs) => {
+    const responses = await readCompletely(signal, (read) => queryable.lastFloats({ matchers, startMs, endMs }, read))
+    return responses.flatMap(({ labels, times, values }) =>
+      labels.map((seriesLabels, i) => ({ labels: seriesLabels, timeMs: times[i]!, isMarker: isStale(values[i]!) })),
     )
+  }
 }
 
 /** Rejects a partial response, which would suggest that a series does not exist. */
-async function complete<T>(signal: Cancellation, work: (read: Read) => Promise<T>): Promise<T> {
+async function readCompletely<T>(signal: Cancellation, work: (read: Read) => Promise<T>): Promise<T> {
   const read = new Read(signal)
   const result = await work(read)
   read.check({ partialResponse: false })

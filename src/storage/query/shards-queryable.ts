@@ -12,6 +12,10 @@ import type { Queryable, Read } from './queryable.ts'
 import type { StorageWorkers } from '../shards/main/workers.ts'
 import { loneReads, replicaReads } from './direct-reads.ts'
 
+/** The estimated memory for unpacking label sets into arrays and sorting them: per name or value, and per series. */
+const bytesPerLabelText = 20
+const bytesPerSeries = 120
+
 export function shardsQueryable({
   workers,
   holders,
@@ -27,7 +31,9 @@ export function shardsQueryable({
     read: Read,
   ): Promise<A[]> =>
     requestAll(operation, request, new Gaps({ startMs: request.startMs, isOfRule: read.isOfRule }), read)
-  const direct = holders === workers ? loneReads(workers) : replicaReads(workers, holders)
+
+  const isSingleServer = holders === workers
+  const directReads = isSingleServer ? loneReads(workers) : replicaReads(workers, holders)
 
   return {
     latest: (request, read) => readRange(operations.latest, request, read),
@@ -39,7 +45,11 @@ export function shardsQueryable({
     chunks: (request, read) => readRange(operations.chunks, request, read),
     exemplars: (request, read) => readRange(operations.exemplars, request, read),
     // The fast path, on which a single worker with all shards answers a whole request
-    direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
+    direct() {
+      if (workers.count !== 1) return null
+      const hasAllShards = isSingleServer || holders.holdsAll?.() === true
+      return hasAllShards ? directReads : null
+    },
     // Joins and label functions may run on the shards for all times (-Infinity), unless `plainLeaves` says that a node
     // of an older release cannot run them
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
@@ -53,9 +63,11 @@ export function shardsQueryable({
     },
     async series(selection, read) {
       const responses = await readRange(operations.series, selection, read)
-      // Reserve the estimated memory for unpacking the label sets into arrays, and for sorting them
+      // Packed labels have an entry in `refs` for each name and value, and one in `ends` for each series
       for (const { strings, refs, ends } of responses)
-        reservationOf(read.signal)?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
+        reservationOf(read.signal)?.reserve(
+          copiedBytes(strings) + refs.length * bytesPerLabelText + ends.length * bytesPerSeries,
+        )
       return responses.flatMap(unpackLabels)
     },
     async labelTexts(name, selection, read) {
@@ -66,15 +78,15 @@ export function shardsQueryable({
       return (await responses).flat()
     },
     cardinality({ scope, ...request }, { signal }) {
+      const isUnscoped = scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
+      if (isUnscoped) return holders.requestAll(operations.cardinality, request, signal)
       // Nodes of older versions would ignore a scope. So a scoped request uses a separate operation, which they refuse
-      return scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
-        ? holders.requestAll(operations.cardinality, request, signal)
-        : holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)
+      return holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)
     },
     async statistics() {
       const statuses = await holders.requestAll(operations.status, null)
-      const total = (of: 'series' | 'labelPairs' | 'chunks'): number =>
-        statuses.reduce((sum, status) => sum + status[of], 0)
+      const total = (field: 'series' | 'labelPairs' | 'chunks'): number =>
+        statuses.reduce((sum, status) => sum + status[field], 0)
       const minTimeMs = smallest(statuses.map(({ minTime }) => minTime))
       const maxTimeMs = largest(statuses.map(({ maxTime }) => maxTime))
       return {
@@ -92,14 +104,20 @@ export function shardsQueryable({
 }
 
 /**
- * Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is.
+ * Returns a collector for the data that the leaves (the parts of a query that read samples) cannot read. For a rule, a
+ * range is unreadable if any part of it is.
  */
 export function gapsOf({ leaves, changes }: LeavesRequest, { form }: QueryRequest, { isOfRule }: Read): Gaps {
+  const readsRange = ({ work, grid }: LeavesRequest['leaves'][number]): boolean => {
+    const isInstantSelector = work.kind === 'lookback'
+    return !isInstantSelector || grid.steps > 1
+  }
+
   return new Gaps({
     isOfRule,
     // Reused steps are not read, but their gaps belong to the response
     startMs: changes?.startMs ?? smallest(leaves.map(({ startMs }) => startMs)),
     // Rules request the form `vector`. A range function or subquery over part of its samples would give a wrong value
-    needsWholeRange: form === 'vector' && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
+    needsWholeRange: form === 'vector' && leaves.some(readsRange),
   })
 }

@@ -24,19 +24,18 @@ export function writeStats(
     execQueueTime: seconds(queuedMs),
     execTotalTime: seconds(queuedMs + prepareMs + evalMs + sortMs),
   }
-  const samples = [
-    `"totalQueryableSamples":${stats.totalQueryableSamples}`,
-    `"samplesRead":${stats.samplesRead}`,
-    `"seriesTouched":${stats.seriesTouched}`,
-    `"peakSamples":${stats.peakSamples}`,
-  ]
-  if (request.stats === 'all' && request.promql.perStepStats) {
-    // As in Prometheus, each list of steps comes before its total
-    samples.splice(0, 0, `"totalQueryableSamplesPerStep":${perStep(stats, stats.totalQueryableSamplesPerStep)}`)
-    samples.splice(2, 0, `"samplesReadPerStep":${perStep(stats, stats.samplesReadPerStep)}`)
+
+  const showsSteps = request.stats === 'all' && request.promql.perStepStats
+  // As in Prometheus, each list of steps comes before its total
+  const samples = {
+    ...(showsSteps && { totalQueryableSamplesPerStep: printSteps(stats, stats.totalQueryableSamplesPerStep) }),
+    totalQueryableSamples: stats.totalQueryableSamples,
+    ...(showsSteps && { samplesReadPerStep: printSteps(stats, stats.samplesReadPerStep) }),
+    samplesRead: stats.samplesRead,
+    seriesTouched: stats.seriesTouched,
+    peakSamples: stats.peakSamples,
   }
-  const members = Object.entries(timings).map(([name, value]) => `"${name}":${value}`)
-  out.ascii(`,"stats":{"timings":{${members.join(',')}},"samples":{${samples.join(',')}}}`)
+  out.ascii(`,"stats":{"timings":${printObject(timings)},"samples":${printObject(samples)}}`)
 }
 
 /** Appends `,"cost":{…}`: the estimated and the actual cost of the query. */
@@ -49,6 +48,17 @@ export function writeCost(
   out.ascii(`,"cost":${JSON.stringify({ estimated, actual })}`)
 }
 
-function perStep({ grid }: QueryStats, counts: Float64Array): string {
-  return `[${Array.from(counts, (count, k) => `[${(grid.startMs + k * grid.stepMs) / 1000},${count}]`).join(',')}]`
+/** A JSON object whose values are numbers, or texts that are JSON already. */
+function printObject(values: Readonly<Record<string, string | number>>): string {
+  const members = Object.entries(values).map(([name, value]) => `"${name}":${value}`)
+  return `{${members.join(',')}}`
+}
+
+/** A JSON list with `[seconds, count]` for each step. */
+function printSteps({ grid }: QueryStats, counts: Float64Array): string {
+  const points = Array.from(counts, (count, step) => {
+    const seconds = (grid.startMs + step * grid.stepMs) / 1000
+    return `[${seconds},${count}]`
+  })
+  return `[${points.join(',')}]`
 }

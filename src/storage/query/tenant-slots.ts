@@ -10,7 +10,7 @@ type Waiter = Readonly<{ quotas: readonly TenantQuota[]; enter: () => void }>
 
 export class TenantSlots {
   readonly #clock: Clock
-  readonly #running = new Map<string, number>()
+  readonly #runningByTenant = new Map<string, number>()
   readonly #waiting = new Set<Waiter>()
 
   constructor(clock: Clock) {
@@ -19,45 +19,48 @@ export class TenantSlots {
 
   /** Resolves with the function that frees the slots. Rejects with QUERY_TIMEOUT or QUERY_CANCELED. */
   enter(quotas: readonly TenantQuota[], timeoutMs: number, signal: Cancellation): Promise<() => void> {
-    const full = this.#firstFull(quotas)
-    if (full === undefined) return Promise.resolve(this.#take(quotas))
+    const exhausted = this.#firstExhaustedQuota(quotas)
+    if (exhausted === undefined) return Promise.resolve(this.#takeSlots(quotas))
+
     return new Promise((resolve, reject) => {
-      const end = (failure: PromhiveError | null): void => {
+      const settle = (failure: PromhiveError | null): void => {
         timer.cancel()
-        signal.removeEventListener('abort', canceled)
+        signal.removeEventListener('abort', onCancel)
         this.#waiting.delete(waiter)
-        if (failure === null) resolve(this.#take(quotas))
+        if (failure === null) resolve(this.#takeSlots(quotas))
         else reject(failure)
       }
-      const canceled = (): void => end(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
-      const why = `the tenant ${JSON.stringify(full.tenant)} is at its limit of ${full.queriesMax} concurrent queries`
+      const onCancel = (): void => settle(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
+      const { tenant, queriesMax } = exhausted
+      const reason = `the tenant ${JSON.stringify(tenant)} is at its limit of ${queriesMax} concurrent queries`
       const timer = this.#clock.after(timeoutMs, () =>
-        end(new PromhiveError('QUERY_TIMEOUT', `query timed out in query queue: ${why}`)),
+        settle(new PromhiveError('QUERY_TIMEOUT', `query timed out in query queue: ${reason}`)),
       )
-      const waiter: Waiter = { quotas, enter: () => end(null) }
+
+      const waiter: Waiter = { quotas, enter: () => settle(null) }
       this.#waiting.add(waiter)
-      if (signal.aborted) canceled()
-      else signal.addEventListener('abort', canceled, { once: true })
+      if (signal.aborted) onCancel()
+      else signal.addEventListener('abort', onCancel, { once: true })
     })
   }
 
-  #firstFull(quotas: readonly TenantQuota[]): TenantQuota | undefined {
-    return quotas.find(({ tenant, queriesMax }) => (this.#running.get(tenant) ?? 0) >= queriesMax)
+  #firstExhaustedQuota(quotas: readonly TenantQuota[]): TenantQuota | undefined {
+    return quotas.find(({ tenant, queriesMax }) => (this.#runningByTenant.get(tenant) ?? 0) >= queriesMax)
   }
 
-  #take(quotas: readonly TenantQuota[]): () => void {
-    this.#count(quotas, 1)
+  #takeSlots(quotas: readonly TenantQuota[]): () => void {
+    this.#adjustRunning(quotas, 1)
     return () => {
-      this.#count(quotas, -1)
-      for (const waiter of this.#waiting) if (this.#firstFull(waiter.quotas) === undefined) waiter.enter()
+      this.#adjustRunning(quotas, -1)
+      for (const waiter of this.#waiting) if (this.#firstExhaustedQuota(waiter.quotas) === undefined) waiter.enter()
     }
   }
 
-  #count(quotas: readonly TenantQuota[], change: number): void {
+  #adjustRunning(quotas: readonly TenantQuota[], change: number): void {
     for (const { tenant } of quotas) {
-      const running = (this.#running.get(tenant) ?? 0) + change
-      if (running === 0) this.#running.delete(tenant)
-      else this.#running.set(tenant, running)
+      const running = (this.#runningByTenant.get(tenant) ?? 0) + change
+      if (running === 0) this.#runningByTenant.delete(tenant)
+      else this.#runningByTenant.set(tenant, running)
     }
   }
 }

@@ -15,28 +15,32 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
     // The fast path would read only the storage
     direct: () => null,
     leaves(stage, query, read) {
-      // Each leaf takes its matching results along like series of another server, and the workers merge them in
+      // Each leaf (a part of the query that reads one selector) takes its matching results along like series of another
+      // server, and the workers merge them in
       const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
         // With this feature, a selector for classic series also reads the native histograms that are shown as such
-        const native = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
-        const selectors = [matchers, native].flatMap((selector) => (selector === null ? [] : new Scope(selector)))
+        const histogramMatchers = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
+        // A `Scope` tests labels against matchers
+        const selectors = [new Scope(matchers)]
+        if (histogramMatchers !== null) selectors.push(new Scope(histogramMatchers))
         return reversed
           .filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs)
-          .flatMap((samples) => selected(samples, selectors))
+          .flatMap((samples) => matchingSeries(samples, selectors))
       })
       return inner.leaves({ ...stage, remote }, query, read)
     },
   }
 }
 
-function selected(
-  { labels: all, values, histograms, timeMs }: TimedSamples,
+/** The series of one evaluation's result that match any of the selectors, each with its single sample. */
+function matchingSeries(
+  { labels: allLabels, values, histograms, timeMs }: TimedSamples,
   selectors: readonly Scope[],
 ): RemoteColumns[] {
   const times = Float64Array.of(timeMs)
-  return all.flatMap((labels, i) =>
-    selectors.some((selector) => selector.includes(labels))
-      ? { labels, times, values: values.subarray(i, i + 1), histograms: histograms?.[i] ? [histograms[i]] : null }
-      : [],
-  )
+  return allLabels.flatMap((labels, i) => {
+    if (!selectors.some((selector) => selector.includes(labels))) return []
+    const histogram = histograms?.[i]
+    return { labels, times, values: values.subarray(i, i + 1), histograms: histogram ? [histogram] : null }
+  })
 }

@@ -7,7 +7,7 @@
 import { messageOf } from '../../core/base/errors.ts'
 import type { Steps } from '../../core/base/steps.ts'
 import { JsonBytes, jsonPageBytesMin } from '../../core/model/json-bytes.ts'
-import { metricNameLabel } from '../../core/model/labels.ts'
+import { labelPairs, metricNameLabel } from '../../core/model/labels.ts'
 import { equals, type Matcher } from '../../core/model/matcher.ts'
 import { compileMatchers } from '../../core/model/matching.ts'
 import { Budget, Evaluation, leavesSteps, plan } from '../../promql/engine.ts'
@@ -22,7 +22,7 @@ import { selectSeries } from '../tsdb/head/select.ts'
 /** A node with fewer series skips the warm-up. */
 export const warmUpSeriesMin = 50_000
 /** The memory that must be spare, for compiled code, tables and the queries. */
-const spareBytesMin = 64 << 20
+const spareBytesMin = 64 * 1024 * 1024
 /** The warm-up continues only when no query has arrived for this long. */
 export const quietMs = 500
 
@@ -33,17 +33,22 @@ const recentMs = 24 * 60 * minuteMs
 const rangeMs = 5 * 60 * minuteMs
 
 /** The number of metrics that are queried, and the most series of each in the head. */
-const metrics = 4
+const metricCount = 4
 const selectedMax = 200
 /** The limits of a warm-up query. Blocks may have many more series than the head, and the query then fails. */
 const limits = { seriesMax: 20 * selectedMax, samplesMax: 1_000_000 }
 
+const allShards = null
+
 /** The scope of a query narrows this selector to the chosen series. */
-const any = '{__name__!=""}'
+const anySeries = '{__name__!=""}'
 const queries = [
-  { text: `sum by (job) (rate(${any}[5m]) * on (instance) group_left () max by (instance) (${any}))`, rangeMs },
-  { text: `rate(${any}[5m])`, rangeMs: rangeMs / 5 },
-  { text: `sum by (instance) (rate(${any}[5m] offset 3h))`, rangeMs: 0 },
+  {
+    text: `sum by (job) (rate(${anySeries}[5m]) * on (instance) group_left () max by (instance) (${anySeries}))`,
+    rangeMs,
+  },
+  { text: `rate(${anySeries}[5m])`, rangeMs: rangeMs / 5 },
+  { text: `sum by (instance) (rate(${anySeries}[5m] offset 3h))`, rangeMs: 0 },
 ]
 
 export class WarmUp {
@@ -63,8 +68,12 @@ export class WarmUp {
     if (this.#hasStarted) return
     this.#hasStarted = true
     const { head, setup } = this.#state
-    // An agent (`forgetsChunks`) keeps no samples to query. `head.live` is the number of this worker's series
-    if (setup.forgetsChunks === true || head.live * (setup.workers ?? 1) < warmUpSeriesMin) return
+    // An agent keeps no samples to query
+    const isAgent = setup.forgetsChunks === true
+    // `head.live` is the number of this worker's series
+    const nodeSeries = head.live * (setup.workers ?? 1)
+    if (isAgent || nodeSeries < warmUpSeriesMin) return
+
     // Delays the first step by `quietMs`, which leaves the CPU cores to the rest of the start-up
     this.noteQuery()
     this.#jobs.start('warm-up', this.#steps(), { urgent: false })
@@ -80,7 +89,8 @@ export class WarmUp {
 
   *#steps(): Steps {
     const { head, blocks } = this.#state
-    for (const block of blocks.all().filter(({ meta }) => meta.maxTime > head.maxTime - recentMs)) {
+    const recentBlocks = blocks.all().filter(({ meta }) => meta.maxTime > head.maxTime - recentMs)
+    for (const block of recentBlocks) {
       yield* this.#whenIdle(function* () {
         // An index reads and verifies each table at its first use
         if (blocks.isOpen(block)) void block.index.symbols
@@ -89,9 +99,11 @@ export class WarmUp {
       })
     }
 
-    for (let i = 0; i < metrics; i++) {
+    for (let i = 0; i < metricCount; i++) {
+      // The positions are spread evenly over the series of the head
+      const position = (i + 0.5) / metricCount
       for (const query of queries)
-        yield* this.#whenIdle(() => querySteps(this.#state, query, someSeries(head, (i + 0.5) / metrics)))
+        yield* this.#whenIdle(() => querySteps(this.#state, query, chooseSeries(head, position)))
     }
   }
 
@@ -114,17 +126,17 @@ export class WarmUp {
  * Matchers for a few series: those that share the metric name and further labels with one series of the head.
  * @param position the position of that series among all series of the head, from 0 to 1.
  */
-function someSeries(head: Head, position: number): Matcher[] {
-  const all = selectSeries(head, [], null)
-  const labels = head.labels(all[Math.floor(position * all.length)]!)
-  const pairs = Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!))
-  const ofMetric = pairs.filter(({ name }) => name === metricNameLabel)
+function chooseSeries(head: Head, position: number): Matcher[] {
+  const allSeries = selectSeries(head, [], allShards)
+  const labels = head.labels(allSeries[Math.floor(position * allSeries.length)]!)
+  const labelMatchers = Array.from(labelPairs(labels), ([name, value]) => equals(name, value))
+  const nameMatchers = labelMatchers.filter(({ name }) => name === metricNameLabel)
 
   // Find the label that, with the name, selects the most series up to `selectedMax`. The fallback is the series itself
-  let best = { matchers: pairs, series: 1 }
-  for (const pair of pairs) {
-    const matchers = [...ofMetric, pair]
-    const series = selectSeries(head, compileMatchers(matchers), null).length
+  let best = { matchers: labelMatchers, series: 1 }
+  for (const labelMatcher of labelMatchers) {
+    const matchers = [...nameMatchers, labelMatcher]
+    const series = selectSeries(head, compileMatchers(matchers), allShards).length
     if (series > best.series && series <= selectedMax) best = { matchers, series }
   }
   return best.matchers
@@ -154,7 +166,7 @@ function* querySteps(state: WorkerState, query: (typeof queries)[number], scope:
   try {
     const budget = new Budget({ ...limits, pause })
     const evaluation = new Evaluation(planned, budget)
-    yield* leavesSteps(planned, evaluation, storedSeries(state, { view, shards: null }), budget)
+    yield* leavesSteps(planned, evaluation, storedSeries(state, { view, shards: allShards }), budget)
     const { value } = yield* evaluation.resultSteps()
     yield* queryValueSteps(value, new JsonBytes(() => new Uint8Array(jsonPageBytesMin)), budget)
   } finally {

@@ -25,32 +25,34 @@ export type BlockChecksDependencies = Readonly<{
 const hourMs = 3_600_000
 /** How long a block is not downloaded again after its check has failed although the bucket works. */
 const retryDelayMs = hourMs
+/** A maximum age at which no earlier check is reused, so that the block is downloaded. */
+const alwaysDownload = 0
 
 /**
  * How long a passed check counts. A large block in the bucket covers many local blocks, which expire one by one. With
  * this validity it is downloaded about twice meanwhile, or five times if it spans two weeks.
  */
-function validMs({ minTime, maxTime }: BucketBlock): number {
+function checkValidityMs({ minTime, maxTime }: BucketBlock): number {
   return Math.min(Math.max(2 * hourMs, (maxTime - minTime) / 2), 72 * hourMs)
 }
 
 export class BlockChecks {
   readonly #deps: BlockChecksDependencies
-  /** By block: the wall time of the last check that it has passed. */
+  /** By the ULID of a block: the wall time of the last check that it has passed. */
   readonly #checkedMs = new Map<string, number>()
-  /** By block: when a failed check may be repeated, on the monotonic clock. */
+  /** By the ULID of a block: when a failed check may be repeated, on the monotonic clock. */
   readonly #retryAtMs = new Map<string, number>()
   /** The blocks for which retention waits. The first one is being checked. */
   readonly #queue = new Map<string, BucketBlock>()
   /** The blocks whose last check could not be completed. */
-  readonly #failed = new Set<string>()
+  readonly #failedUlids = new Set<string>()
 
   constructor(deps: BlockChecksDependencies) {
     this.#deps = deps
   }
 
   get isFailing(): boolean {
-    return this.#deps.status().ownBlocks.some(({ ulid }) => this.#failed.has(ulid))
+    return this.#deps.status().ownBlocks.some(({ ulid }) => this.#failedUlids.has(ulid))
   }
 
   /**
@@ -58,7 +60,7 @@ export class BlockChecks {
    * begin.
    */
   copiesOf(range: TimeRange): BucketCopy[] | null {
-    const { clock, state, status } = this.#deps
+    const { state, status } = this.#deps
     const { ownBlocks } = status()
     const isInRange = (block: BucketBlock): boolean => touches([range], rangeOf(block))
     // A block that is marked for deletion is no safe copy
@@ -66,10 +68,7 @@ export class BlockChecks {
 
     // The raw blocks, and downsampled ones where no finer blocks are left
     const blocks = finestBlocks(ownBlocks).filter(isInRange)
-    // A block without a check gets an infinite age
-    const unchecked = blocks.filter(
-      (block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block),
-    )
+    const unchecked = blocks.filter((block) => this.#needsCheck(block))
     if (unchecked.length === 0) return blocks.map(({ ulid }) => ({ ulid, checkedMs: this.#checkedMs.get(ulid)! }))
 
     const isIdle = this.#queue.size === 0
@@ -80,19 +79,21 @@ export class BlockChecks {
 
   /** Whether a new download shows the block to be intact. */
   async isIntact(ulid: string): Promise<boolean> {
-    // With an age of 0, no earlier result counts
-    return (await this.#attempt({ ulid, ageMsMax: 0 })).kind === 'intact'
+    const result = await this.#tryCheck({ ulid, ageMsMax: alwaysDownload })
+    return result.kind === 'intact'
   }
 
   /**
-   * Downloads all blocks in the storage's time. Damaged ones are in the next status. Returns what could not be checked.
+   * Downloads all blocks that overlap the time of the local samples. The next status lists the damaged ones. Returns a
+   * message for each block that could not be checked.
    */
   async verify(): Promise<string[]> {
     const { state, status, check } = this.#deps
     const problems: string[] = []
     for (const block of finestBlocks(status().ownBlocks)) {
-      if (status().trouble !== null || !touches(state.coverage.expected ?? [], rangeOf(block))) continue
-      await check({ ulid: block.ulid, ageMsMax: 0 }).catch((thrown: unknown) => {
+      const isBucketFailing = status().trouble !== null
+      if (isBucketFailing || !touches(state.coverage.expected ?? [], rangeOf(block))) continue
+      await check({ ulid: block.ulid, ageMsMax: alwaysDownload }).catch((thrown: unknown) => {
         this.#checkedMs.delete(block.ulid)
         problems.push(`block ${block.ulid} in the bucket cannot be checked: ${messageOf(thrown)}`)
       })
@@ -100,36 +101,44 @@ export class BlockChecks {
     return problems
   }
 
+  #needsCheck(block: BucketBlock): boolean {
+    const nowMs = this.#deps.clock.nowMs()
+    const checkedMs = this.#checkedMs.get(block.ulid)
+    // The distance counts in both directions, because the wall clock may have been set back
+    return checkedMs === undefined || Math.abs(nowMs - checkedMs) >= checkValidityMs(block)
+  }
+
   async #checkQueued(): Promise<void> {
     for (const [ulid, block] of this.#queue) {
-      await this.#attempt({ ulid, ageMsMax: validMs(block) })
+      await this.#tryCheck({ ulid, ageMsMax: checkValidityMs(block) })
       this.#queue.delete(ulid)
     }
   }
 
   /** Logs a failure instead of throwing. */
-  async #attempt(request: CheckRequest): Promise<CheckResult> {
+  async #tryCheck(request: CheckRequest): Promise<CheckResult> {
     const { clock, logger, status, check } = this.#deps
     const { ulid } = request
 
     // Forget the blocks that have left the bucket
-    const listed = new Set(status().ownBlocks.map((block) => block.ulid))
-    for (const map of [this.#checkedMs, this.#retryAtMs, this.#failed])
-      for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
+    const listedUlids = new Set(status().ownBlocks.map((block) => block.ulid))
+    for (const byUlid of [this.#checkedMs, this.#retryAtMs, this.#failedUlids])
+      for (const trackedUlid of byUlid.keys()) if (!listedUlids.has(trackedUlid)) byUlid.delete(trackedUlid)
 
-    // `trouble` is set while the bucket cannot be used
-    if (status().trouble !== null || clock.monotonicMs() < (this.#retryAtMs.get(ulid) ?? -Infinity))
-      return { kind: 'unknown' }
+    const isBucketFailing = status().trouble !== null
+    if (isBucketFailing) return { kind: 'unknown' }
+    const retryAtMs = this.#retryAtMs.get(ulid) ?? -Infinity
+    if (clock.monotonicMs() < retryAtMs) return { kind: 'unknown' }
 
     try {
       const result = await check(request)
-      this.#failed.delete(ulid)
+      this.#failedUlids.delete(ulid)
       if (result.kind === 'intact') this.#checkedMs.set(ulid, result.checkedMs)
       return result
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'))
-        this.#retryAtMs.set(ulid, clock.monotonicMs() + retryDelayMs)
-      this.#failed.add(ulid)
+      const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+      if (!isUnavailable) this.#retryAtMs.set(ulid, clock.monotonicMs() + retryDelayMs)
+      this.#failedUlids.add(ulid)
       logger.warn(
         { ulid, err: messageOf(thrown) },
         'A block in the bucket cannot be checked now: its local samples stay until it is',

@@ -1,17 +1,23 @@
 // Keeps the deletions of the storage and of the bucket (src/storage/bucket/deletions.ts) equal.
 //
-//   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ restored blocks
-//
-// A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has
-// recorded. Other local samples may have been written after the deletion, so they are kept and reported.
+//   a new deletion:    delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket
+//   after a restore:   bucket ─▶ restored blocks
 //
 // The ledger is the local storage's list of applied deletions. `state` has the deletions that this node applies to
-// reads of the bucket and to uploads. The standing says whether this server holds the claim on its external labels,
-// without which it stores no deletions in the bucket (../identity/standing.ts).
+// reads of the bucket and to uploads. An uploaded block is exempt from a deletion if its samples were written later.
 //
-// The status sorts the bucket's deletions: `deletions` are meant for this storage, unproven ones may be, unrelated ones
-// are from another storage with the same labels, and a partner's are from the other server of an HA pair. An uploaded
-// block is exempt from a deletion if its samples were written later.
+// A deletion is missed if the bucket has it and the ledger does not. It then enters the ledger, but deletes only in the
+// blocks that `restore-backup` has recorded. Other local samples may have been written after the deletion, so they are
+// kept and reported.
+//
+// The status sorts the bucket's deletions into four lists:
+// - `deletions` are meant for this storage.
+// - `unprovenDeletions` may be meant for it.
+// - `unrelatedDeletions` are from another storage with the same external labels.
+// - `partnerDeletions` are from the other server of an HA pair.
+//
+// A server stores deletions in the bucket only while it holds the claim there on its external labels. The `standing` in
+// the status says whether it does (../identity/standing.ts).
 import { messageOf, PromhiveError } from '../../../core/base/errors.ts'
 import type { Logger } from '../../../core/base/logger.ts'
 import { doubted } from '../coverage.ts'
@@ -110,15 +116,16 @@ export class Deleting {
 
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
   async #addToState(requests: readonly RequestedDeletion[]): Promise<void> {
-    const own = this.scope().owner
+    const ownLabels = this.scope().owner
     // `owner` is the labels of the server that made the deletion. An inherited one came from another storage, and is
     // never written to the bucket.
-    const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({
+    const deletions = requests.map(({ owner = ownLabels, isInherited = false, ...request }) => ({
       ...request,
       owner,
       isInherited,
     }))
-    await this.#deps.state.noteApplied(deletions.filter(({ startMs, endMs }) => startMs <= endMs))
+    const nonEmpty = deletions.filter(({ startMs, endMs }) => startMs <= endMs)
+    await this.#deps.state.noteApplied(nonEmpty)
   }
 
   /**
@@ -136,9 +143,8 @@ export class Deleting {
     for (let poll = 0; poll <= pollsMax && isClaimPending(); poll++) await clock.sleep(renewEveryMs / pollsPerRenewal)
 
     await upload().catch((thrown: unknown) => {
-      const when = ['refused', 'unclaimed'].includes(status().standing.state)
-        ? 'this server holds its labels'
-        : 'it is back'
+      const lacksClaim = ['refused', 'unclaimed'].includes(status().standing.state)
+      const when = lacksClaim ? 'this server holds its labels' : 'it is back'
       const message = `the samples are deleted here, but the bucket learns of it only when ${when}: ${messageOf(thrown)}`
       throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     })
@@ -150,8 +156,10 @@ export class Deleting {
    */
   async noteBucket(): Promise<void> {
     const { address, standing } = this.#deps.status()
-    // In these states it is not known which blocks are this server's
-    if (address === this.#lastBucket || ['unchecked', 'refused'].includes(standing.state)) return
+    if (address === this.#lastBucket) return
+    const areOwnBlocksUnknown = ['unchecked', 'refused'].includes(standing.state)
+    if (areOwnBlocksUnknown) return
+
     await this.#deps.reportEarlier()
     this.#lastBucket = address
   }
@@ -159,16 +167,15 @@ export class Deleting {
   /** Whether the storage may have samples that are deleted in the bucket, as after a restore. */
   lacksDeletions(): boolean {
     const status = this.#deps.status()
-    if (
-      status !== this.#lastCompleteStatus &&
-      this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0
-    )
-      this.#lastCompleteStatus = status
-    return status !== this.#lastCompleteStatus
+    if (status === this.#lastCompleteStatus) return false
+
+    const hasMissed = this.#missedAmong([...status.deletions, ...status.unprovenDeletions]).length > 0
+    if (!hasMissed) this.#lastCompleteStatus = status
+    return hasMissed
   }
 
-  /** Those of the deletions that the storage has not applied, and that no applied one covers. */
-  #missed(deletions: readonly Deletion[]): Deletion[] {
+  /** Returns the deletions that the storage has not applied, and that no applied one covers. */
+  #missedAmong(deletions: readonly Deletion[]): Deletion[] {
     return missingFrom(this.#deps.state.deletions, deletions)
   }
 
@@ -187,11 +194,10 @@ export class Deleting {
     const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
     // In a hive, unrelated deletions are recorded too. While this node is refused, an empty node may take the claim for
     // the hive, and releases up to 0.6 would then apply those deletions.
-    const own = this.#missed([
-      ...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])]),
-    ])
-    await this.#reportKeptSamples(own)
-    await this.#recordWithoutApplying([...own, ...state.unapplied(partnerDeletions)])
+    const candidates = new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])])
+    const missed = this.#missedAmong([...candidates])
+    await this.#reportKeptSamples(missed)
+    await this.#recordWithoutApplying([...missed, ...state.unapplied(partnerDeletions)])
 
     if (!isFinal) return
     settle()
@@ -203,13 +209,13 @@ export class Deleting {
    * the bucket.
    */
   async #recordWithoutApplying(deletions: readonly Deletion[]): Promise<void> {
-    await this.#record(deletions.map((one) => ({ ...one, isInherited: true })))
+    await this.#addToLedgerAndState(deletions.map((deletion) => ({ ...deletion, isInherited: true })))
   }
 
   /** Enters deletions of the bucket in the ledger and in the state. */
-  async #record(deletions: readonly Deletion[]): Promise<void> {
+  async #addToLedgerAndState(deletions: readonly Deletion[]): Promise<void> {
     const { append, status } = this.#deps
-    const requests = deletions.map((one) => ({ ...one, bucket: status().address }))
+    const requests = deletions.map((deletion) => ({ ...deletion, bucket: status().address }))
     for (const request of requests) await append(recordOnly(request))
     await this.#addToState(requests)
   }
@@ -236,11 +242,12 @@ export class Deleting {
 
     // Deletions of an unrelated storage that had these labels must not touch the local samples
     const { deletions, unrelatedDeletions } = status()
-    const unrelated = this.#missed(deletions).filter(({ id }) => unrelatedDeletions.some((one) => one.id === id))
+    const isUnrelated = ({ id }: Deletion): boolean => unrelatedDeletions.some((deletion) => deletion.id === id)
+    const unrelated = this.#missedAmong(deletions).filter(isUnrelated)
     await this.#reportKeptSamples(unrelated)
     await this.#recordWithoutApplying(unrelated)
 
-    const missed = this.#missed(deletions)
+    const missed = this.#missedAmong(deletions)
     // A deletion that a later one covers is neither missed nor in the ledger. The state still needs it, so that
     // uploaded blocks are marked as exempt from it.
     await this.#addToState(deletions.filter((deletion) => !missed.includes(deletion)))
@@ -253,7 +260,7 @@ export class Deleting {
       await deleteInRestored(missed)
     }
     await this.#reportKeptSamples(missed)
-    await this.#record(missed)
+    await this.#addToLedgerAndState(missed)
     await announce()
   }
 }

@@ -38,7 +38,7 @@ export class KeptSamples {
   readonly #place: keyof typeof reports
   readonly #deps: KeptSamplesDependencies
   /** The deletions that the notice lists. */
-  #deletions: readonly Deletion[] = []
+  #reported: readonly Deletion[] = []
 
   /** @param place where the samples are. */
   constructor(place: keyof typeof reports, deps: KeptSamplesDependencies) {
@@ -47,14 +47,14 @@ export class KeptSamples {
   }
 
   report(deletions: readonly Deletion[]): void {
-    // Leaves out those that a reported deletion already covers
-    const added = missingFrom(this.#deletions, deletions)
+    // Leaves out the deletions that a reported one already covers
+    const added = missingFrom(this.#reported, deletions)
     for (const deletion of added) {
-      const file = this.#place === 'storage' && { file: `${deletionsPrefix}${deletion.id}.json` }
-      this.#deps.logger.warn({ ...file, request: this.#requestOf(deletion) }, reports[this.#place].message)
+      const fileField = this.#place === 'storage' ? { file: `${deletionsPrefix}${deletion.id}.json` } : {}
+      this.#deps.logger.warn({ ...fileField, request: this.#deleteCommand(deletion) }, reports[this.#place].message)
     }
 
-    if (added.length > 0) this.#show([...this.#deletions, ...added])
+    if (added.length > 0) this.#showNotice([...this.#reported, ...added])
   }
 
   /**
@@ -62,31 +62,37 @@ export class KeptSamples {
    * @param ledger the storage's list of all applied deletions, which also has the reported ones.
    */
   update(ledger: readonly Deletion[]): void {
-    if (this.#deletions.length === 0) return
+    if (this.#reported.length === 0) return
 
-    // `missingFrom(a, b)` returns the deletions of b that a neither has nor covers
-    const unreported = missingFrom(this.#deletions, ledger)
-    const open = missingFrom(unreported, this.#deletions)
-    if (open.length < this.#deletions.length) this.#show(open)
+    // The entries of the ledger that the reported deletions neither have nor cover
+    const unreported = missingFrom(this.#reported, ledger)
+    // The reported deletions that none of those entries covers
+    const remaining = missingFrom(unreported, this.#reported)
+    if (remaining.length < this.#reported.length) this.#showNotice(remaining)
   }
 
-  #show(deletions: readonly Deletion[]): void {
+  #showNotice(deletions: readonly Deletion[]): void {
     const { message, manual } = reports[this.#place]
-    this.#deletions = deletions
-    const requests = deletions.map((deletion) => this.#requestOf(deletion))
+    this.#reported = deletions
+    const requests = deletions.map((deletion) => this.#deleteCommand(deletion))
     if (requests.length === 0) this.#deps.notices?.remove(message)
     else this.#deps.notices?.add(message, requests, manual)
   }
 
-  #requestOf({ matchers, startMs, endMs }: Deletion): string {
+  #deleteCommand({ matchers, startMs, endMs }: Deletion): string {
     const selector = `{${matchers.map((matcher) => printMatcher(matcher)).join()}}`
     const match = encodeURIComponent(selector).replaceAll("'", '%27')
-    const start = startMs > Number.MIN_SAFE_INTEGER ? `&start=${startMs / 1000}` : ''
-    return `curl -g -X POST '${this.#deps.externalUrl}/api/v1/admin/tsdb/delete_series?match[]=${match}${start}&end=${endMs / 1000}'`
+    const hasStart = startMs > Number.MIN_SAFE_INTEGER
+    const start = hasStart ? `&start=${startMs / 1000}` : ''
+    const parameters = `match[]=${match}${start}&end=${endMs / 1000}`
+    return `curl -g -X POST '${this.#deps.externalUrl}/api/v1/admin/tsdb/delete_series?${parameters}'`
   }
 }
 
-/** The deletions that match samples of a storage, or may do so because it cannot be read. */
+/**
+ * The deletions that match samples of a storage, or may do so because it cannot be read.
+ * @param holders the workers or nodes with the storage's shards.
+ */
 export async function matchingSamples(
   holders: Pick<SeriesHolders, 'requestAll'>,
   deletions: readonly Deletion[],
@@ -99,7 +105,7 @@ export async function matchingSamples(
       const series = await holders.requestAll(operations.samples, request)
       if (series.flat().some(({ times }) => times.length > 0)) matching.push(deletion)
     } catch (thrown) {
-      // Usually TOO_LARGE, which ends the search at the second sample
+      // The error is usually TOO_LARGE: with a limit of one sample, the search ends as soon as it finds a second
       if (!(thrown instanceof PromhiveError)) throw thrown
       matching.push(deletion)
     }

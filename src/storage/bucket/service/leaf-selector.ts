@@ -17,7 +17,15 @@ import { stepsReading } from '../../../promql/leaf/windows.ts'
  */
 export type Resolution = 'auto' | 'finest' | number
 
-const aggregates: ReadonlyMap<string, Aggregate> = new Map([
+/** The resolution of raw samples. */
+export const rawResolutionMs = 0
+/** Stands for the name of the function where no function takes the range selector. */
+export const noFunction = ''
+/** With the resolution `auto`, each step has at least this many points. */
+const pointsPerStep = 5
+
+/** Which aggregate of a downsampled window a function reads. All other functions read the average. */
+const aggregateByFunction: ReadonlyMap<string, Aggregate> = new Map([
   ['increase', 'counter'],
   ['irate', 'counter'],
   ['max_over_time', 'max'],
@@ -25,65 +33,71 @@ const aggregates: ReadonlyMap<string, Aggregate> = new Map([
   ['rate', 'counter'],
 ])
 /** Functions in which a point counts as many times as it has samples. */
-const weighted = new Set(['avg_over_time', 'count_over_time', 'sum_over_time'])
+const weightedFunctions = new Set(['avg_over_time', 'count_over_time', 'sum_over_time'])
 /** Functions that need raw samples, which downsampled blocks do not contain. */
-const needingSamples = new Set(['changes', 'resets'])
+const rawOnlyFunctions = new Set(['changes', 'resets'])
 
-export function selectorOf(leaf: Leaf, resolution: Resolution): HistorySelector & SampleUse {
+export function historySelector(leaf: Leaf, resolution: Resolution): HistorySelector & SampleUse {
   const { matchers, startMs, endMs, work } = leaf
-  const func = work.kind === 'range' ? work.call.func : ''
-  const lookedAt = lookedAtBy(leaf)
+  const func = work.kind === 'range' ? work.call.func : noFunction
+  const lookedAt = stepWindows(leaf)
   return {
     matchers,
     startMs,
     endMs,
-    resolutionMaxMs: resolutionFor(leaf, resolution),
+    resolutionMaxMs: coarsestResolutionMs(leaf, resolution),
     resolutionLimitMs: typeof resolution === 'number' ? resolution : Infinity,
     readsAround: lookedAt !== null,
     lookedAt,
-    ...useBy(func),
+    ...sampleUseBy(func),
   }
 }
 
-/** @param func the PromQL function that takes the range selector; '' if there is none. */
-export function useBy(func: string): Pick<SampleUse, 'aggregate' | 'isCounter'> {
-  const aggregate = aggregates.get(func) ?? 'average'
+/** @param func the PromQL function that takes the range selector, or `noFunction`. */
+export function sampleUseBy(func: string): Pick<SampleUse, 'aggregate' | 'isCounter'> {
+  const aggregate = aggregateByFunction.get(func) ?? 'average'
   return { aggregate, isCounter: aggregate === 'counter' || func === 'resets' }
 }
 
 /** Whether a function of a range is wrong if it takes each downsampled point for a single sample. */
 export function dependsOnEachSample(func: string): boolean {
-  return needingSamples.has(func) || func === 'count_over_time' || func === 'sum_over_time'
+  return rawOnlyFunctions.has(func) || func === 'count_over_time' || func === 'sum_over_time'
 }
 
 /**
  * The times that the steps read; null if all samples are returned. `shiftMs` is the offset, and `fixedMs` the time of
  * `@`.
  */
-function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {
+function stepWindows({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {
   if (work.kind === 'raw') return null
+
+  // With `@`, all steps read the same window, so it does not advance
   const times =
     fixedMs === null ? { firstMs: grid.startMs - shiftMs, stepMs: grid.stepMs } : { firstMs: fixedMs, stepMs: 0 }
   const newestOnly = work.kind === 'lookback'
-  const isWeighted = !newestOnly && weighted.has(work.call.func)
-  return { ...times, steps: grid.steps, windowMs: newestOnly ? lookbackMs : work.call.rangeMs, newestOnly, isWeighted }
+  const isWeighted = !newestOnly && weightedFunctions.has(work.call.func)
+  const windowMs = newestOnly ? lookbackMs : work.call.rangeMs
+  return { ...times, steps: grid.steps, windowMs, newestOnly, isWeighted }
 }
 
 /**
  * The coarsest usable resolution. For a range function, it is at most half of the range, so that the range contains two
  * points.
  */
-function resolutionFor({ work, grid }: Leaf, resolution: Resolution): number {
+function coarsestResolutionMs({ work, grid }: Leaf, resolution: Resolution): number {
   // `finest` and instant queries prefer raw samples
-  const automaticMs = resolution === 'auto' && grid.steps > 1 ? grid.stepMs / 5 : 0
+  const automaticMs = resolution === 'auto' && grid.steps > 1 ? grid.stepMs / pointsPerStep : rawResolutionMs
   const allowedMs = typeof resolution === 'number' ? resolution : automaticMs
   if (work.kind !== 'range') return allowedMs
-  return needingSamples.has(work.call.func) ? 0 : Math.min(allowedMs, work.call.rangeMs / 2)
+  return rawOnlyFunctions.has(work.call.func) ? rawResolutionMs : Math.min(allowedMs, work.call.rangeMs / 2)
 }
 
 /** Marks with 1 the steps that read any of the ranges. */
 export function stepsWithin(leaf: Leaf, ranges: readonly TimeRange[]): Uint8Array {
   const marked = new Uint8Array(leaf.grid.steps)
-  for (const { startMs, endMs } of ranges) marked.fill(1, ...stepsReading(leaf, startMs, endMs))
+  for (const { startMs, endMs } of ranges) {
+    const [from, to] = stepsReading(leaf, startMs, endMs)
+    marked.fill(1, from, to)
+  }
   return marked
 }

@@ -32,7 +32,7 @@ import { rangeOfSteps } from '../../../promql/leaf/windows.ts'
 import { LiveMemory } from '../../../promql/memory.ts'
 import { nativeMatchers } from '../../../promql/native-as-classic.ts'
 import { vectorSamples } from '../../../promql/vector.ts'
-import { selectorOf, stepsWithin, type Resolution } from './leaf-selector.ts'
+import { historySelector, noFunction, rawResolutionMs, stepsWithin, type Resolution } from './leaf-selector.ts'
 import { localBytes, localLabels, localSeries } from './local-series.ts'
 import type { HistoryLeaf, LeafResponse, LocalStorage } from './protocol.ts'
 
@@ -43,7 +43,7 @@ export type LeafDependencies = Readonly<{
   storage: LocalStorage
   budget: Budget
   /** The memory of the query's finished results. */
-  kept: LiveMemory
+  resultMemory: LiveMemory
   resolution: Resolution
   /** Up to this number of samples, a pass reads raw ones whatever the resolution allows. 0 turns that off. */
   rawSamplesMax: number
@@ -58,12 +58,15 @@ type Pass = Readonly<{
   /** The series that the selector has found in the bucket. */
   selection: Selection
   /** Whether it reads downsampled points because the raw samples are too many. */
-  isForCost: boolean
+  exceedsRawLimit: boolean
   /** The storage's series, which are merged with those of the bucket. Null in a pass over other servers' series. */
   local: LocalSeries | null
   /** 1 for each step that is not evaluated in this pass. */
   omitted: Uint8Array
 }>
+
+/** The steps [from, to). */
+type StepRange = Readonly<{ from: number; to: number }>
 
 /**
  * The most ranges of steps that get a pass each. Each pass allocates rows for all steps, so beyond this the closest
@@ -80,56 +83,58 @@ const batchesToMerge = 8
 export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencies): Promise<LeafResponse> {
   // The option `sparse` lets a leaf stop early at short-lived series, so that the query restarts in slices of time.
   // Only results from the storage can cause that restart, so the option is dropped.
-  const { sparse: _, isSurvey = false, ...plain } = request.leaf
+  const { sparse: _, isSurvey = false, ...leafWithoutOptions } = request.leaf
   // A survey only estimates the size of a result, so it needs neither series nor aggregates
-  const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
+  const leaf = isSurvey ? { ...leafWithoutOptions, wantsVector: false, aggregates: [] } : leafWithoutOptions
   const { reading } = deps
 
-  const selector = selectorOf(leaf, deps.resolution)
+  const leafSelector = historySelector(leaf, deps.resolution)
   // Native histograms that are shown as classic ones need a second selector
-  const native = leaf.features.nativeAsClassic === true ? nativeMatchers(leaf.matchers) : null
-  const selectors = native === null ? [selector] : [selector, { ...selector, matchers: native }]
+  const histogramMatchers = leaf.features.nativeAsClassic === true ? nativeMatchers(leaf.matchers) : null
+  const selectors =
+    histogramMatchers === null ? [leafSelector] : [leafSelector, { ...leafSelector, matchers: histogramMatchers }]
 
-  let steps = ownSteps(request, reading)
-  let passes = (await Promise.all(selectors.map((one) => separatePasses(leaf, one, steps, deps)))).flat()
+  let steps = ownSeriesSteps(request, reading)
+  let passes = (await Promise.all(selectors.map((selector) => separatePasses(leaf, selector, steps, deps)))).flat()
   if (await haveCommonSeries(passes, deps.storage)) {
     // Read all sources together at all steps, so that equal series are merged
     steps = steps.map(() => 1)
-    passes = await Promise.all(selectors.map((one) => passOf(one, reading.sources, new Uint8Array(steps.length), deps)))
+    passes = await Promise.all(selectors.map((selector) => preparePass(selector, reading.sources, noSteps(leaf), deps)))
   }
 
   const results: LeafResult[] = []
-  const missing: MissingPart[] = reading.unlisted(selector)
+  const missing: MissingPart[] = reading.unlisted(leafSelector)
   for (const pass of passes) {
     appendAll(results, await runPass(leaf, pass, request.isSkippedLocally, deps))
     appendAll(missing, reading.missing(pass.selector, pass.selection.parts, pass.sources))
   }
 
-  const tooCoarse = reading.tooCoarse(selector).map(({ startMs, endMs }) => ({ startMs, endMs }))
-  const downsampled = passes.flatMap(({ selection, isForCost }) =>
+  const tooCoarse = reading.tooCoarse(leafSelector).map(({ startMs, endMs }) => ({ startMs, endMs }))
+  const downsampled = passes.flatMap(({ selection, exceedsRawLimit }) =>
     selection.parts
-      .filter(({ block, series }) => block.resolutionMs > 0 && series > 0)
-      .map(({ startMs, endMs }) => ({ startMs, endMs, isForCost })),
+      .filter(({ block, series }) => block.resolutionMs > rawResolutionMs && series > 0)
+      .map(({ startMs, endMs }) => ({ startMs, endMs, exceedsRawLimit })),
   )
   return { steps, downsampled, results: results.map((result) => packLeafResult(result).message), missing, tooCoarse }
 }
 
+function noSteps(leaf: Leaf): Uint8Array {
+  return new Uint8Array(leaf.grid.steps)
+}
+
 /** Marks the steps at which this server's series are evaluated here. */
-function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources, scope }: Reading): Uint8Array {
+function ownSeriesSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources, scope }: Reading): Uint8Array {
   if (isSkippedLocally) return new Uint8Array(leaf.grid.steps).fill(1)
-  const own = sources.filter(({ kind }) => kind !== 'other')
-  const steps = stepsWithin(
-    leaf,
-    own.flatMap((source) => timesRead(source.kind, source, scope)),
-  )
+
+  const ownSources = sources.filter(({ kind }) => kind !== 'other')
+  const bucketTimes = ownSources.flatMap((source) => timesRead(source.kind, source, scope))
+  const steps = stepsWithin(leaf, bucketTimes)
 
   // Add the steps at which local samples have gaps (`incomplete`), if a partner has blocks there
   if (incomplete === null) return steps
-  const fillable = stepsWithin(
-    leaf,
-    own.filter(({ kind }) => kind === 'partner'),
-  )
-  return steps.map((isOlder, k) => isOlder | (incomplete[k]! & fillable[k]!))
+  const partners = ownSources.filter(({ kind }) => kind === 'partner')
+  const fillable = stepsWithin(leaf, partners)
+  return steps.map((needsBucket, step) => needsBucket | (incomplete[step]! & fillable[step]!))
 }
 
 /** One pass for other servers' series, and one for each range of this server's steps. */
@@ -140,61 +145,73 @@ function separatePasses(
   deps: LeafDependencies,
 ): Promise<Pass[]> {
   const { sources } = deps.reading
-  const own = sources.filter(({ kind }) => kind !== 'other')
-  const others = sources.filter(({ kind }) => kind === 'other')
+  const ownSources = sources.filter(({ kind }) => kind !== 'other')
+  const otherSources = sources.filter(({ kind }) => kind === 'other')
+
   // A pass reads only the samples for its range of steps, but computes all steps. `runPass` clears the omitted ones.
-  const ownPass = ([from, to]: readonly [number, number]): Promise<Pass> => {
-    const omitted = steps.map((isOwn, k) => Number(isOwn === 0 || k < from || k >= to))
-    return passOf({ ...selector, ...rangeOfSteps(leaf, from, to) }, own, omitted, deps)
+  const ownPass = ({ from, to }: StepRange): Promise<Pass> => {
+    const omitted = steps.map((mark, step) => (mark === 0 || step < from || step >= to ? 1 : 0))
+    return preparePass({ ...selector, ...rangeOfSteps(leaf, from, to) }, ownSources, omitted, deps)
   }
   return Promise.all([
-    passOf(selector, others, new Uint8Array(steps.length), deps, { hasLocal: false }),
+    preparePass(selector, otherSources, noSteps(leaf), deps, { hasLocal: false }),
     ...stepRanges(leaf, steps).map(ownPass),
   ])
 }
 
 /** Selects the series of a pass. Prefers raw samples to downsampled points, if there are few enough. */
-async function passOf(
+async function preparePass(
   selector: Pass['selector'],
   sources: readonly Source[],
   omitted: Uint8Array,
   { reading, storage, budget, rawSamplesMax }: LeafDependencies,
   { hasLocal = true } = {},
 ): Promise<Pass> {
-  const select = (one: HistorySelector): Promise<Selection> =>
-    reading.select(one, sources, (bytes) => budget.expect(bytes))
+  const select = (bucketSelector: HistorySelector): Promise<Selection> =>
+    reading.select(bucketSelector, sources, (bytes) => budget.expect(bytes))
   const [selection, local] = await Promise.all([
     select(selector),
     hasLocal ? localSeries(storage, selector, reading.scope) : null,
   ])
-  const pass = { selector, sources, selection, local, omitted, isForCost: false }
+  const pass = { selector, sources, selection, local, omitted, exceedsRawLimit: false }
   if (rawSamplesMax <= 0 || !reading.hasFiner(selector, sources)) return pass
 
   // The estimate comes from the coarse blocks, whose indexes are much smaller
-  if (finestSamples(selection.parts) > rawSamplesMax) return { ...pass, isForCost: true }
-  const finest = { ...selector, resolutionMaxMs: 0 }
-  const raw = await select(finest)
+  if (finestSamples(selection.parts) > rawSamplesMax) return { ...pass, exceedsRawLimit: true }
+
+  const rawSelector = { ...selector, resolutionMaxMs: rawResolutionMs }
+  const rawSelection = await select(rawSelector)
   // The indexes of the raw blocks may not fit into the cache
-  return raw.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL')
-    ? pass
-    : { ...pass, selector: finest, selection: raw }
+  const isCacheFull = rawSelection.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL')
+  return isCacheFull ? pass : { ...pass, selector: rawSelector, selection: rawSelection }
 }
 
-/** Ranges [from, to) that contain all marked steps. Those whose windows overlap are one range. */
-function stepRanges(leaf: Leaf, steps: Uint8Array): (readonly [number, number])[] {
-  const marked = Array.from(steps.keys()).filter((k) => steps[k] === 1)
+/** At most `rangesMax` ranges that contain all marked steps. Steps whose windows overlap are in the same range. */
+function stepRanges(leaf: Leaf, steps: Uint8Array): StepRange[] {
+  const marked = Array.from(steps.keys()).filter((step) => steps[step] === 1)
   if (marked.length === 0) return []
 
-  const timeOf = (k: number): TimeRange => rangeOfSteps(leaf, k, k + 1)
-  // Split at the widest gaps. A break is the index in `marked` at which a new range begins.
-  const breaks = Array.from(marked.keys())
-    .filter(
-      (i) => i > 0 && marked[i]! > marked[i - 1]! + 1 && timeOf(marked[i]!).startMs > timeOf(marked[i - 1]!).endMs,
-    )
-    .sort((a, b) => marked[b]! - marked[b - 1]! - (marked[a]! - marked[a - 1]!))
-    .slice(0, rangesMax - 1)
-    .sort((a, b) => a - b)
-  return [0, ...breaks].map((first, i) => [marked[first]!, marked[(breaks[i] ?? marked.length) - 1]! + 1])
+  // Find the runs of unmarked steps that separate the windows of their two neighbours
+  const windowAt = (step: number): TimeRange => rangeOfSteps(leaf, step, step + 1)
+  const gaps: StepRange[] = []
+  for (let i = 1; i < marked.length; i++) {
+    const previous = marked[i - 1]!
+    const step = marked[i]!
+    if (step > previous + 1 && windowAt(step).startMs > windowAt(previous).endMs)
+      gaps.push({ from: previous + 1, to: step })
+  }
+
+  // Split at the widest gaps
+  const width = ({ from, to }: StepRange): number => to - from
+  const widestGaps = gaps.sort((a, b) => width(b) - width(a)).slice(0, rangesMax - 1)
+  const ranges: StepRange[] = []
+  let from = marked[0]!
+  for (const gap of widestGaps.sort((a, b) => a.from - b.from)) {
+    ranges.push({ from, to: gap.from })
+    from = gap.to
+  }
+  ranges.push({ from, to: marked.at(-1)! + 1 })
+  return ranges
 }
 
 /**
@@ -205,14 +222,14 @@ async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage):
     if (local !== null || selection.length === 0) continue
 
     // Such a local series would have the other server's external labels (`added`)
-    const groups = new Map(selection.parts.map(({ source }) => [labelsKey(source.added), source.added]))
-    const matchers = Array.from(groups.values(), (added) => [
+    const externalLabelSets = new Map(selection.parts.map(({ source }) => [labelsKey(source.added), source.added]))
+    const matchers = Array.from(externalLabelSets.values(), (added) => [
       ...selector.matchers,
       ...Array.from(labelPairs(added), (pair) => equals(...pair)),
     ])
-    const own = passes.flatMap((pass) => (pass.local === null ? [] : pass.selection.labels()))
-    if ([...own, ...(await localLabels(storage, matchers, selector))].some((labels) => selection.has(labels)))
-      return true
+    const ownInBucket = passes.flatMap((pass) => (pass.local === null ? [] : pass.selection.labels()))
+    const ownInStorage = await localLabels(storage, matchers, selector)
+    if ([...ownInBucket, ...ownInStorage].some((labels) => selection.has(labels))) return true
   }
   return false
 }
@@ -222,7 +239,7 @@ async function runPass(
   leaf: Leaf,
   pass: Pass,
   isSkippedLocally: boolean,
-  { reading, storage, budget, kept, pause }: LeafDependencies,
+  { reading, storage, budget, resultMemory, pause }: LeafDependencies,
 ): Promise<LeafResult[]> {
   const { selector, selection, local, omitted } = pass
   // Without `wantsVector`, the leaf returns only partial aggregates, and no series
@@ -238,45 +255,48 @@ async function runPass(
   const order = await replicaOrder(selection, selector, {
     reading,
     sources: pass.sources,
-    local: local && ((ofUp) => localSeries(storage, ofUp, reading.scope)),
+    local: local && ((upSelector) => localSeries(storage, upSelector, reading.scope)),
     expect: (bytes) => budget.expect(bytes),
     pause,
   })
 
+  const isNative = selector.matchers !== leaf.matchers
   for await (const batch of selection.batches(new SeriesSamples(selector, order), local)) {
-    const work = leafSteps(leaf, batchAsSeriesSource(leaf, batch, selector.matchers !== leaf.matchers), budget)
-    let step = work.next()
-    for (; step.done !== true; step = work.next()) await pause()
+    const evaluation = leafSteps(leaf, batchAsSeriesSource(leaf, batch, isNative), budget)
+    let progress = evaluation.next()
+    for (; progress.done !== true; progress = evaluation.next()) await pause()
 
-    const result = step.value
+    const result = progress.value
     if (omitted.includes(1)) clearSteps(result, omitted)
     // Unlike in the storage, only the samples that stay in memory count against --query.max-samples
-    result.stats.peak = samplesIn(result)
+    result.stats.peak = countSamples(result)
     budget.take(result.stats.peak)
     results.push(result)
     if (!hasOnlyAggregates || results.length < batchesToMerge) continue
 
     // Merge the partial aggregates, and give the freed samples and memory back to the budget
-    results = [mergeLeafResults(leaf, results, budget)]
-    results[0]!.stats.peak = samplesIn(results[0]!)
-    budget.give(budget.current - samplesBefore - results[0]!.stats.peak)
-    const merged = new LiveMemory()
-    merged.addLeaf(results[0]!)
-    budget.settle(() => kept.bytes + merged.bytes + inputBytes)
+    const merged = mergeLeafResults(leaf, results, budget)
+    results = [merged]
+    merged.stats.peak = countSamples(merged)
+    budget.give(budget.current - samplesBefore - merged.stats.peak)
+    const mergedMemory = new LiveMemory()
+    mergedMemory.addLeaf(merged)
+    budget.settle(() => resultMemory.bytes + mergedMemory.bytes + inputBytes)
   }
 
-  for (const result of results) kept.addLeaf(result)
+  for (const result of results) resultMemory.addLeaf(result)
   // The inputs are no longer needed, so only the results stay reserved
-  budget.settle(() => kept.bytes)
+  budget.settle(() => resultMemory.bytes)
   // The storage has also run this leaf and counted the local series, which must not count twice
   if (results.length > 0 && !isSkippedLocally) results[0]!.stats.series -= local?.labels.length ?? 0
   return results
 }
 
 /** Counts all forms of a result: series, those that topk keeps, non-empty cells of aggregates, and raw samples. */
-function samplesIn({ vector, kept, parts, raw, profiles }: LeafResult): number {
+function countSamples({ vector, kept, parts, raw, profiles }: LeafResult): number {
   let samples = 0
-  for (const one of [vector, ...kept]) if (one !== null) samples += vectorSamples(one)
+  for (const series of [vector, ...kept]) if (series !== null) samples += vectorSamples(series)
+  // The state of an empty cell is 0, and that of any other is positive
   for (const part of parts) if (part !== null) samples += part.state.reduce((sum, state) => sum + Math.sign(state), 0)
   for (const series of raw ?? []) samples += series.times.length + series.histograms.length
   for (const { levels } of profiles ?? []) samples += levels.length
@@ -291,13 +311,18 @@ const noSeries: SeriesSet = { length: 0, labels: () => [], read: () => {} }
  * a second time.
  */
 function batchAsSeriesSource({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean): SeriesSource {
-  const func = work.kind === 'range' ? work.call.func : ''
+  const func = work.kind === 'range' ? work.call.func : noFunction
   const read = (index: number, into: SampleColumns): void => {
     batch.read(index, into)
     if (into.histograms !== null && into.weights !== null) weighHistograms(into, func)
   }
   // The leaf selects native histograms with other matchers than its own. The batch serves only one of the selections.
-  return { select: (query) => ((query.matchers !== matchers) === isNative ? { ...batch, read } : noSeries) }
+  return {
+    select(query) {
+      const selectsNative = query.matchers !== matchers
+      return selectsNative === isNative ? { ...batch, read } : noSeries
+    },
+  }
 }
 
 /**
@@ -308,5 +333,5 @@ function weighHistograms(columns: SampleColumns, func: string): void {
   const { histograms, weights } = columns
   if (func === 'count_over_time') columns.histograms = null
   else if (func === 'sum_over_time')
-    columns.histograms = histograms!.map((one, i) => one && multiply(one, weights![i]!))
+    columns.histograms = histograms!.map((histogram, i) => histogram && multiply(histogram, weights![i]!))
 }

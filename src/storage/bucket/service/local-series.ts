@@ -14,13 +14,15 @@ import type { ReadScope } from '../query-access.ts'
 
 /** The samples that one request should return. */
 const batchSamples = 500_000
-/** Memory for a sample in a batch, of which several copies exist at a time, and for a series in the list. */
+/** Memory for a sample in a batch: 16 bytes, of which up to four copies exist at a time. */
 const sampleBytes = 16 * 4
+/** Memory for a series in the list of labels. */
 const seriesBytes = 600
 /** The scrape interval that is assumed until the first samples have arrived. */
 const intervalMsAssumed = 5_000
 /** A matcher with a longer value is left out, which only makes the request return more series. */
-const patternLengthMax = 256 << 10
+const patternLengthMax = 256 * 1024
+const regexpSpecialCharacters = /[\\^$.*+?()[\]{}|]/g
 
 export async function localLabels(
   storage: LocalStorage,
@@ -31,7 +33,10 @@ export async function localLabels(
   return (await storage.series({ matchers, startMs, endMs })).flatMap(unpackLabels)
 }
 
-/** Lists the local series of a selector; their samples are fetched later. `localFromMs` is the oldest local sample. */
+/**
+ * Lists the local series of a selector; their samples are fetched later. `localFromMs` is the time of the oldest local
+ * sample.
+ */
 export async function localSeries(
   storage: LocalStorage,
   { matchers, startMs, endMs }: TimeRange & Readonly<{ matchers: readonly Matcher[] }>,
@@ -40,26 +45,28 @@ export async function localSeries(
   const labels = await localLabels(storage, [matchers], { startMs, endMs })
   let samplesPerSeries = (endMs - Math.max(startMs, localFromMs)) / intervalMsAssumed
   const columns = new SampleColumns()
-  const more = new SampleColumns()
+  const nextPart = new SampleColumns()
+
   return {
     labels,
     get batchLength() {
       return Math.ceil(batchSamples / Math.max(1, samplesPerSeries))
     },
-    async samples(wanted) {
-      const found = await storage.samples({ matchers: [...matchers, ...matchersOf(wanted)], startMs, endMs })
+    /** Fetches a batch. Returns a function for each series, which reads its samples into the shared `columns`. */
+    async samples(batch) {
+      const parts = await storage.samples({ matchers: [...matchers, ...matchersOf(batch)], startMs, endMs })
+
       // The estimate is at most halved for each batch, because the next series may have more samples than these
-      samplesPerSeries = Math.max(
-        samplesPerSeries / 2,
-        found.reduce((sum, { times }) => sum + times.length, 0) / wanted.length,
-      )
-      const byLabels = Map.groupBy(found, (series) => labelsKey(series.labels))
+      const sampleCount = parts.reduce((sum, { times }) => sum + times.length, 0)
+      samplesPerSeries = Math.max(samplesPerSeries / 2, sampleCount / batch.length)
+
+      const byLabels = Map.groupBy(parts, (series) => labelsKey(series.labels))
       // A series may be in the response several times, so its parts are merged
-      return wanted.map((one) => () => {
-        const [first, ...others] = byLabels.get(labelsKey(one)) ?? []
+      return batch.map((seriesLabels) => () => {
+        const [first, ...others] = byLabels.get(labelsKey(seriesLabels)) ?? []
         if (first === undefined) return null
         copyInto(columns, first)
-        for (const other of others) mergeInto(columns, copyInto(more, other))
+        for (const other of others) mergeInto(columns, copyInto(nextPart, other))
         return columns
       })
     },
@@ -68,7 +75,8 @@ export async function localSeries(
 
 /** About the memory that local series take while they are read. */
 export function localBytes({ labels, batchLength }: LocalSeries): number {
-  return labels.length * seriesBytes + Math.min(1, labels.length / batchLength) * batchSamples * sampleBytes
+  const batchFraction = Math.min(1, labels.length / batchLength)
+  return labels.length * seriesBytes + batchFraction * batchSamples * sampleBytes
 }
 
 /**
@@ -78,11 +86,13 @@ export function localBytes({ labels, batchLength }: LocalSeries): number {
 export function matchersOf(series: readonly Labels[]): Matcher[] {
   // Labels are a flat list: name, value, name, value, …
   const names = new Set(series.flatMap((labels) => labels.filter((_, i) => i % 2 === 0)))
-  return Array.from(names, (name): Matcher => {
+  const matchers = Array.from(names, (name): Matcher => {
     const values = [...new Set(series.map((labels) => labelValue(labels, name)))]
     if (values.length === 1) return { name, kind: '=', value: values[0]! }
-    return { name, kind: '=~', value: values.map((value) => value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|') }
-  }).filter(({ value }) => value.length <= patternLengthMax)
+    const escaped = values.map((value) => value.replace(regexpSpecialCharacters, '\\$&'))
+    return { name, kind: '=~', value: escaped.join('|') }
+  })
+  return matchers.filter(({ value }) => value.length <= patternLengthMax)
 }
 
 function copyInto(columns: SampleColumns, { times, values, histograms, startTimes }: SeriesColumns): SampleColumns {
@@ -90,9 +100,12 @@ function copyInto(columns: SampleColumns, { times, values, histograms, startTime
   columns.reserve(times.length)
   columns.length = times.length
   columns.times.set(times)
-  // Copied as bits, so that staleness markers survive
+  // Copied as bits, two words for each value, so that staleness markers survive
   columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, values.length * 2))
   columns.histograms = histograms === null ? null : histograms.slice(0, times.length)
-  if (startTimes !== undefined) (columns.startTimes = new Float64Array(columns.times.length)).set(startTimes)
+  if (startTimes !== undefined) {
+    columns.startTimes = new Float64Array(columns.times.length)
+    columns.startTimes.set(startTimes)
+  }
   return columns
 }

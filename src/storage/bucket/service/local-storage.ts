@@ -11,41 +11,48 @@ import type { Gaps } from '../../shards/shared/gaps.ts'
 import { operations, type Operation, type SeriesColumns, type SeriesHolders } from '../../shards/shared/operations.ts'
 import type { LocalStorage } from './protocol.ts'
 
+const noLimit = 0
+
 /**
  * @param holders the workers or nodes with the shards.
+ * @param remoteSeries what remote read has fetched for the query.
  * @param gaps collects the shards that cannot be read.
  */
 export function localStorage(
   holders: SeriesHolders,
-  remote: readonly SeriesColumns[],
+  remoteSeries: readonly SeriesColumns[],
   gaps: Gaps,
-  query: Cancellation,
+  querySignal: Cancellation,
 ): LocalStorage {
-  const matching = (matchers: readonly Matcher[]): SeriesColumns[] => {
-    if (remote.length === 0) return []
+  const matchingRemoteSeries = (matchers: readonly Matcher[]): SeriesColumns[] => {
+    if (remoteSeries.length === 0) return []
     const compiled = compileMatchers(matchers)
-    return remote.filter(({ labels }) => compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+    return remoteSeries.filter(({ labels }) =>
+      compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name))),
+    )
   }
+
   // Requests get a signal of their own. With the query's signal, every batch would be charged to the query's memory
   // reservation, although the history thread already reserves room for one batch.
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q): Promise<A[]> => {
     const signal = new Cancel()
     const cancel = (): void => signal.cancel()
-    if (query.aborted) cancel()
-    else query.addEventListener('abort', cancel, { once: true })
+    if (querySignal.aborted) cancel()
+    else querySignal.addEventListener('abort', cancel, { once: true })
     return holders
       .requestAll(operation, request, signal, gaps)
-      .finally(() => query.removeEventListener('abort', cancel))
+      .finally(() => querySignal.removeEventListener('abort', cancel))
   }
+
   return {
     async series(request) {
-      // A limit of 0 means none
-      const own = await requestAll(operations.series, { ...request, limit: 0 })
-      return [...own, packLabels(request.matchers.flatMap(matching).map(({ labels }) => labels))]
+      const stored = await requestAll(operations.series, { ...request, limit: noLimit })
+      const remoteLabels = request.matchers.flatMap(matchingRemoteSeries).map(({ labels }) => labels)
+      return [...stored, packLabels(remoteLabels)]
     },
     async samples(request) {
-      const own = await requestAll(operations.samples, { ...request, samplesMax: Infinity })
-      return [...matching(request.matchers), ...own.flat()]
+      const stored = await requestAll(operations.samples, { ...request, samplesMax: Infinity })
+      return [...matchingRemoteSeries(request.matchers), ...stored.flat()]
     },
   }
 }

@@ -11,8 +11,10 @@ export function historyMetrics(
   failing: Readonly<Record<string, boolean>>,
 ): MetricFamily[] {
   const { traffic } = status
-  const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily =>
-    singleMetric(kind, `promhive_history_${name}`, help, value)
+  const gauge = (name: string, help: string, value: number): MetricFamily =>
+    singleMetric('gauge', `promhive_history_${name}`, help, value)
+  const counter = (name: string, help: string, value: number): MetricFamily =>
+    singleMetric('counter', `promhive_history_${name}`, help, value)
   const byOperation = (name: string, help: string, values: Readonly<Record<string, number>>): MetricFamily => ({
     name: `promhive_history_${name}`,
     help,
@@ -23,63 +25,39 @@ export function historyMetrics(
       value: values[operation]!,
     })),
   })
+
   return [
-    single(
-      'bucket_up',
-      'gauge',
-      'Whether the last request to the bucket was answered.',
-      status.trouble === null ? 1 : 0,
-    ),
-    single(
-      'last_list_timestamp_seconds',
-      'gauge',
-      'When the bucket was listed last; 0: never.',
-      (status.listedMs ?? 0) / 1000,
-    ),
-    single('blocks', 'gauge', 'Blocks in the bucket that queries read.', status.blocks),
-    single('blocks_partial', 'gauge', 'Blocks in the bucket whose upload is incomplete.', status.partialBlocks),
-    single('blocks_damaged', 'gauge', 'Blocks in the bucket that cannot be read.', status.problems.length),
-    single(
+    gauge('bucket_up', 'Whether the last request to the bucket was answered.', status.trouble === null ? 1 : 0),
+    gauge('last_list_timestamp_seconds', 'When the bucket was listed last; 0: never.', (status.listedMs ?? 0) / 1000),
+    gauge('blocks', 'Blocks in the bucket that queries read.', status.blocks),
+    gauge('blocks_partial', 'Blocks in the bucket whose upload is incomplete.', status.partialBlocks),
+    gauge('blocks_damaged', 'Blocks in the bucket that cannot be read.', status.problems.length),
+    gauge(
       'renames_unconfirmed',
-      'gauge',
       'Earlier external labels whose blocks may belong to another server.',
       status.unconfirmedRenames,
     ),
-    single(
+    gauge(
       'labels_refused',
-      'gauge',
       'Whether another server holds the external labels of this one.',
       Number(status.standing.isRefused),
     ),
-    single('cached_bytes', 'gauge', 'Disk space of cached data of the bucket.', status.cachedBytes),
-    single(
+    gauge('cached_bytes', 'Disk space of cached data of the bucket.', status.cachedBytes),
+    gauge(
       'uploaded_until_timestamp_seconds',
-      'gauge',
       'This server has uploaded its samples up to here; 0: none.',
       Math.max(0, status.uploadedUntilMs / 1000),
     ),
-    single(
+    gauge(
       'uploads_waiting',
-      'gauge',
       'Windows that wait for their upload, or for their comparison with the bucket.',
       waitingWindows,
     ),
-    single('uploads_total', 'counter', 'Blocks uploaded.', status.uploads.done),
-    single(
-      'upload_failures_total',
-      'counter',
-      'Uploads of blocks that failed; they are tried again.',
-      status.uploads.failed,
-    ),
-    single(
-      'compactions_total',
-      'counter',
-      'How often blocks in the bucket were merged or downsampled.',
-      status.compactions.done,
-    ),
-    single(
+    counter('uploads_total', 'Blocks uploaded.', status.uploads.done),
+    counter('upload_failures_total', 'Uploads of blocks that failed; they are tried again.', status.uploads.failed),
+    counter('compactions_total', 'How often blocks in the bucket were merged or downsampled.', status.compactions.done),
+    counter(
       'compaction_failures_total',
-      'counter',
       'How often merging or downsampling blocks in the bucket has failed.',
       status.compactions.failed,
     ),
@@ -115,7 +93,7 @@ export function historyMetrics(
     },
     byOperation('requests_total', 'Requests to the bucket.', traffic.requests),
     byOperation('request_failures_total', 'Requests to the bucket that failed.', traffic.failures),
-    single('read_bytes_total', 'counter', 'Bytes read from the bucket.', traffic.readBytes),
-    single('written_bytes_total', 'counter', 'Bytes written to the bucket.', traffic.writtenBytes),
+    counter('read_bytes_total', 'Bytes read from the bucket.', traffic.readBytes),
+    counter('written_bytes_total', 'Bytes written to the bucket.', traffic.writtenBytes),
   ]
 }

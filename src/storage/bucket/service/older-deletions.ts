@@ -11,7 +11,10 @@ import type { HistoryState } from './state.ts'
 const recorded = new WeakSet<Deletion>()
 
 export function olderDeletions(state: HistoryState): Deletion[] {
-  return (state.read<unknown[]>('deletions.json') ?? []).map((deletion) => deletionShape(deletion, ''))
+  const entries = state.read<unknown[]>('deletions.json') ?? []
+  // `deletionShape` validates an entry. The path would only name the entry in an error.
+  const rootPath = ''
+  return entries.map((entry) => deletionShape(entry, rootPath))
 }
 
 export async function recordOlderDeletions(
@@ -20,7 +23,8 @@ export async function recordOlderDeletions(
 ): Promise<void> {
   for (const deletion of state.deletions) {
     // Only deletions that come from a ledger have `isInherited`
-    if (deletion.isInherited !== undefined || recorded.has(deletion)) continue
+    const isFromLedger = deletion.isInherited !== undefined
+    if (isFromLedger || recorded.has(deletion)) continue
     // `recordOnly` makes an entry that deletes no samples
     await append(recordOnly(deletion))
     recorded.add(deletion)

@@ -4,10 +4,10 @@ import type { Reply } from './protocol.ts'
 
 export class PendingCalls {
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>()
-  #ids = 0
+  #nextId = 0
 
   open(): Readonly<{ id: number; response: Promise<unknown> }> {
-    const id = this.#ids++
+    const id = this.#nextId++
     const call = Promise.withResolvers<unknown>()
     this.#calls.set(id, call)
     return { id, response: call.promise }
@@ -26,7 +26,7 @@ export class PendingCalls {
   }
 }
 
-export function failureOf(id: number, thrown: unknown): Reply {
+export function failureReply(id: number, thrown: unknown): Reply {
   return {
     kind: 'failure',
     id,

@@ -49,8 +49,15 @@ export type HistoryLeaf = Readonly<{
   /** 1 for each step at which the storage may lack samples that a partner has; null if this was not checked. */
   incomplete: Uint8Array | null
 }>
-/** For which times the bucket is read. `reservation`: the request's slot in the pool of query memory; 0: none. */
-export type QueryScope = ReadScope & Readonly<{ reservation: number }>
+
+/** For which times the bucket is read, and to which query the memory is charged. */
+export type QueryScope = ReadScope &
+  Readonly<{
+    /** The request's slot in the pool of query memory, or `noReservation`. */
+    reservation: number
+  }>
+export const noReservation = 0
+
 export type HistoryLeavesRequest = QueryScope &
   Readonly<{
     leaves: readonly HistoryLeaf[]
@@ -59,13 +66,15 @@ export type HistoryLeavesRequest = QueryScope &
     rawSamplesMax: number
     limits: LeavesRequest['request']
   }>
+
+/** A leaf's results from the bucket, the steps at which they replace those of the storage, and causes for warnings. */
 export type LeafResponse = LeafOverlay &
   Readonly<{
     missing: readonly MissingPart[]
     /** Times that are left out, because they exist only in a coarser resolution than the client allows. */
     tooCoarse: readonly TimeRange[]
-    /** Times for which downsampled points were read. `isForCost`: because the raw samples exceed `rawSamplesMax`. */
-    downsampled: readonly (TimeRange & Readonly<{ isForCost: boolean }>)[]
+    /** Times for which downsampled points were read. `exceedsRawLimit`: the cause was `rawSamplesMax`. */
+    downsampled: readonly (TimeRange & Readonly<{ exceedsRawLimit: boolean }>)[]
   }>
 
 /** Selects the series that match any of the lists of matchers. */
@@ -90,47 +99,52 @@ export interface LocalStorage {
   samples(request: RangeRequest): Promise<readonly SeriesColumns[]>
 }
 
-/** For each call, the types of its argument and its result. */
-export type HistoryCalls = Readonly<{
+type Call<Request, Response> = Readonly<{ request: Request; response: Response }>
+
+/** The calls that the history thread serves. Null stands for no argument, or no result. */
+type HistoryCalls = Readonly<{
   /**
    * Lists the bucket, and checks the claim on the external labels for the first time. Fails if the bucket can't be
    * used.
    */
-  list: [null, null]
-  leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
-  series: [QueryScope & SeriesRequest, SeriesResponse]
-  labelTexts: [QueryScope & LabelRequest, LabelResponse]
-  samples: [RawRequest & Readonly<{ samplesMax: number }>, RawResponse<SeriesColumns>]
-  chunks: [RawRequest & Readonly<{ bytesMax: number }>, RawResponse<SeriesChunks>]
+  list: Call<null, null>
+  leaves: Call<HistoryLeavesRequest, readonly LeafResponse[]>
+  series: Call<QueryScope & SeriesRequest, SeriesResponse>
+  /** Lists label names, or the values of one label. */
+  labelTexts: Call<QueryScope & LabelRequest, LabelResponse>
+  samples: Call<RawRequest & Readonly<{ samplesMax: number }>, RawResponse<SeriesColumns>>
+  chunks: Call<RawRequest & Readonly<{ bytesMax: number }>, RawResponse<SeriesChunks>>
   /** Sets new external labels. */
-  identify: [HistoryIdentity, null]
+  identify: Call<HistoryIdentity, null>
   /** Uploads the blocks that are queued for upload. */
-  upload: [null, null]
+  upload: Call<null, null>
   /** Uploads what the bucket lacks of a window: the time range of one block. */
-  ship: [CollectedWindow, Comparison]
+  ship: Call<CollectedWindow, Comparison>
   /** Marks the damaged block with this ULID for deletion, after its samples were all uploaded again. */
-  discard: [string, null]
+  discard: Call<string, null>
   /** Downloads a block and compares its checksums. */
-  check: [CheckRequest, CheckResult]
+  check: Call<CheckRequest, CheckResult>
   /** Writes a shard's samples from the bucket as a local block, for a repair. */
-  extract: [BucketExtraction, null]
+  extract: Call<BucketExtraction, null>
   /** Sets the storage's deletions, which reads apply from then on. */
-  hide: [readonly Deletion[], null]
+  hide: Call<readonly Deletion[], null>
   /** Writes the storage's deletions to the bucket. */
-  uploadDeletions: [null, null]
+  uploadDeletions: Call<null, null>
   /** The storage's deletions that were not made for this bucket, but may match samples in it. */
-  earlierDeletions: [null, readonly Deletion[]]
+  earlierDeletions: Call<null, readonly Deletion[]>
   /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
-  drop: [null, null]
+  drop: Call<null, null>
   /** Merges blocks in the bucket, if this is enabled. Returns whether there may be more to do at once. */
-  compact: [null, boolean]
+  compact: Call<null, boolean>
   /** Frees the disk space of fetched data that no query uses. */
-  emptyCache: [null, null]
-  status: [null, HistoryStatus]
-  overview: [null, Omit<HistoryOverview, 'waiting'>]
-  close: [null, null]
+  emptyCache: Call<null, null>
+  status: Call<null, HistoryStatus>
+  overview: Call<null, Omit<HistoryOverview, 'waiting'>>
+  close: Call<null, null>
 }>
 export type HistoryCall = keyof HistoryCalls
+export type CallRequest<Name extends HistoryCall> = HistoryCalls[Name]['request']
+export type CallResponse<Name extends HistoryCall> = HistoryCalls[Name]['response']
 
 export type Reply =
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>

@@ -7,27 +7,30 @@
 import type { Queryable, RawSelection, Read } from '../../query/queryable.ts'
 import { gapsOf } from '../../query/shards-queryable.ts'
 import { Gaps } from '../../shards/shared/gaps.ts'
-import type { SeriesHolders } from '../../shards/shared/operations.ts'
+import type { SeriesColumns, SeriesHolders } from '../../shards/shared/operations.ts'
 import { localStorage } from './local-storage.ts'
 import type { LocalStorage } from './protocol.ts'
 import type { HistoryQueries, OwnSeries } from './querying.ts'
 import { plainResults } from '../../shards/shared/query-protocol.ts'
 
-/** @param holders serve local samples for the steps that need both them and the bucket. */
+const noRemoteSeries: readonly SeriesColumns[] = []
+
+/** @param holders the workers or nodes with the shards. They serve the steps that need local samples and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {
   /** Reads this server's series from bucket and storage together. Null if the request does not need the bucket. */
-  const readOwn = async <Series>(
+  const readWithBucket = async <Series>(
     { startMs, skipsBucket }: RawSelection,
     read: Read,
     fromHistory: (storage: LocalStorage) => Promise<OwnSeries<Series> | null>,
   ): Promise<(readonly Series[])[] | null> => {
     if (skipsBucket === true) return null
+
+    // Collects the shards that cannot be read
     const gaps = new Gaps({ startMs })
-    // `gaps` collects the shards that cannot be read. The empty list says that no series come from `remote_read`.
-    const found = await fromHistory(localStorage(holders, [], gaps, read.signal))
-    if (found === null) return null
-    read.note({ lacks: [...found.lacks, ...gaps.warnings()] })
-    return [found.series]
+    const response = await fromHistory(localStorage(holders, noRemoteSeries, gaps, read.signal))
+    if (response === null) return null
+    read.note({ lacks: [...response.lacks, ...gaps.warnings()] })
+    return [response.series]
   }
 
   return {
@@ -41,10 +44,10 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
     statistics: () => inner.statistics(),
 
     samples: async (request, read) =>
-      (await readOwn(request, read, (storage) => history.samples(request, storage, read.signal))) ??
+      (await readWithBucket(request, read, (storage) => history.samples(request, storage, read.signal))) ??
       inner.samples(request, read),
     chunks: async (request, read) =>
-      (await readOwn(request, read, (storage) => history.chunks(request, storage, read.signal))) ??
+      (await readWithBucket(request, read, (storage) => history.chunks(request, storage, read.signal))) ??
       inner.chunks(request, read),
 
     // No query may bypass `leaves`, because it would miss the bucket
@@ -62,34 +65,32 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       const local = await inner.leaves({ ...stage, leaves: bucketStage.localLeaves }, query, read)
 
       const gaps = gapsOf(stage, query, read)
-      const fromBucket = await bucketStage.read(
-        plainResults(local.results),
-        localStorage(holders, stage.remote?.flat() ?? [], gaps, read.signal),
-        read.signal,
-      )
+      const storage = localStorage(holders, stage.remote?.flat() ?? noRemoteSeries, gaps, read.signal)
+      const fromBucket = await bucketStage.read(plainResults(local.results), storage, read.signal)
       if (fromBucket === null) return local
+
       read.note({ ...fromBucket, lacks: [...fromBucket.lacks, ...gaps.warnings()] })
       return { ...local, overlays: [...fromBucket.overlays], hidden: fromBucket.hidden }
     },
 
     async series(selection, read) {
       if (selection.skipsBucket === true) return inner.series(selection, read)
-      const [own, fromBucket] = await Promise.all([
+      const [local, fromBucket] = await Promise.all([
         inner.series(selection, read),
         history.series(selection, read.signal),
       ])
       read.note(fromBucket)
-      return [...own, ...fromBucket.series]
+      return [...local, ...fromBucket.series]
     },
 
     async labelTexts(name, selection, read) {
       if (selection.skipsBucket === true) return inner.labelTexts(name, selection, read)
-      const [own, fromBucket] = await Promise.all([
+      const [local, fromBucket] = await Promise.all([
         inner.labelTexts(name, selection, read),
         history.labelTexts(name, selection, read.signal),
       ])
       read.note(fromBucket)
-      return [...own, ...fromBucket.texts]
+      return [...local, ...fromBucket.texts]
     },
   }
 }

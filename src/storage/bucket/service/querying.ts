@@ -2,7 +2,8 @@
 // samples) need the history thread, serves that thread's requests for local samples, and works out which steps must be
 // omitted if samples cannot be read.
 //
-//   leaves ─▶ storage ─▶ results, and steps with gaps ─▶ history thread (leaves.ts) ─▶ results that replace some steps, missing parts
+//   1. The storage runs the leaves. It returns results, and the steps at which its samples have gaps.
+//   2. The history thread (leaves.ts) returns results that replace some steps, and the parts that it could not read.
 //
 // "The storage" is the local data. A partner is a replica that scrapes the same targets, so its blocks can fill gaps in
 // this server's series. A stage is a set of leaves that run together.
@@ -28,7 +29,16 @@ import type { ChunksRequest, SamplesRequest, SeriesChunks, SeriesColumns } from 
 import type { BucketOptions, LeafOverlay, QueryRequest } from '../../shards/shared/query-protocol.ts'
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
-import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, RawResponse, SeriesRequest } from './protocol.ts'
+import {
+  noReservation,
+  type CallRequest,
+  type CallResponse,
+  type HistoryLeaf,
+  type LocalStorage,
+  type QueryScope,
+  type RawResponse,
+  type SeriesRequest,
+} from './protocol.ts'
 import { scopeOfRule } from './read-scope.ts'
 import { before, difference, intersection, rangeOf, touches, union } from '../ranges.ts'
 import type { HistoryStatus } from '../status.ts'
@@ -85,18 +95,21 @@ export type OwnSeries<Series> = Readonly<{ series: readonly Series[]; lacks: rea
 type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 
 /** Nearly all targets are scraped at least this often. */
-const scrapedAgainMs = 60_000
+const scrapeIntervalMsAssumed = 60_000
+/** The furthest time from 1970 that a `Date` can hold. */
+const dateMsMax = 8.64e15
 
 /** The times that need the bucket, according to its last list. */
 type BucketTimes = Readonly<{
   /** Times at which this server's series are evaluated in the history thread. */
-  own: readonly TimeRange[]
+  ownTimes: readonly TimeRange[]
   /**
-   * Times that are read even without a gap: `own`, and those of other servers and of blocks that could not be listed.
+   * Times that are read even without a gap: `ownTimes`, and those of other servers and of blocks that could not be
+   * listed.
    */
-  always: readonly TimeRange[]
+  requiredTimes: readonly TimeRange[]
   /** Times at which a partner can fill gaps. */
-  fillable: readonly TimeRange[]
+  fillableTimes: readonly TimeRange[]
 }>
 
 export class HistoryQueries {
@@ -109,42 +122,48 @@ export class HistoryQueries {
 
   /** Divides the work of a stage between the storage and the history thread. */
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
-    const scope = await this.#scope(query.bucket, query.form)
+    const scope = await this.#scopeFor(query.bucket, query.form)
     // Whether the restriction for rules applies: other servers are read only for selectors that ask for them
     const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
-    const { own, always, fillable } = this.#times(scope, query.form)
-    const readsBucket = (leaf: Leaf): boolean =>
-      touches(always, leaf) && (!isRule || touches(timesOfRule(leaf, this.#deps.client.status!, scope), leaf))
+    const { ownTimes, requiredTimes, fillableTimes } = this.#bucketTimesFor(scope, query.form)
+    const readsBucket = (leaf: Leaf): boolean => {
+      if (!touches(requiredTimes, leaf)) return false
+      return !isRule || touches(timesReadByRule(leaf, this.#deps.client.status!, scope), leaf)
+    }
 
     // The storage skips a leaf if the history thread evaluates all its steps
-    const isSkipped = leaves.map(
-      (leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0),
+    const hasOnlyBucketSteps = (leaf: Leaf): boolean => !stepsWithin(leaf, ownTimes).includes(0)
+    const isSkippedLocally = leaves.map(
+      (leaf) => touches(ownTimes, leaf) && readsBucket(leaf) && hasOnlyBucketSteps(leaf),
     )
     const localLeaves = leaves.map((leaf, i): Leaf => {
-      // This start selects nothing
-      if (isSkipped[i]) return { ...leaf, startMs: Infinity }
+      // A leaf that starts at infinity selects nothing
+      if (isSkippedLocally[i]) return { ...leaf, startMs: Infinity }
       // The storage reports the steps with gaps if a partner could fill them
-      return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
+      return touches(fillableTimes, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
 
     // A leaf also needs the bucket if a partner has blocks at a step where local samples have a gap (`incomplete`)
-    const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
-      readsBucket(leaf) ||
-      (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+    const needsBucket = ({ leaf, incomplete }: HistoryLeaf): boolean => {
+      if (readsBucket(leaf)) return true
+      if (incomplete === null) return false
+      return stepsWithin(leaf, fillableTimes).some((isFillable, step) => isFillable & incomplete[step]!)
+    }
+
     return {
       localLeaves,
       read: async (local, storage, signal) => {
-        const wanted = leaves.map((leaf, i): HistoryLeaf => {
+        const historyLeaves = leaves.map((leaf, i): HistoryLeaf => {
           // A coverage says at which steps series had samples. It is missing without `notesCoverage`, and from older
           // nodes.
           const coverages = local.flatMap((results) => results[i]!.result.coverage ?? [])
           const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
-          return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
+          return { leaf, isSkippedLocally: isSkippedLocally[i]!, incomplete }
         })
 
         const unread = leaves.map((leaf) => (isRule ? this.#unreadByRule(leaf, scope) : []))
-        if (!wanted.some(isNeeded) && unread.every(({ length }) => length === 0)) return null
-        return this.#read(wanted, unread, { ...scope, isRule }, query, storage, signal)
+        if (!historyLeaves.some(needsBucket) && unread.every(({ length }) => length === 0)) return null
+        return this.#readLeaves(historyLeaves, unread, { ...scope, isRule }, query, storage, signal)
       },
     }
   }
@@ -158,44 +177,41 @@ export class HistoryQueries {
     const skipped = (this.#deps.ofOtherNodes?.() ?? []).filter(
       ({ labels }) => !isReadByRule(labels, compileMatchers(leaf.matchers), identity),
     )
-    return this.#onlyIn(skipped, leaf, scope)
+    return this.#partsOnlyIn(skipped, leaf, scope)
   }
 
-  /** The parts of `wanted` whose samples are only in the `skipped` blocks of other nodes. */
-  #onlyIn(skipped: readonly SourceExtent[], wanted: TimeRange, scope: ReadScope): MissingPart[] {
+  /** The parts of `timeRange` whose samples are only in the `skipped` blocks of other nodes. */
+  #partsOnlyIn(skipped: readonly SourceExtent[], timeRange: TimeRange, scope: ReadScope): MissingPart[] {
     if (skipped.length === 0) return []
 
     const { ownBlocks } = this.#deps.client.status!
-    const notLocal = [
-      ...timesRead('own', wanted, scope),
-      ...intersection([wanted], before(scope.allShardsFromMs ?? scope.ownUntilMs)),
-    ]
+    // Before this time, retention may have removed the local samples of some shards
+    const allShardsFromMs = scope.allShardsFromMs ?? scope.ownUntilMs
+    const notLocal = [...timesRead('own', timeRange, scope), ...intersection([timeRange], before(allShardsFromMs))]
+    const missingRanges = difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf))
+
     const why = 'another node of the hive has uploaded them with other external labels'
-    return difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf)).map((range) => ({
-      ...range,
-      why,
-      uncovered: [range],
-    }))
+    return missingRanges.map((range) => ({ ...range, why, uncovered: [range] }))
   }
 
   /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
   async unreadFromMs(query: QueryRequest): Promise<number> {
-    const scope = await this.#scope(query.bucket, query.form)
-    const { always, fillable } = this.#times(scope, query.form)
-    return largest([...always, ...fillable].map(({ endMs }) => endMs + 1))
+    const scope = await this.#scopeFor(query.bucket, query.form)
+    const { requiredTimes, fillableTimes } = this.#bucketTimesFor(scope, query.form)
+    return largest([...requiredTimes, ...fillableTimes].map(({ endMs }) => endMs + 1))
   }
 
   /** The warnings that apply to every response. */
   warnings(): string[] {
     const { lacksDeletions, sharesLabels } = this.#deps
-    return [
-      ...(lacksDeletions?.() === true
-        ? ['deleted samples may be shown until the deletions in the bucket have been repeated here']
-        : []),
-      ...(sharesLabels?.() === true
-        ? ['samples may be counted twice, because another server has the same external labels: see the page History']
-        : []),
-    ]
+    const warnings: string[] = []
+    if (lacksDeletions?.() === true)
+      warnings.push('deleted samples may be shown until the deletions in the bucket have been repeated here')
+    if (sharesLabels?.() === true)
+      warnings.push(
+        'samples may be counted twice, because another server has the same external labels: see the page History',
+      )
+    return warnings
   }
 
   /** The label sets of series that match at least one selector; they may repeat. */
@@ -203,10 +219,10 @@ export class HistoryQueries {
     request: ListRequest,
     signal?: Cancellation,
   ): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
-    const found = await this.#list('series', request, {}, signal)
-    return found === null
+    const response = await this.#list('series', request, {}, signal)
+    return response === null
       ? { series: [], lacks: [] }
-      : { series: unpackLabels(found.series), lacks: lacksOf(found.missing) }
+      : { series: unpackLabels(response.series), lacks: missingSampleWarnings(response.missing) }
   }
 
   /** The label names, if `name` is null, or the values of this label. */
@@ -215,8 +231,8 @@ export class HistoryQueries {
     request: ListRequest,
     signal?: Cancellation,
   ): Promise<Readonly<{ texts: readonly string[]; lacks: readonly string[] }>> {
-    const found = await this.#list('labelTexts', request, { name }, signal)
-    return { texts: found?.texts ?? [], lacks: lacksOf(found?.missing ?? []) }
+    const response = await this.#list('labelTexts', request, { name }, signal)
+    return { texts: response?.texts ?? [], lacks: missingSampleWarnings(response?.missing ?? []) }
   }
 
   /** The samples of this server's series. Null if the storage has them all. */
@@ -225,7 +241,7 @@ export class HistoryQueries {
     storage: LocalStorage,
     signal: Cancellation,
   ): Promise<OwnSeries<SeriesColumns> | null> {
-    return this.#readOwn(query, (request) => this.#call('samples', { ...request, samplesMax }, signal, storage))
+    return this.#readOwnSeries(query, (request) => this.#call('samples', { ...request, samplesMax }, signal, storage))
   }
 
   /** Like `samples`, as chunks. */
@@ -234,21 +250,21 @@ export class HistoryQueries {
     storage: LocalStorage,
     signal: Cancellation,
   ): Promise<OwnSeries<SeriesChunks> | null> {
-    return this.#readOwn(query, (request) => this.#call('chunks', { ...request, bytesMax }, signal, storage))
+    return this.#readOwnSeries(query, (request) => this.#call('chunks', { ...request, bytesMax }, signal, storage))
   }
 
   /** Like a rule, this does not wait for the bucket to fill gaps at times that the storage covers. */
-  async #readOwn<Series>(
+  async #readOwnSeries<Series>(
     query: ReadQuery,
     call: (request: ReadScope & ReadQuery) => Promise<RawResponse<Series>>,
   ): Promise<OwnSeries<Series> | null> {
     const scope = await this.#deps.scope()
     const status = this.#deps.client.status!
     const isOwn = ({ labels }: SourceExtent): boolean => kindOf(labels, status.identity) !== 'other'
-    const own = { ...status, sources: status.sources.filter(isOwn), unlisted: status.unlisted.filter(isOwn) }
+    const ownStatus = withOnlySources(status, isOwn)
     const ofOtherNodes = (this.#deps.ofOtherNodes?.() ?? []).filter((extent) => !isOwn(extent))
-    const unread = this.#onlyIn(ofOtherNodes, query, scope)
-    if (unread.length === 0 && !touches(timesOf(own, scope).always, query)) return null
+    const unread = this.#partsOnlyIn(ofOtherNodes, query, scope)
+    if (unread.length === 0 && !touches(bucketTimes(ownStatus, scope).requiredTimes, query)) return null
 
     const { series, missing, tooCoarse } = await call({ ...query, ...scope, skipsOthers: true })
     if (tooCoarse.length > 0)
@@ -256,12 +272,15 @@ export class HistoryQueries {
         'BAD_REQUEST',
         `samples ${timesText(tooCoarse)} exist only as downsampled points, which are too coarse for this query: send it to this server as PromQL`,
       )
-    // Missing samples fail a remote read. So they count only where a query would leave out steps, and not just warn
-    return { series, lacks: lacksOf([...missing, ...unread].filter(({ uncovered }) => uncovered.length > 0)) }
+
+    // Missing samples fail a remote read. So they count only if no replica has them either (`uncovered`), which is when
+    // a query would leave out steps, and not just warn.
+    const missingEverywhere = [...missing, ...unread].filter(({ uncovered }) => uncovered.length > 0)
+    return { series, lacks: missingSampleWarnings(missingEverywhere) }
   }
 
   /** Runs the leaves in the history thread, and turns the missing samples into hidden steps and warnings. */
-  async #read(
+  async #readLeaves(
     leaves: readonly HistoryLeaf[],
     unread: readonly (readonly MissingPart[])[],
     scope: ReadScope,
@@ -278,36 +297,49 @@ export class HistoryQueries {
     const reservation = reservationOf(signal)
     // A resolution that the client has chosen applies however few the samples are, hence 0
     const rawSamplesMax = bucket?.resolution === undefined ? this.#deps.rawSamplesMax : 0
-    const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
+    const request = {
+      ...scope,
+      leaves,
+      resolution,
+      rawSamplesMax,
+      limits,
+      reservation: reservation?.slot ?? noReservation,
+    }
     const release = reservation?.retain()
     const responses = await client.call('leaves', request, signal, storage).finally(release)
 
     const missing = responses.map((response, i) => [...response.missing, ...unread[i]!])
     const tooCoarse = responses.flatMap((response) => response.tooCoarse)
     // Downsampling gets a warning if it was chosen because the raw samples were too many, and otherwise only an info
-    const { costly, coarse } = Object.groupBy(
+    const { overRawLimit, coarse } = Object.groupBy(
       responses.flatMap(({ downsampled }) => downsampled),
-      ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
+      ({ exceedsRawLimit }) => (exceedsRawLimit ? 'overRawLimit' : 'coarse'),
     )
 
     const rangeWarnings = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
     // The times of servers whose blocks may repeat this one's samples
-    const doubled =
+    const duplicateTimes =
       scope.isRule === true
         ? []
-        : client.status!.duplicates.filter((one) => leaves.some(({ leaf }) => touches([one], leaf)))
+        : client.status!.duplicates.filter((duplicate) => leaves.some(({ leaf }) => touches([duplicate], leaf)))
+    const hidden = missing.flatMap((parts, i) => {
+      const unreadableRanges = parts.flatMap(({ uncovered }) => uncovered)
+      return unreadableRanges.map((range) => dependentSteps(range, leaves[i]!.leaf, query))
+    })
+
     return {
       overlays: responses.map(({ steps, results }) => ({ steps, results })),
-      hidden: missing.flatMap((parts, i) =>
-        parts.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
-      ),
-      lacks: lacksOf(missing.flat()),
+      hidden,
+      lacks: missingSampleWarnings(missing.flat()),
       warnings: [
-        ...rangeWarnings(doubled, 'may be counted twice, under former external labels too: see the page History'),
+        ...rangeWarnings(
+          duplicateTimes,
+          'may be counted twice, under former external labels too: see the page History',
+        ),
         ...rangeWarnings(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
         ...rangeWarnings(
-          costly,
+          overRawLimit,
           'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones',
         ),
       ],
@@ -319,40 +351,38 @@ export class HistoryQueries {
   async #list<Name extends 'series' | 'labelTexts'>(
     name: Name,
     { matchers, startMs, endMs, bucket }: ListRequest,
-    more: Omit<HistoryCalls[Name][0], keyof (QueryScope & SeriesRequest)>,
+    extraFields: Omit<CallRequest<Name>, keyof (QueryScope & SeriesRequest)>,
     signal?: Cancellation,
-  ): Promise<HistoryCalls[Name][1] | null> {
-    const scope = await this.#scope(bucket)
-    if (!touches(this.#times(scope).always, { startMs, endMs })) return null
-    const request = { ...scope, matchers, startMs, endMs, ...more }
-    return this.#call(name, request as Omit<HistoryCalls[Name][0], 'reservation'>, signal)
+  ): Promise<CallResponse<Name> | null> {
+    const scope = await this.#scopeFor(bucket)
+    if (!touches(this.#bucketTimesFor(scope).requiredTimes, { startMs, endMs })) return null
+    const request = { ...scope, matchers, startMs, endMs, ...extraFields }
+    return this.#call(name, request as Omit<CallRequest<Name>, 'reservation'>, signal)
   }
 
   /** Calls the history thread within the memory reservation of the signal. Throws QUERY_TIMEOUT. */
   async #call<Name extends 'series' | 'labelTexts' | 'samples' | 'chunks'>(
     name: Name,
-    body: Omit<HistoryCalls[Name][0], 'reservation'>,
+    body: Omit<CallRequest<Name>, 'reservation'>,
     signal?: Cancellation,
     storage?: LocalStorage,
-  ): Promise<HistoryCalls[Name][1]> {
+  ): Promise<CallResponse<Name>> {
     const { client, clock, timeoutMs } = this.#deps
     const reservation = reservationOf(signal)
-    // Slot 0 stands for work without a reservation
-    const request = { ...body, reservation: reservation?.slot ?? 0 }
+    const request = { ...body, reservation: reservation?.slot ?? noReservation }
     const release = reservation?.retain()
 
-    const stop = new Cancel()
-    const cancel = (): void => stop.cancel()
+    const callSignal = new Cancel()
+    const cancel = (): void => callSignal.cancel()
     const timer = clock.after(timeoutMs, cancel)
     if (signal?.aborted === true) cancel()
     else signal?.addEventListener('abort', cancel, { once: true })
 
     try {
-      return await client.call(name, request as HistoryCalls[Name][0], stop, storage)
+      return await client.call(name, request as CallRequest<Name>, callSignal, storage)
     } catch (thrown) {
-      throw stop.aborted && signal?.aborted !== true
-        ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket')
-        : thrown
+      const hasTimedOut = callSignal.aborted && signal?.aborted !== true
+      throw hasTimedOut ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket') : thrown
     } finally {
       release?.()
       timer.cancel()
@@ -360,50 +390,56 @@ export class HistoryQueries {
     }
   }
 
-  async #scope(options: BucketOptions | undefined, form?: QueryRequest['form']): Promise<ReadScope> {
+  async #scopeFor(options: BucketOptions | undefined, form?: QueryRequest['form']): Promise<ReadScope> {
     const scope = await this.#deps.scope()
     // Before the first listing, a rule assumes less about what the bucket may have, so that it does not fail
     if (options?.isRule === true && form === 'vector') return scopeOfRule(scope, this.#deps.client.status!)
     return options?.replicaLabels === undefined ? scope : { ...scope, replicaLabels: options.replicaLabels }
   }
 
-  #times(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
+  #bucketTimesFor(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
     const status = this.#deps.client.status!
     if (this.#cachedTimes?.scope !== scope || this.#cachedTimes.status !== status)
-      this.#cachedTimes = { scope, status, times: timesOf(status, scope) }
+      this.#cachedTimes = { scope, status, times: bucketTimes(status, scope) }
     // Rules do not wait for the bucket while the storage covers their time
-    return form === 'vector' ? { ...this.#cachedTimes.times, fillable: [] } : this.#cachedTimes.times
+    return form === 'vector' ? { ...this.#cachedTimes.times, fillableTimes: [] } : this.#cachedTimes.times
   }
 }
 
-function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScope): BucketTimes {
-  const kind = ({ labels }: SourceExtent) =>
+function bucketTimes({ identity, sources, unlisted }: HistoryStatus, scope: ReadScope): BucketTimes {
+  const sourceKind = ({ labels }: SourceExtent) =>
     kindOf(labels, { ...identity, replicaLabels: scope.replicaLabels ?? identity.replicaLabels })
-  const read = (extents: readonly SourceExtent[]): TimeRange[] =>
-    union(extents.flatMap((extent) => timesRead(kind(extent), extent, scope)))
+  const timesReadFrom = (extents: readonly SourceExtent[]): TimeRange[] =>
+    union(extents.flatMap((extent) => timesRead(sourceKind(extent), extent, scope)))
   return {
-    own: read(sources.filter((source) => kind(source) !== 'other')),
-    always: read([...sources, ...unlisted]),
-    fillable: sources.filter((source) => kind(source) === 'partner'),
+    ownTimes: timesReadFrom(sources.filter((source) => sourceKind(source) !== 'other')),
+    requiredTimes: timesReadFrom([...sources, ...unlisted]),
+    fillableTimes: sources.filter((source) => sourceKind(source) === 'partner'),
   }
 }
 
-/** Like `BucketTimes.always`, but only for the servers that a rule reads for this leaf. */
-function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
+/** The status as it would be if the bucket had only the blocks of some servers. */
+function withOnlySources(status: HistoryStatus, isIncluded: (source: SourceExtent) => boolean): HistoryStatus {
+  return { ...status, sources: status.sources.filter(isIncluded), unlisted: status.unlisted.filter(isIncluded) }
+}
+
+/** Like `BucketTimes.requiredTimes`, but only for the servers that a rule reads for this leaf. */
+function timesReadByRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
   const matchers = compileMatchers(leaf.matchers)
   const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity)
-  return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope)
-    .always
+  return bucketTimes(withOnlySources(status, isRead), scope).requiredTimes
 }
 
 /** The time range of the query steps that depend on the given part of a leaf's samples. */
-function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: QueryRequest): TimeRange {
-  // with @, every step may use the same samples
+function dependentSteps({ startMs, endMs }: TimeRange, leaf: Leaf, query: QueryRequest): TimeRange {
+  // With @, every step may use the same samples
   if (hasAtModifier(query.query)) return { startMs: -Infinity, endMs: Infinity }
   // An instant selector needs only the newest sample, and one scrape after the gap every series has a newer one.
-  const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapedAgainMs) : 0
-  // A step at time t reads from t − (query.startMs − leaf.startMs) to t − (query.endMs − leaf.endMs)
-  return { startMs: startMs + (query.endMs - leaf.endMs), endMs: endMs + (query.startMs - leaf.startMs) - spareMs }
+  const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapeIntervalMsAssumed) : 0
+  // A step at time t reads from t − oldestAgeMs to t − newestAgeMs
+  const oldestAgeMs = query.startMs - leaf.startMs
+  const newestAgeMs = query.endMs - leaf.endMs
+  return { startMs: startMs + newestAgeMs, endMs: endMs + oldestAgeMs - spareMs }
 }
 
 function hasAtModifier(query: string): boolean {
@@ -415,17 +451,19 @@ function hasAtModifier(query: string): boolean {
 }
 
 /** One sentence for each reason, with the affected time range. */
-function lacksOf(missing: readonly MissingPart[]): string[] {
+function missingSampleWarnings(missing: readonly MissingPart[]): string[] {
   const byReason = Map.groupBy(missing, ({ why }) => why)
   return Array.from(byReason, ([why, parts]) => `partial response: samples ${timesText(parts)} are missing: ${why}`)
 }
 
 function timesText(ranges: readonly TimeRange[]): string {
-  return `from ${timeText(smallest(ranges.map(({ startMs }) => startMs)))} to ${timeText(largest(ranges.map(({ endMs }) => endMs)))}`
+  const firstMs = smallest(ranges.map(({ startMs }) => startMs))
+  const lastMs = largest(ranges.map(({ endMs }) => endMs))
+  return `from ${timeText(firstMs)} to ${timeText(lastMs)}`
 }
 
 function timeText(ms: number): string {
-  const fitsDate = Number.isFinite(ms) && Math.abs(ms) < 8.64e15
+  const fitsDate = Number.isFinite(ms) && Math.abs(ms) < dateMsMax
   if (fitsDate) return new Date(ms).toISOString()
   return ms < 0 ? 'the beginning' : 'the end'
 }

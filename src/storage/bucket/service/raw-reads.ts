@@ -2,8 +2,8 @@
 // are joined as for a range selector, so each time has one sample, and a partner's blocks fill the gaps.
 //
 // Where the raw samples have expired, downsampled points take their place. A response cannot mark them, and the client
-// evaluates them as samples. So its hints choose the aggregate, and the read fails if they show that its function
-// cannot work on points.
+// evaluates them as samples. So the hints in the client's request choose the aggregate, and the read fails if they show
+// that the client's function cannot work on points.
 //
 // "The storage" is the local data, and a partner is the other server of an HA pair.
 import type { UseHints } from '../../../../protocols/remote/read.ts'
@@ -17,9 +17,9 @@ import { encodeChunks } from '../../tsdb/chunks/encode.ts'
 import type { HistorySelector, Reading } from '../query-access.ts'
 import { SeriesSamples } from '../series-samples.ts'
 import { replicaOrder } from '../target-outages.ts'
-import { dependsOnEachSample, useBy } from './leaf-selector.ts'
+import { dependsOnEachSample, noFunction, rawResolutionMs, sampleUseBy } from './leaf-selector.ts'
 import { localBytes, localSeries } from './local-series.ts'
-import type { HistoryCalls, LocalStorage, RawRequest, RawResponse } from './protocol.ts'
+import type { CallRequest, LocalStorage, RawRequest, RawResponse } from './protocol.ts'
 
 export type RawReadDependencies = Readonly<{
   reading: Reading
@@ -34,12 +34,12 @@ const lookbackMs = 300_000
 
 /** Throws TOO_LARGE beyond `samplesMax`. */
 export function readSamples(
-  request: HistoryCalls['samples'][0],
+  request: CallRequest<'samples'>,
   deps: RawReadDependencies,
 ): Promise<RawResponse<SeriesColumns>> {
   const { samplesMax } = request
   let count = 0
-  return readEach(request, deps, (labels, { length, times, bits, histograms }) => {
+  return readAndConvert(request, deps, (labels, { length, times, bits, histograms }) => {
     count += length
     if (count > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
     return {
@@ -54,12 +54,12 @@ export function readSamples(
 
 /** Throws TOO_LARGE beyond `bytesMax`, unless that is 0. */
 export function readChunks(
-  request: HistoryCalls['chunks'][0],
+  request: CallRequest<'chunks'>,
   deps: RawReadDependencies,
 ): Promise<RawResponse<SeriesChunks>> {
   const { bytesMax } = request
   let bytes = 0
-  return readEach(request, deps, (labels, columns) => {
+  return readAndConvert(request, deps, (labels, columns) => {
     // The protocol has no chunk encodings with start times
     columns.startTimes = null
     const chunks = encodeChunks(columns)
@@ -71,28 +71,29 @@ export function readChunks(
 }
 
 /** @param convert gets each series that has samples. The columns are reused for the next one. */
-async function readEach<T>(
+async function readAndConvert<T>(
   { matchers, startMs, endMs, hints }: RawRequest,
   { reading, storage, memory, pause }: RawReadDependencies,
   convert: (labels: Labels, columns: SampleColumns) => T,
 ): Promise<RawResponse<T>> {
-  // Prefers raw samples (resolution 0), but accepts any downsampled points. These are not resampled (`lookedAt`).
+  const rangeFunction = hints !== undefined && hints.rangeMs > 0 ? hints.func : noFunction
+  // Prefers raw samples, but accepts any downsampled points. Without `lookedAt`, these are not resampled.
   const selector = {
     matchers,
     startMs,
     endMs,
-    resolutionMaxMs: 0,
+    resolutionMaxMs: rawResolutionMs,
     resolutionLimitMs: Infinity,
     readsAround: false,
     lookedAt: null,
-    ...useBy(hints !== undefined && hints.rangeMs > 0 ? hints.func : ''),
+    ...sampleUseBy(rangeFunction),
   }
   const { sources } = reading
   const expect = (bytes: number): void => memory.expect(bytes)
-  const readLocal = (one: HistorySelector) => localSeries(storage, one, reading.scope)
+  const readLocal = (localSelector: HistorySelector) => localSeries(storage, localSelector, reading.scope)
 
   const [selection, local] = await Promise.all([reading.select(selector, sources, expect), readLocal(selector)])
-  const limitMs = resolutionLimitOf(hints)
+  const limitMs = coarsestUsableMs(hints)
   const tooCoarse = selection.parts
     .filter(({ block, series }) => series > 0 && block.resolutionMs > limitMs)
     .map((part) => ({ startMs: part.startMs, endMs: part.endMs }))
@@ -115,17 +116,20 @@ async function readEach<T>(
       series.push(converted)
     }
   }
-  return { series, missing: [...reading.unlisted(selector), ...reading.missing(selector, selection.parts)], tooCoarse }
+
+  const missing = [...reading.unlisted(selector), ...reading.missing(selector, selection.parts)]
+  return { series, missing, tooCoarse }
 }
 
 /** The coarsest resolution with which the client gets a meaningful result at each of its steps. */
-function resolutionLimitOf(hints: UseHints | undefined): number {
+function coarsestUsableMs(hints: UseHints | undefined): number {
   // An export evaluates nothing, and a list of series needs only labels
   if (hints === undefined || hints.func === 'series') return Infinity
   // An instant selector must find a point within its lookback
   if (hints.rangeMs === 0) return lookbackMs
   // A range without a function is returned as it is
-  if (hints.func === '') return Infinity
+  if (hints.func === noFunction) return Infinity
+  if (dependsOnEachSample(hints.func)) return rawResolutionMs
   // A range must contain two points
-  return dependsOnEachSample(hints.func) ? 0 : hints.rangeMs / 2
+  return hints.rangeMs / 2
 }

@@ -34,6 +34,8 @@ export type ReadScopeDependencies = Readonly<{
 }>
 /** `promhive` is missing in blocks of other programs. */
 type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Readonly<{ hints?: readonly string[] }> }>
+/** The scope was computed from the objects in `inputs`. A change replaces them, so their identity is compared. */
+type CachedScope = Readonly<{ scope: ReadScope; computedMs: number; inputs: readonly unknown[] }>
 
 /** How long a scope is cached. This is safe, because retention announces a removal further ahead. */
 const cacheMs = 10_000
@@ -43,22 +45,25 @@ const cacheMs = 10_000
  * changes.
  */
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
-  let cached: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
+  let cached: CachedScope | null = null
   return async () => {
-    const sinceMs = deps.clock.monotonicMs()
+    const nowMs = deps.clock.monotonicMs()
     const { coverage } = deps.state
     const status = deps.status()
     const inputs = [coverage, status, deps.storage.workers.losses.all]
-    if (cached === null || sinceMs - cached.sinceMs > cacheMs || cached.inputs.some((input, i) => input !== inputs[i]))
-      cached = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }
+    const isOutdated = (entry: CachedScope): boolean =>
+      nowMs - entry.computedMs > cacheMs || entry.inputs.some((input, i) => input !== inputs[i])
+
+    if (cached === null || isOutdated(cached))
+      cached = { scope: await computeScope(coverage, status, deps), computedMs: nowMs, inputs }
     return cached.scope
   }
 }
 
 /**
- * The scope of a rule. Without a list of the bucket, a query warns of all blocks that might exist. A rule would fail,
- * and its alerts would not page. So it does without the bucket, except where an earlier list or the coverage shows
- * samples that the storage lacks.
+ * Narrows the scope for a rule while the bucket has not been listed. In that state, a query warns of all blocks that
+ * might exist. A rule would fail instead, and its alerts would not page. So a rule does without the bucket, except
+ * where an earlier list or the coverage shows samples that the storage lacks.
  */
 export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, identity }: HistoryStatus): ReadScope {
   if (listedMs !== null) return scope
@@ -93,49 +98,62 @@ export async function hasForeignBlocks({ workers }: Readonly<{ workers: StorageW
  */
 export function downtimeOf(newestMs: number, chunkRangeMs: number, nowMs: number): TimeRange[] {
   const startMs = newestMs + 1
-  const endMs = Math.floor((nowMs - uploadDelayMs) / chunkRangeMs) * chunkRangeMs - 1
+  // Only whole block ranges are uploaded
+  const uploadableUntilMs = Math.floor((nowMs - uploadDelayMs) / chunkRangeMs) * chunkRangeMs
+  const endMs = uploadableUntilMs - 1
   return startMs <= endMs ? [{ startMs, endMs }] : []
 }
 
-async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScopeDependencies): Promise<ReadScope> {
+async function computeScope(
+  coverage: Coverage,
+  status: HistoryStatus,
+  deps: ReadScopeDependencies,
+): Promise<ReadScope> {
   const { storage, clock } = deps
   // Retention is about to remove the local blocks before this time
-  const leavingMs = storage.leavingUntilMs()
+  const leavingUntilMs = storage.leavingUntilMs()
 
   // Shards that cannot be read list no blocks, so the bucket stands in for them
-  const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
+  const ignoredGaps = (): Gaps => new Gaps({ startMs: -Infinity })
+  const noSignal = undefined
   const [metas, heads] = await Promise.all([
-    storage.holders.requestAll(operations.blocks, null, undefined, gaps()),
-    storage.holders.requestAll(operations.status, null, undefined, gaps()),
+    storage.holders.requestAll(operations.blocks, null, noSignal, ignoredGaps()),
+    storage.holders.requestAll(operations.status, null, noSignal, ignoredGaps()),
   ])
   const blocks = metas.flat() as ListedBlock[]
-  const startOf = (some: readonly ListedBlock[]): number =>
-    Math.min(clock.nowMs(), smallest([...some, ...heads].map(({ minTime }) => minTime)))
-  const localFromMs = startOf(blocks)
+  /** The time of the oldest sample in these blocks and the heads, but not later than now. */
+  const oldestSampleMs = (candidates: readonly ListedBlock[]): number =>
+    Math.min(clock.nowMs(), smallest([...candidates, ...heads].map(({ minTime }) => minTime)))
+  const localFromMs = oldestSampleMs(blocks)
 
-  // With neither a coverage nor a list, the bucket may have any sample that is old enough for an upload.
-  // (Revision 0 means that no coverage was ever recorded.)
-  if (coverage.revision === 0 && status.listedMs === null)
-    return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
+  // With neither a coverage nor a list, the bucket may have any sample that is old enough for an upload
+  const hasCoverage = coverage.revision !== 0
+  if (!hasCoverage && status.listedMs === null)
+    return { ownUntilMs: Math.max(leavingUntilMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
 
   // Collect the times at which the bucket may have samples that the storage lacks.
   // `losses` are the times at which local blocks are known to lack samples.
   const damaged = intersection(storage.workers.losses.uncovered, before(status.uploadedUntilMs))
   const downtime = status.listedMs === null ? difference(deps.downtime, before(coverage.uploadedUntilMs)) : []
-  const uncovered = [...before(leavingMs), ...downtime, ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
+  const uncovered = [
+    ...before(leavingUntilMs),
+    ...downtime,
+    ...uncoveredBy(coverage, blocks, status.ownBlocks),
+    ...damaged,
+  ]
 
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there.
   // So blocks of other programs and blocks of late samples do not count as the start of the storage.
   const scraped = blocks.filter(
     ({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder),
   )
-  const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
+  const uncoveredUntilMs = largest(uncovered.map(({ endMs }) => endMs + 1))
+  const ownUntilMs = Math.max(oldestSampleMs(scraped), uncoveredUntilMs)
 
   // Retention may have removed the older blocks of only some shards
-  const shards = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
-  const allShardsFromMs = largest([
-    localFromMs,
-    ...shards.values().map((some) => smallest(some.map(({ minTime }) => minTime))),
-  ])
+  const blocksByShard = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
+  const shardStartsMs = blocksByShard.values().map((shardBlocks) => smallest(shardBlocks.map(({ minTime }) => minTime)))
+  const allShardsFromMs = largest([localFromMs, ...shardStartsMs])
+
   return { ownUntilMs, localFromMs, allShardsFromMs, downtime, covered: difference(before(ownUntilMs), uncovered) }
 }

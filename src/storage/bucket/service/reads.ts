@@ -32,8 +32,8 @@ const sliceMs = 20
 const listedSeriesBytes = 400
 
 /**
- * The main thread cancels the call when the query's time is up. Evaluates the leaves: the parts of a query that each
- * read one selector.
+ * Evaluates the leaves: the parts of a query that each read one selector. The main thread cancels the call when the
+ * query's time is up.
  */
 export function readLeaves(
   history: Pick<History, 'read'>,
@@ -47,16 +47,17 @@ export function readLeaves(
     await clock.sleep(0)
     resumedMs = clock.monotonicMs()
   }
+
   const account = memory.open(request.reservation)
-  const work = async (reading: Reading): Promise<LeafResponse[]> => {
+  const evaluate = async (reading: Reading): Promise<LeafResponse[]> => {
     const isSliceOver = (): boolean => clock.monotonicMs() - resumedMs > sliceMs
     const budget = new Budget({ ...limits, memory: account, isCanceled: () => signal.aborted, pause: isSliceOver })
-    const deps = { reading, storage, budget, resolution, rawSamplesMax, pause, kept: new LiveMemory() }
+    const deps = { reading, storage, budget, resolution, rawSamplesMax, pause, resultMemory: new LiveMemory() }
     const responses: LeafResponse[] = []
     for (const leaf of request.leaves) responses.push(await runHistoryLeaf(leaf, deps))
     return responses
   }
-  return history.read(request, signal, work).finally(() => account.close())
+  return history.read(request, signal, evaluate).finally(() => account.close())
 }
 
 /** Serves a remote read. `read` returns its samples or chunks (raw-reads.ts). */
@@ -74,6 +75,7 @@ export function readRaw<Request extends QueryScope, Response>(
     await clock.sleep(0)
     resumedMs = clock.monotonicMs()
   }
+
   const account = memory.open(request.reservation)
   return history
     .read(request, signal, (reading) => read(request, { reading, storage, memory: account, pause }))

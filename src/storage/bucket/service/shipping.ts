@@ -59,7 +59,7 @@ export type ShippingDependencies = Readonly<{
 }>
 
 /** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
-const runMs = 60_000
+const runMsMax = 60_000
 /** How long an earlier window is skipped after it has failed. */
 const retryDelayMs = 5 * 60_000
 /**
@@ -69,15 +69,20 @@ const retryDelayMs = 5 * 60_000
 const stallMsMax = 3_600_000
 const listedWindowsMax = 10_000
 
-/** `isDamaged`: a repeated attempt has met a corrupt block, so the next one is unlikely to succeed. */
-type FailedWindow = TimeRange & Readonly<{ atMs: number; isDamaged: boolean }>
+type FailedWindow = TimeRange &
+  Readonly<{
+    /** The time of the last attempt, on the monotonic clock. */
+    failedAtMs: number
+    /** Whether a repeated attempt has met a corrupt block, so that the next one is unlikely to succeed. */
+    isDamaged: boolean
+  }>
 
 export class Shipping {
   readonly #deps: ShippingDependencies
   /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
-  #failed: FailedWindow[] = []
-  /** Since when `#failed` has had a new window, on the monotonic clock; Infinity if it has none. */
-  #stalledSinceMs = Infinity
+  #failedWindows: FailedWindow[] = []
+  /** Since when `#failedWindows` has had a new window, on the monotonic clock; null if it has none. */
+  #stalledSinceMs: number | null = null
   /** The end of this server's blocks in the bucket after this node's last upload; −∞ before the first. */
   shippedUntilMs = -Infinity
 
@@ -114,8 +119,8 @@ export class Shipping {
     const { clock, directory, state, storage, status, list, ship, discard } = this.#deps
     const startedMs = clock.monotonicMs()
 
-    this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
-    if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
+    this.#failedWindows = this.#failedWindows.filter((range) => touches(state.coverage.pending, range))
+    if (!this.#failedWindows.some((range) => this.#isNew(range))) this.#stalledSinceMs = null
 
     // Null means that the bucket has not been listed since the start
     if (status().listedMs === null) await list()
@@ -136,26 +141,24 @@ export class Shipping {
       const isLost = touches(coverage.lost ?? [], range)
 
       try {
-        const comparison = await ship({
-          ...window,
-          directory,
-          isLost,
-          deletions,
-          parts: await storage.collect(window, directory),
-        })
+        const parts = await storage.collect(window, directory)
+        const comparison = await ship({ ...window, directory, isLost, deletions, parts })
         if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
-        state.record(target, (coverage = compared(coverage, range, comparison)))
+        coverage = compared(coverage, range, comparison)
+        state.record(target, coverage)
       } catch (thrown) {
         // If the bucket works, the fault lies with this window, which must not block the others for ever
         if (status().trouble === null) this.#noteFailure(range, thrown)
         throw thrown
       }
-      if (clock.monotonicMs() - startedMs > runMs) return true
+      if (clock.monotonicMs() - startedMs > runMsMax) return true
     }
 
     // Observe again before discarding, because either side may have changed during the uploads
-    if (this.#replacedBlocks(coverage).length > 0)
-      for (const ulid of this.#replacedBlocks(await this.#checkAndObserve())) await discard(ulid)
+    if (this.#replacedBlocks(coverage).length > 0) {
+      coverage = await this.#checkAndObserve()
+      for (const ulid of this.#replacedBlocks(coverage)) await discard(ulid)
+    }
     return false
   }
 
@@ -164,21 +167,23 @@ export class Shipping {
    * @param coverage observed with the last list.
    */
   #replacedBlocks({ uncovered, pending }: Coverage): string[] {
-    const damaged = this.#deps
-      .status()
-      .ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
-    return damaged.filter((block) => !touches([...uncovered, ...pending], rangeOf(block))).map(({ ulid }) => ulid)
+    const rawBlocks = this.#deps.status().ownBlocks.filter(({ resolutionMs }) => resolutionMs === 0)
+    const damaged = rawBlocks.filter(({ state }) => state === 'damaged')
+    const replaced = damaged.filter((block) => !touches([...uncovered, ...pending], rangeOf(block)))
+    return replaced.map(({ ulid }) => ulid)
   }
 
   /** Whether a window after the bucket's newest block has samples, and has been due for this long. Records nothing. */
-  async isOverdue(byMs: number): Promise<boolean> {
+  async isOverdue(toleranceMs: number): Promise<boolean> {
     const { storage, status, rangeMs } = this.#deps
     const overdue = {
       startMs: status().uploadedUntilMs,
-      endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1,
+      endMs: Math.floor((storage.dueUntilMs() - toleranceMs) / rangeMs) * rangeMs - 1,
     }
     if (status().listedMs === null || overdue.startMs > overdue.endMs) return false
-    return intersection((await this.#currentCoverage()).pending, [overdue]).length > 0
+
+    const { pending } = await this.#currentCoverage()
+    return intersection(pending, [overdue]).length > 0
   }
 
   /** The windows that are due and may have samples that the bucket lacks, oldest first. */
@@ -191,9 +196,11 @@ export class Shipping {
     const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
 
     const starts = new Set<number>()
-    for (const { startMs, endMs } of this.#dueParts([...pending, ...unobserved]))
-      for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs)
-        starts.add(at)
+    for (const { startMs, endMs } of this.#dueParts([...pending, ...unobserved])) {
+      let windowStartMs = this.#windowAt(startMs).startMs
+      for (; windowStartMs <= endMs && starts.size < listedWindowsMax; windowStartMs += rangeMs)
+        starts.add(windowStartMs)
+    }
     return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
   }
 
@@ -211,11 +218,13 @@ export class Shipping {
   }
 
   #noteFailure(range: TimeRange, thrown: unknown): void {
-    const atMs = this.#deps.clock.monotonicMs()
+    const failedAtMs = this.#deps.clock.monotonicMs()
     const isCorrupt = thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT'
-    const isDamaged = isCorrupt && touches(this.#failed, range)
-    this.#failed = [...this.#failed.filter(({ startMs }) => startMs !== range.startMs), { ...range, atMs, isDamaged }]
-    if (this.#isNew(range)) this.#stalledSinceMs = Math.min(this.#stalledSinceMs, atMs)
+    const isDamaged = isCorrupt && touches(this.#failedWindows, range)
+
+    const otherWindows = this.#failedWindows.filter(({ startMs }) => startMs !== range.startMs)
+    this.#failedWindows = [...otherWindows, { ...range, failedAtMs, isDamaged }]
+    if (this.#isNew(range)) this.#stalledSinceMs ??= failedAtMs
   }
 
   #isNew({ endMs }: TimeRange): boolean {
@@ -227,20 +236,34 @@ export class Shipping {
    * queries, and those that have failed come last. A damaged new window is tried whenever no other is due.
    */
   #nextWindow({ pending }: Coverage): TimeRange | null {
-    const due = this.#dueParts(pending)
-    const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
-    const nowMs = this.#deps.clock.monotonicMs()
-    // Failed windows keep their place in the order until they have held up the others for `stallMsMax`
-    const skipped = nowMs - this.#stalledSinceMs < stallMsMax ? [] : this.#failed
-    const damaged = this.#failed.filter(({ isDamaged }) => isDamaged)
-    const undamaged = difference(fresh, damaged)
+    const timeMs = this.#timeInNextWindow(this.#dueParts(pending))
+    if (timeMs === null) return null
+    const [duePart] = this.#dueParts([this.#windowAt(timeMs)])
+    return duePart ?? null
+  }
 
-    const oldestNewMs = (difference(undamaged, skipped)[0] ?? undamaged[0])?.startMs
-    const newestUnfailedMs = () => difference(due, this.#failed).at(-1)?.endMs
-    const retriedMs = () =>
-      this.#failed.find((range) => nowMs - range.atMs >= retryDelayMs && touches(due, range))?.startMs
-    const timeMs = oldestNewMs ?? newestUnfailedMs() ?? retriedMs() ?? fresh[0]?.startMs
-    return timeMs === undefined ? null : (this.#dueParts([this.#windowAt(timeMs)])[0] ?? null)
+  #timeInNextWindow(dueRanges: readonly TimeRange[]): number | null {
+    const newRanges = difference(dueRanges, before(this.#deps.status().uploadedUntilMs))
+    const nowMs = this.#deps.clock.monotonicMs()
+
+    // Failed windows keep their place in the order until they have held up the others for `stallMsMax`
+    const hasStalledTooLong = this.#stalledSinceMs !== null && nowMs - this.#stalledSinceMs >= stallMsMax
+    const skipped = hasStalledTooLong ? this.#failedWindows : []
+    const damaged = this.#failedWindows.filter(({ isDamaged }) => isDamaged)
+    const undamaged = difference(newRanges, damaged)
+    const oldestNew = difference(undamaged, skipped)[0] ?? undamaged[0]
+    if (oldestNew !== undefined) return oldestNew.startMs
+
+    const newestUnfailed = difference(dueRanges, this.#failedWindows).at(-1)
+    if (newestUnfailed !== undefined) return newestUnfailed.endMs
+
+    const retried = this.#failedWindows.find(
+      (window) => nowMs - window.failedAtMs >= retryDelayMs && touches(dueRanges, window),
+    )
+    if (retried !== undefined) return retried.startMs
+
+    // Any new windows that are left are damaged
+    return newRanges[0]?.startMs ?? null
   }
 
   /**
@@ -250,10 +273,8 @@ export class Shipping {
    */
   #dueParts(ranges: readonly TimeRange[]): TimeRange[] {
     const { storage, status } = this.#deps
-    return intersection(
-      ranges,
-      before(Math.max(this.#windowAt(storage.dueUntilMs()).startMs, status().uploadedUntilMs)),
-    )
+    const completeUntilMs = this.#windowAt(storage.dueUntilMs()).startMs
+    return intersection(ranges, before(Math.max(completeUntilMs, status().uploadedUntilMs)))
   }
 
   #windowAt(timeMs: number): TimeRange {

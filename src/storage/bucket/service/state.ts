@@ -32,8 +32,9 @@ export type UploadedBlock = Readonly<{
   ulid: string
   /** Null for a foreign block: one with series of all shards, such as Prometheus writes. */
   shard: BlockShard | null
-  /** The parts of its time for which the bucket had blocks, and whether there are other parts. */
+  /** The parts of its time for which the bucket had blocks. */
   ranges: readonly TimeRange[]
+  /** Whether it also has times outside `ranges`. */
   hasGaps: boolean
   /**
    * The hashed sources (from meta.json) of all raw blocks that the bucket has had of its time. Release 0.3 did not
@@ -46,21 +47,28 @@ export type UploadedBlock = Readonly<{
   deletions: number
 }>
 
+const formatVersion = 1
+/** The format of all files of the state. Their checksum covers `value`. */
 const format: StateFormat<Readonly<{ version: number; hive: string; value: unknown }>> = {
   shape: object({ version: count, hive: text, value: (value) => value }),
   checked: ({ value }) => JSON.stringify(value),
 }
 
+/** The bucket that a target names. A target is the bucket, a space, and the external labels in braces. */
+function withoutLabels(target: string): string {
+  return target.replace(/ \{.*/s, '')
+}
+
 export class HistoryState {
   readonly #deps: HistoryStateDependencies
-  #recorded: Readonly<{ target: string; coverage: Coverage }> | null
-  #uploaded: Readonly<{ target: string; blocks: readonly UploadedBlock[] }> | null
+  #recordedCoverage: Readonly<{ target: string; coverage: Coverage }> | null
+  #uploadedBlocks: Readonly<{ target: string; blocks: readonly UploadedBlock[] }> | null
   #deletions: readonly Deletion[] = []
 
   constructor(deps: HistoryStateDependencies) {
     this.#deps = deps
-    this.#recorded = this.read('coverage.json')
-    this.#uploaded = this.read('uploaded.json')
+    this.#recordedCoverage = this.read('coverage.json')
+    this.#uploadedBlocks = this.read('uploaded.json')
   }
 
   get target(): string {
@@ -68,13 +76,11 @@ export class HistoryState {
   }
 
   get coverage(): Coverage {
+    if (this.#recordedCoverage === null) return noCoverage
     // Only the bucket is compared, not the labels. The coverage stays valid after a change of labels, because blocks
     // that are no longer this server's count as lost.
-    // A target is the bucket, a space, and the labels in braces.
-    const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
-    return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target)
-      ? this.#recorded.coverage
-      : noCoverage
+    const { target, coverage } = this.#recordedCoverage
+    return withoutLabels(target) === withoutLabels(this.target) ? coverage : noCoverage
   }
 
   get deletions(): readonly Deletion[] {
@@ -82,23 +88,25 @@ export class HistoryState {
   }
 
   get uploaded(): readonly UploadedBlock[] {
-    return this.#uploaded?.target === this.target ? this.#uploaded.blocks : []
+    return this.#uploadedBlocks?.target === this.target ? this.#uploadedBlocks.blocks : []
   }
 
   noteUploaded(blocks: readonly UploadedBlock[]): void {
-    this.#uploaded = { target: this.target, blocks }
-    this.#write('uploaded.json', this.#uploaded)
+    this.#uploadedBlocks = { target: this.target, blocks }
+    this.#writeFile('uploaded.json', this.#uploadedBlocks)
   }
 
   /** Stores a coverage, unless it is not newer, or was made for another target. */
   record(target: string, coverage: Coverage): void {
     if (target !== this.target || coverage.revision <= this.coverage.revision) return
-    this.#recorded = { target, coverage }
+    this.#recordedCoverage = { target, coverage }
     try {
-      this.#write('coverage.json', this.#recorded)
+      this.#writeFile('coverage.json', this.#recordedCoverage)
     } catch (thrown) {
-      // Retention needs the record to free the disk. After a restart, the older one only causes more comparisons.
-      if (!(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
+      // On a full disk the coverage stays in memory, because retention needs it to free space. After a restart, the
+      // older coverage in the file only causes more comparisons.
+      const isDiskFull = thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
+      if (!isDiskFull) throw thrown
     }
   }
 
@@ -115,9 +123,9 @@ export class HistoryState {
     await this.#deps.onDeletions(this.#deletions)
   }
 
-  #write(name: string, value: unknown): void {
+  #writeFile(name: string, value: unknown): void {
     const { disk, directory, hive } = this.#deps
-    writeState(disk, `${directory}/${name}`, format, { version: 1, hive, value })
+    writeState(disk, `${directory}/${name}`, format, { version: formatVersion, hive, value })
   }
 
   /** Null if the file is missing, damaged, or that of another storage. */
@@ -125,8 +133,11 @@ export class HistoryState {
     const { disk, directory, logger } = this.#deps
     const path = `${directory}/${name}`
     const { value: file, problem } = readState(disk, path, format)
-    if (problem === null) return file?.version === 1 && file.hive === this.#deps.hive ? (file.value as T) : null
-    logger.warn({ path, err: problem }, 'the file is damaged: it is made again from the bucket')
-    return null
+    if (problem !== null) {
+      logger.warn({ path, err: problem }, 'the file is damaged: it is made again from the bucket')
+      return null
+    }
+    if (file?.version !== formatVersion || file.hive !== this.#deps.hive) return null
+    return file.value as T
   }
 }

@@ -11,7 +11,7 @@ import type { Deleting } from './deleting.ts'
 import type { Shipping } from './shipping.ts'
 
 /** How often new blocks are looked for, to upload them. */
-const uploadEveryMsUsual = 30_000
+const uploadEveryMsDefault = 30_000
 /** The wait after the start, during a backlog, and after a hive has reassigned its work. */
 const shortWaitMs = 3_000
 /** The wait after a failure in a hive. It is short, because often a node has only just joined or left. */
@@ -67,20 +67,21 @@ export function startUploadLoop({
   hive,
   clock,
   logger,
-  uploadEveryMs = uploadEveryMsUsual,
+  uploadEveryMs = uploadEveryMsDefault,
 }: UploadLoopDependencies): UploadLoop {
   /** Whether this node uploads and compacts now. */
-  let isAtWork = hive === null
+  let isUploader = hive === null
   let timer: Timer
-  let isClosed = false
+  let isStopped = false
   let isRunning = false
   // When the next run begins, on the monotonic clock
-  let dueMs = 0
+  let nextRunMs = 0
 
   const troubles: Record<'upload' | 'deletion', string | null> = { upload: null, deletion: null }
-  const setTrouble = (task: keyof typeof troubles, why: string | null): void => {
-    if (why !== null && why !== troubles[task] && !isClosed) logger.warn({ err: why }, failureMessages[task])
-    troubles[task] = why
+  const setTrouble = (task: keyof typeof troubles, problem: string | null): void => {
+    const isNewProblem = problem !== null && problem !== troubles[task]
+    if (isNewProblem && !isStopped) logger.warn({ err: problem }, failureMessages[task])
+    troubles[task] = problem
   }
 
   // Uploads and retention depend on the wall clock, so they pause while this node's may be wrong
@@ -92,29 +93,32 @@ export function startUploadLoop({
   const upload = async (): Promise<boolean> => {
     try {
       await hive?.exchange.pull()
-      isAtWork = hive === null || (await hive.turns.isAtWork())
-      // The uploading node reconciles the deletions of storage and bucket. Another node only ensures that data which it
-      // has brought along, as from a Prometheus, is not hit by the deletions of an earlier server.
-      await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
+      isUploader = hive === null || (await hive.turns.isAtWork())
+
+      // The uploading node reconciles the deletions of storage and bucket. Another node only ensures that the data with
+      // which it joined, as from a Prometheus, is not hit by the deletions of an earlier server.
+      await (isUploader ? deleting.repeatMissed() : deleting.skipUnrelated())
       await deleting.noteBucket()
 
       if (!mayWrite()) {
         // Queries and retention still need to know which samples the bucket has. The history thread reports why this
         // server may not write.
-        if (isAtWork) await shipping.observe()
+        if (isUploader) await shipping.observe()
         setTrouble('upload', null)
         setTrouble('deletion', null)
         return false
       }
 
       // After a crash, a server is `recovering` until it is sure not to be a copy of a running one. Deletions wait.
-      if (client.status!.standing.state !== 'recovering')
-        setTrouble('deletion', await client.call('uploadDeletions', null).then(() => null, messageOf))
+      if (client.status!.standing.state !== 'recovering') {
+        const problem = await client.call('uploadDeletions', null).then(() => null, messageOf)
+        setTrouble('deletion', problem)
+      }
 
       // Blocks left from an earlier run are uploaded, or dropped if another node uploads now
-      await client.call(isAtWork ? 'upload' : 'drop', null)
-      const hasMore = isAtWork && (await shipping.run())
-      if (isAtWork) await hive?.exchange.announce()
+      await client.call(isUploader ? 'upload' : 'drop', null)
+      const hasMore = isUploader && (await shipping.run())
+      if (isUploader) await hive?.exchange.announce()
       setTrouble('upload', null)
       return hasMore
     } catch (thrown) {
@@ -127,14 +131,14 @@ export function startUploadLoop({
   }
 
   const compact = async (): Promise<void> => {
-    // a backlog is worked off job by job, until it is time for uploads again
+    // A backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
+    const mayContinue = (): boolean => !isStopped && !isClockDoubted() && clock.monotonicMs() < untilMs
     try {
-      let hasMore = isAtWork
-      while (hasMore && !isClosed && !isClockDoubted() && clock.monotonicMs() < untilMs)
-        hasMore = await client.call('compact', null)
+      let hasMore = isUploader
+      while (hasMore && mayContinue()) hasMore = await client.call('compact', null)
     } catch (thrown) {
-      if (!isClosed)
+      if (!isStopped)
         logger.warn(
           { err: messageOf(thrown) },
           'Blocks in the bucket are not compacted now: it is tried again in an hour',
@@ -142,9 +146,9 @@ export function startUploadLoop({
     }
   }
 
-  const uploadAfter = (delayMs: number): void => {
-    dueMs = clock.monotonicMs() + delayMs
-    if (!isClosed) timer = clock.after(delayMs, () => void run())
+  const scheduleRun = (delayMs: number): void => {
+    nextRunMs = clock.monotonicMs() + delayMs
+    if (!isStopped) timer = clock.after(delayMs, () => void run())
   }
 
   // `ClockJump.check` returns true for a while after the wall clock has jumped ahead, and the work is then skipped
@@ -152,30 +156,33 @@ export function startUploadLoop({
   const retentionJump = new ClockJump(clock, trustAfterMs.retention)
   const run = async (): Promise<void> => {
     isRunning = true
-    const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())
+    const isClockTrusted = !uploadJump.check() && !isClockDoubted()
+    const hasMore = isClockTrusted && (await upload())
     void repair.run({ isUrgent: false })
     // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each
     // block only once.
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
 
-    if (hasMore) uploadAfter(shortWaitMs)
-    else if (hive !== null && troubles.upload !== null) uploadAfter(hiveRetryMs)
-    else uploadAfter(uploadEveryMs)
+    if (hasMore) scheduleRun(shortWaitMs)
+    else if (hive !== null && troubles.upload !== null) scheduleRun(hiveRetryMs)
+    else scheduleRun(uploadEveryMs)
   }
 
-  uploadAfter(shortWaitMs)
+  scheduleRun(shortWaitMs)
   // When the hive reassigns work, uploads may have passed to this node, so the next run is brought forward
   const unwatch = hive?.membership.work.onChange(() => {
-    if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + shortWaitMs) return
+    if (isRunning || isUploader) return
+    const isNextRunSoon = nextRunMs <= clock.monotonicMs() + shortWaitMs
+    if (isNextRunSoon) return
     timer.cancel()
-    uploadAfter(shortWaitMs)
+    scheduleRun(shortWaitMs)
   })
 
   return {
     troubles,
     stop() {
-      isClosed = true
+      isStopped = true
       repair.stop()
       timer.cancel()
       unwatch?.()

@@ -12,17 +12,25 @@ import { History } from '../history.ts'
 import type { BucketPorts } from '../clients/requests.ts'
 import type { WorkerPort } from '../../../core/ports/compute.ts'
 import { columnBuffers } from '../../../promql/engine.ts'
-import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
-import { failureOf, PendingCalls } from './pending-calls.ts'
+import type {
+  CallRequest,
+  CallResponse,
+  FromHistory,
+  HistoryCall,
+  HistorySetup,
+  LocalStorage,
+  ToHistory,
+} from './protocol.ts'
+import { failureReply, PendingCalls } from './pending-calls.ts'
 import { readChunks, readSamples } from './raw-reads.ts'
 import { readLeaves, readRaw, readSeries } from './reads.ts'
 
 type Handlers = Readonly<{
   [Name in HistoryCall]: (
-    request: HistoryCalls[Name][0],
+    request: CallRequest<Name>,
     cancel: Cancel,
     storage: LocalStorage,
-  ) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
+  ) => Promise<CallResponse<Name>> | CallResponse<Name>
 }>
 
 /** How long a reload or a shutdown waits for the bucket. */
@@ -60,14 +68,18 @@ export function startHistory(
     logger,
     history,
   })
-  // The work continues in the background if it takes longer
+  // Waits at most `claimWaitMs`. Work that takes longer continues in the background.
   const waitBriefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
 
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
-  // protocol.ts declares the calls. Those without a result respond with null, hence `(work, null)`. A call that writes
-  // first requires the claim, which throws if another server has the labels.
+  // protocol.ts declares the calls. Those without a result respond with null. A call that writes first requires the
+  // claim, which throws if another server has the labels.
   const handlers: Handlers = {
-    list: async () => (await history.listAgain(), await claimant.start(), null),
+    async list() {
+      await history.listAgain()
+      await claimant.start()
+      return null
+    },
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
     series: (request, cancel) => {
       // Charges the request's slot in the query memory that all threads share
@@ -81,32 +93,57 @@ export function startHistory(
       readRaw(history, request, readSamples, { storage, clock: ports.clock, memory }, cancel),
     chunks: (request, cancel, storage) =>
       readRaw(history, request, readChunks, { storage, clock: ports.clock, memory }, cancel),
-    identify: async ({ externalLabels }) => (await waitBriefly(claimant.relabel(externalLabels)), null),
+    async identify({ externalLabels }) {
+      await waitBriefly(claimant.relabel(externalLabels))
+      return null
+    },
     async upload() {
       if (history.hasWaitingBlocks) await claimant.require('samples')
-      return (await history.upload(), null)
+      await history.upload()
+      return null
     },
     ship: (window) => claimant.require('samples').then(() => history.ship(window)),
-    discard: async (ulid) => (await history.discard(ulid), null),
+    async discard(ulid) {
+      await history.discard(ulid)
+      return null
+    },
     check: (request) => history.check(request),
-    extract: async (request) => (await history.extract(request), null),
-    hide: (deletions) => (history.hide(deletions), null),
+    async extract(request) {
+      await history.extract(request)
+      return null
+    },
+    hide(deletions) {
+      history.hide(deletions)
+      return null
+    },
     earlierDeletions: () => history.earlierDeletions(),
     async uploadDeletions() {
       if (history.unlistedDeletions().length === 0) return null
       await claimant.require('deletions')
-      return (await history.uploadDeletions(), null)
+      await history.uploadDeletions()
+      return null
     },
-    drop: async () => (await history.drop(), null),
+    async drop() {
+      await history.drop()
+      return null
+    },
     compact: () => history.compact(),
-    emptyCache: () => (history.emptyCache(), null),
+    emptyCache() {
+      history.emptyCache()
+      return null
+    },
     status: () => history.status(),
     overview: () => history.overview(),
-    close: async () => (await waitBriefly(claimant.close()), await history.close(), null),
+    async close() {
+      await waitBriefly(claimant.close())
+      await history.close()
+      return null
+    },
   }
 
-  // The unfinished calls in both directions: from the main thread, by id, and to it
-  const running = new Map<number, Cancel>()
+  // The unfinished calls from the main thread, by id
+  const runningCalls = new Map<number, Cancel>()
+  // The unfinished requests to the main thread
   const localCalls = new PendingCalls()
   // A call that needs local samples requests them from the main thread
   const storageFor = (call: number): LocalStorage => {
@@ -120,22 +157,21 @@ export function startHistory(
 
   port.onMessage((received) => {
     const message = received as ToHistory
-    if (message.kind === 'cancel') return running.get(message.id)?.cancel()
+    if (message.kind === 'cancel') return runningCalls.get(message.id)?.cancel()
     // The main thread's response to a request of `storageFor`
     if (message.kind !== 'call') return localCalls.settle(message)
 
     const { id, name, body } = message
     const cancel = new Cancel()
-    running.set(id, cancel)
+    runningCalls.set(id, cancel)
     const handler = handlers[name] as (request: unknown, cancel: Cancel, storage: LocalStorage) => unknown
     Promise.resolve()
       .then(() => handler(body, cancel, storageFor(id)))
       .then(
-        (response) =>
-          port.send(
-            { kind: 'answer', id, body: response } satisfies FromHistory,
-            name === 'leaves' ? buffersOf(response) : [],
-          ),
+        (response) => {
+          const transferred = name === 'leaves' ? transferableBuffers(response) : []
+          port.send({ kind: 'answer', id, body: response } satisfies FromHistory, transferred)
+        },
         (thrown: unknown) => {
           if (!(thrown instanceof PromhiveError))
             post({
@@ -144,36 +180,36 @@ export function startHistory(
               fields: { err: (thrown as Error).stack },
               message: 'BUG: the history has failed',
             })
-          post(failureOf(id, thrown))
+          post(failureReply(id, thrown))
         },
       )
       .finally(() => {
         // Stops what a failed call may still be fetching
         cancel.cancel()
-        running.delete(id)
+        runningCalls.delete(id)
         // After a query, collect garbage only if there is too much. When idle, collect smaller amounts too. That needs
         // no timer, because calls for uploads come at regular intervals.
         if (['leaves', 'samples', 'chunks'].includes(name)) memory.limitGarbage()
-        else if (running.size === 0) memory.trim()
+        else if (runningCalls.size === 0) memory.trim()
       })
   })
 }
 
 /** The memory of a query's results, which is transferred to the main thread instead of copied. */
-function buffersOf(response: unknown): ArrayBuffer[] {
-  return columnBuffers((response as HistoryCalls['leaves'][1]).flatMap(({ results }) => results))
+function transferableBuffers(response: unknown): ArrayBuffer[] {
+  return columnBuffers((response as CallResponse<'leaves'>).flatMap(({ results }) => results))
 }
 
 function forwardingLogger(post: (message: FromHistory) => void): Logger {
-  const at =
+  const forwardAtLevel =
     (level: 'debug' | 'info' | 'warn' | 'error'): Logger['info'] =>
     (fields, message) =>
       post({ kind: 'log', level, fields, message })
   const logger: Logger = {
-    debug: at('debug'),
-    info: at('info'),
-    warn: at('warn'),
-    error: at('error'),
+    debug: forwardAtLevel('debug'),
+    info: forwardAtLevel('info'),
+    warn: forwardAtLevel('warn'),
+    error: forwardAtLevel('error'),
     child: () => logger,
   }
   return logger

@@ -36,12 +36,14 @@ export type CleanedBlock = Readonly<
   )
 >
 
+const ulidLength = 26
+
 /** Logs nothing, because the tool's own output reports each removal. */
 function removeBlock(bucket: Bucket, block: BucketRemoval, nowMs: number): Promise<void> {
   return removeBlocks({ bucket, clock: { nowMs: () => nowMs }, logger: silentLogger }, [block])
 }
 
-const writers: Record<Mark, (bucket: Bucket, ulid: string, details: string, nowMs: number) => Promise<void>> = {
+const markWriters: Record<Mark, (bucket: Bucket, ulid: string, details: string, nowMs: number) => Promise<void>> = {
   [marks.deletion]: (bucket, ulid, details, nowMs) =>
     removeBlock(bucket, { ulid, reason: 'requested', details }, nowMs),
   [marks.damage]: markAsDamaged,
@@ -56,15 +58,18 @@ export async function* changeMarks(
   { mark, details, remove, dryRun }: MarkChange,
   nowMs: number,
 ): AsyncGenerator<Readonly<{ ulid: string; isChanged: boolean }>> {
-  const blocks = await filesByBlock(bucket)
+  const filesByUlid = await filesByBlock(bucket)
   for (const ulid of ulids)
-    if (!blocks.has(ulid)) throw new PromhiveError('NOT_FOUND', `cannot mark ${ulid}: ${bucket.name} has no such block`)
+    if (!filesByUlid.has(ulid))
+      throw new PromhiveError('NOT_FOUND', `cannot mark ${ulid}: ${bucket.name} has no such block`)
 
   for (const ulid of ulids) {
-    const isMarked = blocks.get(ulid)!.some(({ key }) => key === `${ulid}/${mark}`)
+    const isMarked = filesByUlid.get(ulid)!.some(({ key }) => key === `${ulid}/${mark}`)
     const isChanged = remove ? isMarked : !isMarked
-    if (isChanged && !dryRun)
-      await (remove ? removeMark(bucket, ulid, mark) : writers[mark](bucket, ulid, details, nowMs))
+    if (isChanged && !dryRun) {
+      if (remove) await removeMark(bucket, ulid, mark)
+      else await markWriters[mark](bucket, ulid, details, nowMs)
+    }
     yield { ulid, isChanged }
   }
 }
@@ -75,19 +80,21 @@ export async function* removeDueBlocks(
   { deleteDelayMs, dryRun }: Readonly<{ deleteDelayMs: number; dryRun: boolean }>,
   nowMs: number,
 ): AsyncGenerator<CleanedBlock> {
-  const mayBeLastCopy = await lastCopyTest(bucket, nowMs, dryRun)
+  const mayBeLastCopy = await makeLastCopyTest(bucket, nowMs, dryRun)
   for (const [ulid, files] of await filesByBlock(bucket)) {
-    const has = (name: string): boolean => files.some(({ key }) => key === `${ulid}/${name}`)
-    const markedMs = has(marks.deletion) ? await readDeletionMark(bucket, ulid) : null
-    if (markedMs === null && has('meta.json')) continue
+    const hasFile = (name: string): boolean => files.some(({ key }) => key === `${ulid}/${name}`)
+    const markedMs = hasFile(marks.deletion) ? await readDeletionMark(bucket, ulid) : null
+    if (markedMs === null && hasFile('meta.json')) continue
 
     const block = { ulid, isMarked: markedMs !== null }
     // The name of a block does not tell its age, because Promhive names blocks by the end of their samples.
-    // The result is NaN if the bucket does not report the time of a file.
+    // `writtenMs` is NaN if the bucket does not report the time of a file.
     const writtenMs = files.reduce((newest, { modifiedMs = NaN }) => Math.max(newest, modifiedMs), -Infinity)
     const dueMs = markedMs === null ? writtenMs + abandonedAfterMs : markedMs + deleteDelayMs
+
     if (Number.isNaN(dueMs)) yield { ...block, kind: 'unknown age' }
     else if (dueMs > nowMs) yield { ...block, kind: 'not due', dueMs }
+    // `lacksDescription` asks the bucket for the meta.json itself, in case only the list lacked it
     else if (markedMs === null && !(await lacksDescription(bucket, ulid))) yield { ...block, kind: 'complete' }
     else if (await mayBeLastCopy(ulid)) yield { ...block, kind: 'last copy' }
     else {
@@ -99,8 +106,11 @@ export async function* removeDueBlocks(
   }
 }
 
-/** Tests whether a block was merged into one that may be damaged. A dry run knows only damage that is recorded. */
-async function lastCopyTest(
+/**
+ * Returns a test of whether a block was merged into one that may be damaged. A dry run knows only damage that is
+ * recorded.
+ */
+async function makeLastCopyTest(
   bucket: Bucket,
   nowMs: number,
   dryRun: boolean,
@@ -115,15 +125,20 @@ async function lastCopyTest(
   return async (ulid) => {
     const block = blocks.get(ulid)
     if (block === undefined) return false
-    if (mergedFrom(block, damaged).length > 0) return true
-    return !dryRun && !(await checks.areIntact(mergedFrom(block, staying)))
+    const damagedSuccessors = mergedFrom(block, damaged)
+    if (damagedSuccessors.length > 0) return true
+    if (dryRun) return false
+    const successors = mergedFrom(block, staying)
+    return !(await checks.areIntact(successors))
   }
 }
 
 async function filesByBlock(bucket: Bucket): Promise<Map<string, BucketObject[]>> {
   const pages: (readonly BucketObject[])[] = []
-  for await (const page of bucket.list('')) pages.push(page)
-  // The key of a block's file is its ULID of 26 characters, a slash, and a path
-  const files = pages.flat().filter(({ key }) => key[26] === '/' && isUlid(key.slice(0, 26)))
-  return Map.groupBy(files, ({ key }) => key.slice(0, 26))
+  const noPrefix = ''
+  for await (const page of bucket.list(noPrefix)) pages.push(page)
+
+  // The key of a block's file is its ULID, a slash, and a path
+  const files = pages.flat().filter(({ key }) => key[ulidLength] === '/' && isUlid(key.slice(0, ulidLength)))
+  return Map.groupBy(files, ({ key }) => key.slice(0, ulidLength))
 }

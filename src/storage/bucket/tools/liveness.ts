@@ -15,7 +15,7 @@ export type LivenessOptions = Readonly<{
 
 export type Liveness = Readonly<{ kind: 'stopped' } | { kind: 'running' | 'unknown'; claim: Claim }>
 
-/** Long enough for a running server to check its claim once, and so to find the probe (see `livenessOf`). */
+/** Long enough for a running server to check its claim once, and so to find the probe (see `checkLiveness`). */
 const probeWaitMs = 1.5 * renewEveryMsUsual
 const pollEveryMs = 5_000
 
@@ -27,7 +27,7 @@ export async function refuseIfRunning(
   options: LivenessOptions,
 ): Promise<void> {
   if (options.force) return
-  const liveness = await livenessOf(claims, opened, options)
+  const liveness = await checkLiveness(claims, opened, options)
   if (liveness.kind === 'stopped') return
 
   const server = `a server with the labels ${printLabels(liveness.claim.labels)}`
@@ -48,7 +48,7 @@ export async function refuseIfRunning(
  * Whether a holder of these claims is running. An idle server renews its claim only when it finds a probe in the
  * bucket, so this writes one and waits. A dry run may not write, and gives `unknown`; --force assumes `stopped`.
  */
-export async function livenessOf(
+export async function checkLiveness(
   claims: readonly Claim[],
   { bucket, ports: { clock } }: OpenedBucket,
   { dryRun, force, onWait }: LivenessOptions,
@@ -63,9 +63,9 @@ export async function livenessOf(
   const { labels } = activeClaims[0]!
   onWait(labels, probeWaitMs)
   await probe(bucket, activeClaims)
-  // A claim was renewed if its time is none of those from before the probe
-  const isRenewed = (claim: Claim): boolean =>
-    !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
+
+  const timesBeforeProbe = new Set(claims.map(({ renewedMs }) => renewedMs))
+  const isRenewed = (claim: Claim): boolean => !claim.isStopped && !timesBeforeProbe.has(claim.renewedMs)
   for (let waitedMs = 0; running === undefined && waitedMs < probeWaitMs; waitedMs += pollEveryMs) {
     await clock.sleep(pollEveryMs)
     running = holdersOf(labels, await readClaims(bucket, labels)).find(isRenewed)

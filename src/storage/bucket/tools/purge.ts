@@ -18,8 +18,13 @@ import { renamed } from '../identity/renamed-catalog.ts'
 import { findDeleted, purgeBlock } from '../purge.ts'
 import type { OpenedBucket } from './opened-bucket.ts'
 
-/** `series` of the block's series had deleted samples. `replacement` is null if nothing is left, and in a dry run. */
-export type PurgedBlock = Readonly<{ block: Catalog['blocks'][number]; series: number; replacement: string | null }>
+export type PurgedBlock = Readonly<{
+  block: Catalog['blocks'][number]
+  /** The number of its series that had deleted samples. */
+  series: number
+  /** The ULID of the new block. Null if nothing is left, and in a dry run. */
+  replacement: string | null
+}>
 
 export type PurgeOptions = Readonly<{
   dryRun: boolean
@@ -37,44 +42,56 @@ export type PurgeResult = Readonly<{
   openChanges: Lineage['shared']
 }>
 
+const noDiskLimit = Infinity
+const pageCacheBytes = 8 * 1024 * 1024
+/** A maximum age at which no earlier check of a block is reused. */
+const alwaysDownload = 0
+
 /** A block that fails does not hold up the others. */
 export async function purgeBlocks(
-  { bucket, catalog: listed, ports }: OpenedBucket,
+  { bucket, catalog: listedCatalog, ports }: OpenedBucket,
   { dryRun, includesOtherServers, onPurged }: PurgeOptions,
 ): Promise<PurgeResult> {
   const { disk, temporary } = ports
-  const lineage = lineageOf(listed, ports.clock.nowMs())
+  const lineage = lineageOf(listedCatalog, ports.clock.nowMs())
   // Lists blocks and deletions under the present labels of their servers
-  const catalog = renamed(listed, lineage)
-  const deletions = catalog.deletions.map((one) => ({
-    ...one,
-    ofAllServers: one.ofAllServers && includesOtherServers,
+  const catalog = renamed(listedCatalog, lineage)
+  const deletions = catalog.deletions.map((deletion) => ({
+    ...deletion,
+    ofAllServers: deletion.ofAllServers && includesOtherServers,
   }))
 
-  const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
+  const files = new FetchedFiles(disk, `${temporary}/indexes`, noDiskLimit)
   const problems = [...catalog.problems]
   let purgedCount = 0
   for (const { block, markedForDeletionMs } of catalog.entries) {
     // Skip blocks that are about to be removed, or that no deletion applies to
     if (markedForDeletionMs !== null || deletedIn(block, deletions) === null) continue
     try {
-      const open = await RemoteBlock.open(block, new Fetcher(bucket, files), new PageCache(8 << 20), new Cancel())
-      const { found, series } = await findDeleted(open, deletions).finally(() => open.close())
+      const remoteBlock = await RemoteBlock.open(
+        block,
+        new Fetcher(bucket, files),
+        new PageCache(pageCacheBytes),
+        new Cancel(),
+      )
+      const { found, series } = await findDeleted(remoteBlock, deletions).finally(() => remoteBlock.close())
       if (series === 0) continue
 
       const deps = { ...ports, bucket, logger: silentLogger, directory: `${temporary}/blocks` }
-      onPurged({ block, series, replacement: dryRun ? null : await purgeBlock(block, found, deps) })
+      const replacement = dryRun ? null : await purgeBlock(block, found, deps)
+      onPurged({ block, series, replacement })
       purgedCount++
     } catch (thrown) {
       problems.push(`cannot purge ${block.ulid}: ${messageOf(thrown)}`)
       // The check gives a damaged block its mark. If that fails too, the problem above is still reported.
       if (isDamage(thrown) && !dryRun)
-        await checkBlock(block, { ageMsMax: 0, isOwn: false }, { ...ports, bucket }).catch(() => {})
+        await checkBlock(block, { ageMsMax: alwaysDownload, isOwn: false }, { ...ports, bucket }).catch(() => {})
     } finally {
       // Free the disk space of the files fetched for this block
       files.forget(() => true)
     }
   }
+
   files.close()
   disk.remove(temporary)
 
@@ -93,9 +110,9 @@ export async function purgeBlocks(
  */
 function changesThatDelayPurges(catalog: Catalog, lineage: Lineage): Lineage['shared'] {
   return lineage.shared.filter(({ kind, from, to }) => {
-    const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
+    const deletionsOfNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
     const isAffected = catalog.blocks.some(
-      (block) => block.labels === from && deletedIn(block, ofNewLabels, [to]) !== null,
+      (block) => block.labels === from && deletedIn(block, deletionsOfNewLabels, [to]) !== null,
     )
     return kind !== 'fork' && isAffected
   })

@@ -7,7 +7,7 @@ import { labelsEqual, printLabels, type Labels } from '../../../core/model/label
 import { holdersOf, putClaim, type Claim } from '../identity/claims.ts'
 import { lineageOf } from '../identity/lineage.ts'
 import { isKnown } from '../identity/rename-check.ts'
-import { livenessOf, refuseIfRunning, type Liveness, type LivenessOptions } from './liveness.ts'
+import { checkLiveness, refuseIfRunning, type Liveness, type LivenessOptions } from './liveness.ts'
 import type { OpenedBucket } from './opened-bucket.ts'
 
 /** `successor`: the server's latest labels, if it has changed them since, and whether it is running under those. */
@@ -16,6 +16,10 @@ export type ReleasePlan = Readonly<{
   claims: readonly Claim[]
   successor: Readonly<{ labels: Labels; liveness: Liveness['kind'] }>
 }>
+
+/** A recorded change of labels takes effect after a waiting period. As of this time, all changes count. */
+const afterAllWaitingPeriodsMs = Infinity
+const noStorageId = ''
 
 /**
  * Throws if the labels are unknown, or their server may be running. A successor that has stopped loses its claims too;
@@ -34,21 +38,22 @@ export async function planRelease(
   const holders = holdersOf(labels, catalog.claims)
   await refuseIfRunning(`release ${name}`, holders, opened, options)
 
-  // The server's latest labels. With Infinity as the time, even a change that is still in its waiting period counts
-  const latestLabels = lineageOf(catalog, Infinity).presentOf(labels)
+  // The lineage follows the recorded changes of the server's labels
+  const latestLabels = lineageOf(catalog, afterAllWaitingPeriodsMs).presentOf(labels)
   const successors = labelsEqual(latestLabels, labels) ? [] : holdersOf(latestLabels, catalog.claims)
-  const { kind: liveness } = await livenessOf(successors, opened, options)
+  const { kind: liveness } = await checkLiveness(successors, opened, options)
 
   // The next server takes over the storage id in a released claim. Clear the id if the successor still runs under it
-  const claims = liveness === 'running' ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
+  const claims =
+    liveness === 'running' ? holders.map((claim) => ({ ...claim, id: noStorageId })) : [...holders, ...successors]
   return { labels, claims, successor: { labels: latestLabels, liveness } }
 }
 
 export async function releaseClaims(bucket: OpenedBucket['bucket'], { labels, claims }: ReleasePlan): Promise<void> {
   // Thanos' sidecar and releases before 0.5 make no claims, so their labels are released by an empty one
-  const unclaimed: Omit<Claim, 'isReleased'> = {
+  const emptyClaim: Omit<Claim, 'isReleased'> = {
     labels,
-    id: '',
+    id: noStorageId,
     hive: '',
     node: 0,
     term: 0,
@@ -57,5 +62,6 @@ export async function releaseClaims(bucket: OpenedBucket['bucket'], { labels, cl
     isStopped: true,
     replaced: [],
   }
-  for (const claim of claims.length === 0 ? [unclaimed] : claims) await putClaim(bucket, { ...claim, isReleased: true })
+  const claimsToRelease = claims.length === 0 ? [emptyClaim] : claims
+  for (const claim of claimsToRelease) await putClaim(bucket, { ...claim, isReleased: true })
 }

@@ -1,8 +1,8 @@
 // Records that two sets of external labels are those of one server, or of a server and its copy
 // (../identity/renames.ts).
 //
-// The kind `same` says the former, and gives the blocks of `from` to `to`. The kind `copy` moves no blocks. A claim is
-// the object in the bucket that says which server uses some labels.
+// The kind `same` means one server, and gives the blocks with the labels `from` to the labels `to`. The kind `copy`
+// moves no blocks. A claim is the object in the bucket that says which server uses some labels.
 import { PromhiveError } from '../../../core/base/errors.ts'
 import { labelsEqual, printLabels } from '../../../core/model/labels.ts'
 import { holdersOf } from '../identity/claims.ts'
@@ -12,6 +12,9 @@ import { isKnown, objectionTo } from '../identity/rename-check.ts'
 import { putRename, type Rename } from '../identity/renames.ts'
 import { refuseIfRunning, type LivenessOptions } from './liveness.ts'
 import type { OpenedBucket } from './opened-bucket.ts'
+
+/** A recorded change of labels takes effect after a waiting period. As of this time, all changes count. */
+const afterAllWaitingPeriodsMs = Infinity
 
 /** Throws if the rename is probably a mistake, or would take blocks from a running server. A dry run only checks. */
 export async function recordRename(
@@ -32,11 +35,11 @@ export async function recordRename(
       `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`,
     )
 
+  // `latestLabels` follows the recorded changes of a server's labels
+  const { presentOf: latestLabels } = lineageOf(catalog, afterAllWaitingPeriodsMs)
   // Blocks must not be taken from a running server. No check is needed if the owner itself has changed its labels:
   // then only other nodes of its hive can still be using the old ones.
-  // `presentOf` follows the recorded changes to the newest labels. With Infinity as the time, even recent ones count
-  const { presentOf } = lineageOf(catalog, Infinity)
-  if (kind === 'same' && presentOf(from) !== presentOf(to))
+  if (kind === 'same' && latestLabels(from) !== latestLabels(to))
     await refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), opened, options)
 
   if (!options.dryRun) await putRename(bucket, newRename({ from, to, kind }, catalog, ports.clock.nowMs()))

@@ -49,24 +49,37 @@ type Group = { readonly metas: BlockMeta[]; readonly minTime: number; maxTime: n
 /** `present`: the bucket has all samples of the group. Damage must not stop the upload of other groups. */
 type Merged = Readonly<{ kind: 'ready'; ulid: string } | { kind: 'present' } | { kind: 'damaged'; problem: string }>
 
-export async function uploadBlocks(opened: OpenedBucket, from: string, options: UploadOptions): Promise<UploadResult> {
+/** A recorded change of labels takes effect after a waiting period. As of this time, all changes count. */
+const afterAllWaitingPeriodsMs = Infinity
+const noDiskLimit = Infinity
+const noCacheBytes = 0
+/** The name of the node outside a hive. */
+const noNode = ''
+
+export async function uploadBlocks(
+  opened: OpenedBucket,
+  sourceDirectory: string,
+  options: UploadOptions,
+): Promise<UploadResult> {
   const { bucket, ports } = opened
   const { labels, dryRun, onProgress } = options
   const { disk, clock, temporary } = ports
   const catalog = catalogOfServer(opened.catalog, labels)
-  const { groups, problems } = groupsIn(disk, from)
+  const { groups, problems } = groupOverlappingBlocks(disk, sourceDirectory)
 
-  const merger = new GroupMerger({ ...opened, catalog }, from, labels)
+  const merger = new GroupMerger({ ...opened, catalog }, sourceDirectory, labels)
   const counts = { uploaded: 0, skipped: 0, damaged: problems.length }
   const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
   let doneBytes = 0
 
   const upload = async (path: string, { bytes }: Group): Promise<void> => {
     // The merged block has another size than the group, so its progress is capped until the upload has ended
-    const counting = countingBytes(bucket, (sent) => onProgress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
+    const countingBucket = countingBytes(bucket, (sentBytes) =>
+      onProgress(doneBytes + Math.min(sentBytes, bytes - 1), totalBytes),
+    )
     // In Thanos' terms: uploaded by a server rather than a compactor, and not downsampled
     const description = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
-    await uploadBlock(counting, disk, path, readMeta(disk, path), description)
+    await uploadBlock(countingBucket, disk, path, readMeta(disk, path), description)
   }
 
   try {
@@ -91,24 +104,24 @@ export async function uploadBlocks(opened: OpenedBucket, from: string, options: 
     disk.remove(temporary)
   }
 
-  const deletions = catalog.deletions.filter(
-    (one) => (one.ofAllServers || labelsEqual(one.owner, labels)) && touches(groups.map(rangeOf), one),
-  )
+  const deletions = catalog.deletions
+    .filter(({ ofAllServers, owner }) => ofAllServers || labelsEqual(owner, labels))
+    .filter((deletion) => touches(groups.map(rangeOf), deletion))
   return { counts, problems, servers: catalog.entries.map(({ block }) => block.labels), deletions }
 }
 
 /** The bucket as a server with these labels sees it: the blocks with its earlier labels count as its own. */
-function catalogOfServer(listed: Catalog, labels: Labels): Catalog {
-  // The lineage follows the recorded changes of labels. With Infinity as the time, pending ones count too.
-  const lineage = lineageOf(listed, Infinity, labels)
-  return withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
+function catalogOfServer(listedCatalog: Catalog, labels: Labels): Catalog {
+  // The lineage follows the recorded changes of labels
+  const lineage = lineageOf(listedCatalog, afterAllWaitingPeriodsMs, labels)
+  return withSharedPast(renamed(listedCatalog, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
 }
 
 /** Merges one group at a time, oldest first. It reads the bucket's blocks, to leave out the samples that they have. */
 class GroupMerger {
   /** Has the merged block until `release`. */
   readonly readyDirectory: string
-  readonly #from: string
+  readonly #sourceDirectory: string
   readonly #workDirectory: string
   readonly #files: FetchedFiles
   readonly #reader: HistoryReader
@@ -117,24 +130,28 @@ class GroupMerger {
   /** The source ids, as numbers, of this server's blocks that are not marked for deletion. */
   readonly #uploadedSources: ReadonlySet<number>
 
-  constructor({ bucket, catalog, ports: { disk, clock, temporary } }: OpenedBucket, from: string, labels: Labels) {
+  constructor(
+    { bucket, catalog, ports: { disk, clock, temporary } }: OpenedBucket,
+    sourceDirectory: string,
+    labels: Labels,
+  ) {
     this.readyDirectory = `${temporary}/ready`
-    this.#from = from
+    this.#sourceDirectory = sourceDirectory
     this.#workDirectory = `${temporary}/merged`
-    this.#files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
+    this.#files = new FetchedFiles(disk, `${temporary}/fetched`, noDiskLimit)
     this.#reader = new HistoryReader(new Fetcher(bucket, this.#files), { externalLabels: labels, replicaLabels: [] })
-    // `node` is '' outside a hive
-    this.#deps = { disk, clock, catalog, labels, node: '', open: (block) => this.#reader.open(block) }
+    this.#deps = { disk, clock, catalog, labels, node: noNode, open: (block) => this.#reader.open(block) }
     this.#bucketBlocks = catalog.blocks
-    this.#uploadedSources = new Set(
-      stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
-    )
+
+    const ownBlocks = stayingBlocks(catalog.entries).filter((block) => labelsEqual(block.labels, labels))
+    this.#uploadedSources = new Set(ownBlocks.flatMap((block) => [...block.sources]))
   }
 
   async merge({ metas, minTime, maxTime }: Group): Promise<Merged> {
     const { disk, labels } = this.#deps
     // The same labels and blocks always give the same source id
-    const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))
+    const fingerprint = JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])])
+    const source = ulidFrom(maxTime, fingerprint)
     if (this.#uploadedSources.has(sourceNumber(source))) return { kind: 'present' }
 
     // The order decides which sample is kept if several blocks have one with the same time
@@ -147,7 +164,7 @@ class GroupMerger {
       startMs: minTime,
       endMs: maxTime,
       directory: this.#workDirectory,
-      from: this.#from,
+      from: this.#sourceDirectory,
       parts,
       source,
       deletions: [],
@@ -180,22 +197,25 @@ class GroupMerger {
 }
 
 /** Oldest first. `problems` are those of blocks that cannot be opened. Throws if there are no blocks. */
-function groupsIn(disk: Disk, directory: string): Readonly<{ groups: Group[]; problems: string[] }> {
-  const { blocks, broken } = openBlocks(disk, new PageCache(0), directory)
+function groupOverlappingBlocks(disk: Disk, directory: string): Readonly<{ groups: Group[]; problems: string[] }> {
+  const { blocks, broken } = openBlocks(disk, new PageCache(noCacheBytes), directory)
   const groups: Group[] = []
   for (const block of blocks) {
     const { meta, sizeBytes } = block
     block.close()
-    if (groups.length === 0 || overlap(rangeOf(groups.at(-1)!), rangeOf(meta)) === null)
-      groups.push({ metas: [], minTime: meta.minTime, maxTime: meta.maxTime, bytes: 0 })
-    const group = groups.at(-1)!
+
+    let group = groups.at(-1)
+    if (group === undefined || overlap(rangeOf(group), rangeOf(meta)) === null) {
+      group = { metas: [], minTime: meta.minTime, maxTime: meta.maxTime, bytes: 0 }
+      groups.push(group)
+    }
     group.metas.push(meta)
     group.maxTime = Math.max(group.maxTime, meta.maxTime)
     group.bytes += sizeBytes
   }
 
   const problems = broken.map(({ ulid, error }) => `cannot upload block ${ulid}: ${messageOf(error)}`)
-  if (groups.length + problems.length === 0)
+  if (groups.length === 0 && problems.length === 0)
     throw new PromhiveError(
       'NOT_FOUND',
       `cannot upload ${directory}: it has no blocks. Name the parent directory of the blocks`,
@@ -205,18 +225,18 @@ function groupsIn(disk: Disk, directory: string): Readonly<{ groups: Group[]; pr
 
 /** @param onSent gets the bytes that the bucket has read so far. */
 function countingBytes(bucket: Bucket, onSent: (bytes: number) => void): Pick<Bucket, 'put' | 'get'> {
-  let sent = 0
+  let sentBytes = 0
   return {
     get: (key, range) => bucket.get(key, range),
     async put(key, { sizeBytes, read }) {
       await bucket.put(key, {
         sizeBytes,
         read(offset, length) {
-          onSent(sent + offset)
+          onSent(sentBytes + offset)
           return read(offset, length)
         },
       })
-      sent += sizeBytes
+      sentBytes += sizeBytes
     },
   }
 }

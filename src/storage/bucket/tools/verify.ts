@@ -10,41 +10,41 @@ import { FetchedFiles } from '../fetched-files.ts'
 import { Fetcher } from '../fetcher.ts'
 import { overlaps } from '../overview.ts'
 
+const noDiskLimit = Infinity
+const pageCacheBytes = 8 * 1024 * 1024
+/** An empty list of matchers selects all series. */
+const allSeries = [] as const
+
 /** Reads the index of each block and, with `withChunks`, its chunks. Returns a sentence for each problem. */
 export async function findProblems(
   bucket: Bucket,
   { blocks, partial, problems }: Catalog,
   { withChunks, disk, temporary }: Readonly<{ withChunks: boolean; disk: BucketPorts['disk']; temporary: string }>,
 ): Promise<string[]> {
-  const found = [
+  const findings = [
     ...problems,
     ...partial.map((ulid) => `${ulid} is half uploaded: it has no meta.json`),
     ...overlaps(blocks),
   ]
 
-  const files = new FetchedFiles(disk, temporary, Infinity)
+  const files = new FetchedFiles(disk, temporary, noDiskLimit)
   const fetcher = new Fetcher(bucket, files)
   const signal = new Cancel()
   try {
     for (const block of blocks) {
-      let series = 0
+      let seriesCount = 0
       try {
-        const open = await RemoteBlock.open(block, fetcher, new PageCache(8 << 20), signal)
-        // Without matchers, all series are read
-        await open.read(
-          [],
-          { startMs: block.minTime, endMs: block.maxTime - 1 },
-          withChunks,
-          signal,
-          () => void series++,
-        )
-        open.close()
-        if (series < block.series)
-          found.push(
-            `${block.ulid}: its index has ${series} series with samples in its time, and its meta.json says ${block.series}`,
-          )
+        const remoteBlock = await RemoteBlock.open(block, fetcher, new PageCache(pageCacheBytes), signal)
+        const range = { startMs: block.minTime, endMs: block.maxTime - 1 }
+        await remoteBlock.read(allSeries, range, withChunks, signal, () => void seriesCount++)
+        remoteBlock.close()
+
+        if (seriesCount < block.series) {
+          const inIndex = `its index has ${seriesCount} series with samples in its time`
+          findings.push(`${block.ulid}: ${inIndex}, and its meta.json says ${block.series}`)
+        }
       } catch (thrown) {
-        found.push(`${block.ulid}: ${messageOf(thrown)}`)
+        findings.push(`${block.ulid}: ${messageOf(thrown)}`)
       }
       // Frees the disk space of the files fetched for this block
       files.forget(() => true)
@@ -53,5 +53,5 @@ export async function findProblems(
     files.close()
     disk.remove(temporary)
   }
-  return found
+  return findings
 }

@@ -30,6 +30,9 @@ export type BackfillDependencies = Readonly<{
 /** A series with its samples in the given order. */
 export type BackfillSeries = { readonly labels: Labels; readonly columns: SampleColumns }
 
+/** A series whose samples are sorted by time. `nextIndex` is that of its first sample that is not written yet. */
+type SeriesCursor = BackfillSeries & { nextIndex: number }
+
 /** Writes samples as blocks of the same length, one for each range with samples. */
 export class BackfillBlocks {
   readonly written: BlockMeta[] = []
@@ -46,35 +49,43 @@ export class BackfillBlocks {
 
   /** Samples may be in any order. Among samples with the same time, the first one counts. */
   write(series: readonly BackfillSeries[]): void {
-    // `at` is the index of the series' first sample that is not written yet. Each round below writes one block
-    const sorted = series.map(({ labels, columns }) => ({ labels, columns: inOrder(columns), at: 0 }))
-    sorted.sort((a, b) => compareLabels(a.labels, b.labels))
+    const cursors = series.map(({ labels, columns }) => ({ labels, columns: inOrder(columns), nextIndex: 0 }))
+    cursors.sort((a, b) => compareLabels(a.labels, b.labels))
+
+    // Each round writes the block that has the oldest remaining sample
     for (;;) {
-      let first = Infinity
-      for (const { columns, at } of sorted) if (at < columns.length) first = Math.min(first, columns.times[at]!)
-      if (first === Infinity) return
-      const end = (Math.floor(first / this.blockMs) + 1) * this.blockMs
-      this.#writeUntil(sorted, end)
+      let oldestMs = Infinity
+      for (const { columns, nextIndex } of cursors)
+        if (nextIndex < columns.length) oldestMs = Math.min(oldestMs, columns.times[nextIndex]!)
+      if (oldestMs === Infinity) return
+
+      const endMs = (Math.floor(oldestMs / this.blockMs) + 1) * this.blockMs
+      this.#writeUntil(cursors, endMs)
     }
   }
 
-  #writeUntil(sorted: readonly { labels: Labels; columns: SampleColumns; at: number }[], end: number): void {
+  /** Writes the remaining samples before `endMs` as one block, and advances the cursors. */
+  #writeUntil(cursors: readonly SeriesCursor[], endMs: number): void {
     const { disk, newUlid } = this.#deps
     const writer = new BlockWriter(disk, this.#options.outputDirectory, newUlid())
     let minTime = Infinity
     let maxTime = -Infinity
     try {
-      for (let i = 0; i < sorted.length; i++) {
-        const each = sorted[i]!
-        const { labels, columns } = each
-        const from = each.at
-        while (each.at < columns.length && columns.times[each.at]! < end) each.at++
-        if (each.at === from) continue
+      for (let i = 0; i < cursors.length; i++) {
+        const cursor = cursors[i]!
+        const { labels, columns } = cursor
+        const from = cursor.nextIndex
+        let to = from
+        while (to < columns.length && columns.times[to]! < endMs) to++
+        if (to === from) continue
+        cursor.nextIndex = to
+
         minTime = Math.min(minTime, columns.times[from]!)
-        maxTime = Math.max(maxTime, columns.times[each.at - 1]!)
-        writer.add(labels, encodeChunks(columns, from, each.at))
-        this.#deps.onSeries(minTime, i + 1, sorted.length)
+        maxTime = Math.max(maxTime, columns.times[to - 1]!)
+        writer.add(labels, encodeChunks(columns, from, to))
+        this.#deps.onSeries(minTime, i + 1, cursors.length)
       }
+
       // The end of a block is exclusive. `shard: null` means that it may have series of all shards
       const meta = writer.finish({ minTime, maxTime: maxTime + 1, compaction: newCompaction(writer.ulid), shard: null })
       if (meta === null) return

@@ -27,7 +27,10 @@ export type OpenMetricsDependencies = BackfillDependencies &
 /** Bytes that are read at a time. A line may be as long. */
 const pieceBytes = 32 << 20
 /** Number of samples in memory, unless a single block has more. */
-const heldMax = 32 << 20
+const heldSamplesMax = 32 << 20
+/** `onRead` is called each time that this many more samples have been read. */
+const samplesPerReport = 65_536
+const initialSeriesCapacity = 8
 
 /**
  * Reads an OpenMetrics text, and writes a block for each aligned range with samples. If the text has more than
@@ -38,34 +41,36 @@ export function backfillOpenMetrics(
   input: TextSource,
   options: OpenMetricsOptions,
   deps: OpenMetricsDependencies,
-  samplesMax = heldMax,
+  samplesMax = heldSamplesMax,
 ): BlockMeta[] {
   deps.disk.makeDirectory(options.outputDirectory)
   const blocks = new BackfillBlocks(options, deps)
   const { blockMs } = blocks
 
-  // The first pass counts the samples by the start of their block. It keeps them in `all`, which becomes null if they
-  // are too many
-  const counts = new Map<number, number>()
-  let all: HeldSeries | null = new HeldSeries(options.labels)
+  // The first pass counts the samples by the start of their block. It keeps them in `allSeries`, which becomes null if
+  // they are too many
+  const samplesByBlockStart = new Map<number, number>()
+  let allSeries: HeldSeries | null = new HeldSeries(options.labels)
   let samples = 0
   let oldestMs = Infinity
-  for (const sample of samplesOf(input)) {
+  for (const sample of readSamples(input)) {
     oldestMs = Math.min(oldestMs, sample.timeMs)
-    const start = Math.floor(sample.timeMs / blockMs) * blockMs
-    counts.set(start, (counts.get(start) ?? 0) + 1)
-    if (++samples > samplesMax) all = null
-    all?.add(sample)
-    if ((samples & 0xffff) === 0) deps.onRead(samples, all?.series.length ?? null)
+    const blockStartMs = Math.floor(sample.timeMs / blockMs) * blockMs
+    samplesByBlockStart.set(blockStartMs, (samplesByBlockStart.get(blockStartMs) ?? 0) + 1)
+
+    samples++
+    if (samples > samplesMax) allSeries = null
+    allSeries?.add(sample)
+    if (samples % samplesPerReport === 0) deps.onRead(samples, allSeries?.series.length ?? null)
   }
 
   if (samples > 0) deps.onOldest?.(oldestMs)
-  if (all !== null) blocks.write(all.series)
+  if (allSeries !== null) blocks.write(allSeries.series)
   else {
-    for (const { from, until } of partsOf(counts, samplesMax)) {
+    for (const { from, until } of planPasses(samplesByBlockStart, samplesMax)) {
       const part = new HeldSeries(options.labels)
       deps.onPass(from)
-      for (const sample of samplesOf(input)) if (sample.timeMs >= from && sample.timeMs < until) part.add(sample)
+      for (const sample of readSamples(input)) if (sample.timeMs >= from && sample.timeMs < until) part.add(sample)
       blocks.write(part.series)
     }
   }
@@ -74,65 +79,73 @@ export function backfillOpenMetrics(
 
 type TimedSample = SampleEntry & Readonly<{ timeMs: number }>
 
-function* samplesOf(input: TextSource): Generator<TimedSample> {
+function* readSamples(input: TextSource): Generator<TimedSample> {
   try {
     for (const entry of readTextPieces(input, pieceBytes)) {
       if (entry.kind !== 'sample') continue
       if (entry.timeMs === null) throw new PromhiveError('BAD_REQUEST', 'expected timestamp for series got none')
-      if (!(Math.abs(entry.timeMs) < chunkTimeMax))
-        throw new PromhiveError('BAD_REQUEST', `timestamp ${entry.timeMs / 1000} is out of range`)
+      const isInRange = Math.abs(entry.timeMs) < chunkTimeMax
+      if (!isInRange) throw new PromhiveError('BAD_REQUEST', `timestamp ${entry.timeMs / 1000} is out of range`)
       yield entry as TimedSample
     }
   } catch (thrown) {
-    const why = messageOf(thrown)
-    const message = thrown instanceof PromhiveError && thrown.code === 'SCRAPE' ? `next: ${why}` : why
+    const reason = messageOf(thrown)
+    // The prefixes are those of promtool's messages
+    const isParseError = thrown instanceof PromhiveError && thrown.code === 'SCRAPE'
+    const message = isParseError ? `next: ${reason}` : reason
     throw new PromhiveError('BAD_REQUEST', `getting min and max timestamp: ${message}`, {}, thrown)
   }
 }
 
 /**
- * Divides the time into parts with at most this number of samples, or with a single range. `until` is exclusive.
- * @param counts number of samples by the start of their range.
+ * Divides the time into parts, each of which is read in one pass. A part has at most `samplesMax` samples, or a single
+ * block. `until` is exclusive.
  */
-function partsOf(counts: ReadonlyMap<number, number>, samplesMax: number): { from: number; until: number }[] {
+function planPasses(
+  samplesByBlockStart: ReadonlyMap<number, number>,
+  samplesMax: number,
+): { from: number; until: number }[] {
   const parts: { from: number; until: number }[] = []
-  let held = 0
-  const starts = [...counts.keys()].sort((a, b) => a - b)
-  for (const [i, start] of starts.entries()) {
+  let samplesInPart = 0
+  const starts = [...samplesByBlockStart.keys()].sort((a, b) => a - b)
+  for (const [i, blockStartMs] of starts.entries()) {
     const until = starts[i + 1] ?? Infinity
-    held += counts.get(start)!
-    if (parts.length > 0 && held <= samplesMax) parts.at(-1)!.until = until
+    samplesInPart += samplesByBlockStart.get(blockStartMs)!
+    if (parts.length > 0 && samplesInPart <= samplesMax) parts.at(-1)!.until = until
     else {
-      parts.push({ from: start, until })
-      held = counts.get(start)!
+      parts.push({ from: blockStartMs, until })
+      samplesInPart = samplesByBlockStart.get(blockStartMs)!
     }
   }
   return parts
 }
 
+/** Collects samples in memory, by series. */
 class HeldSeries {
   readonly series: BackfillSeries[] = []
-  readonly #extra: OpenMetricsOptions['labels']
+  readonly #extraLabels: OpenMetricsOptions['labels']
   readonly #byLabels = new Map<string, BackfillSeries>()
-  /** By the series' key in the text. Different keys may give the same labels, as when `#extra` overrides a label. */
-  readonly #byExposed = new Map<string, BackfillSeries>()
+  /** By the series' key in the text. Different keys may give the same labels, as when an extra label overrides one. */
+  readonly #byTextKey = new Map<string, BackfillSeries>()
 
-  constructor(extra: OpenMetricsOptions['labels']) {
-    this.#extra = extra
+  constructor(extraLabels: OpenMetricsOptions['labels']) {
+    this.#extraLabels = extraLabels
   }
 
   add({ key, labels, timeMs, value }: TimedSample): void {
-    let found = this.#byExposed.get(key)
-    if (found === undefined)
-      this.#byExposed.set(key, (found = this.#seriesOf(labelsFrom([...labelPairs(labels), ...this.#extra]))))
-    found.columns.push(timeMs, value)
+    let series = this.#byTextKey.get(key)
+    if (series === undefined) {
+      series = this.#getOrAddSeries(labelsFrom([...labelPairs(labels), ...this.#extraLabels]))
+      this.#byTextKey.set(key, series)
+    }
+    series.columns.push(timeMs, value)
   }
 
-  #seriesOf(labels: Labels): BackfillSeries {
+  #getOrAddSeries(labels: Labels): BackfillSeries {
     const key = labelsKey(labels)
     let series = this.#byLabels.get(key)
     if (series === undefined) {
-      series = { labels, columns: new SampleColumns(8) }
+      series = { labels, columns: new SampleColumns(initialSeriesCapacity) }
       this.#byLabels.set(key, series)
       this.series.push(series)
     }

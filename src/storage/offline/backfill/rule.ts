@@ -32,15 +32,12 @@ export type RangeSeries = Readonly<{
   hasHistograms: boolean
 }>
 
+type RangeResponse = { series: readonly RangeSeries[]; warnings: readonly string[] }
+
 export type RuleBackfillDependencies = BackfillDependencies &
   Readonly<{
     /** Asks `/api/v1/query_range`, which returns a matrix. Rejects with the error message. */
-    queryRange(
-      expr: string,
-      startMs: number,
-      endMs: number,
-      stepMs: number,
-    ): Promise<{ series: readonly RangeSeries[]; warnings: readonly string[] }>
+    queryRange(expr: string, startMs: number, endMs: number, stepMs: number): Promise<RangeResponse>
     onWarning(warning: string): void
     /** The result until this time is written. */
     onWritten(series: number, untilMs: number): void
@@ -59,29 +56,32 @@ export async function backfillRule(
   const blocks = new BackfillBlocks(options, deps)
   const startMs = Math.floor(options.startMs / 1000) * 1000
   const endMs = Math.floor(options.endMs / 1000) * 1000
+
+  // Each block is filled by one range query
+  const { blockMs } = blocks
+  const firstBlockStartMs = Math.floor(startMs / blockMs) * blockMs
   let hasHistograms = false
-  for (
-    let blockStart = Math.floor(startMs / blocks.blockMs) * blocks.blockMs;
-    blockStart <= endMs;
-    blockStart += blocks.blockMs
-  ) {
-    const from = Math.max(blockStart, startMs)
-    // The first scheduled evaluation at or after `from`
-    let first = slotBefore(from, intervalMs, phaseMs)
-    if (first < from) first += intervalMs
-    const last = Math.min(blockStart + blocks.blockMs - 1, endMs)
-    if (last < first) continue
-    let response: Awaited<ReturnType<RuleBackfillDependencies['queryRange']>>
+  for (let blockStartMs = firstBlockStartMs; blockStartMs <= endMs; blockStartMs += blockMs) {
+    const fromMs = Math.max(blockStartMs, startMs)
+    // The first scheduled evaluation at or after `fromMs`
+    let firstMs = slotBefore(fromMs, intervalMs, phaseMs)
+    if (firstMs < fromMs) firstMs += intervalMs
+    const lastMs = Math.min(blockStartMs + blockMs - 1, endMs)
+    if (lastMs < firstMs) continue
+
+    let response: RangeResponse
     try {
-      response = await deps.queryRange(rule.expr, first, last, intervalMs)
+      response = await deps.queryRange(rule.expr, firstMs, lastMs, intervalMs)
     } catch (thrown) {
       throw new PromhiveError('UNAVAILABLE', `query range: ${messageOf(thrown)}`, {}, thrown)
     }
+
     for (const warning of response.warnings) deps.onWarning(warning)
     hasHistograms ||= response.series.some((series) => series.hasHistograms)
-    blocks.write(recorded(rule, group, response.series))
-    deps.onWritten(response.series.length, last)
+    blocks.write(withRuleLabels(rule, group, response.series))
+    deps.onWritten(response.series.length, lastMs)
   }
+
   // The query API shows the buckets of a native histogram, but not its schema
   if (hasHistograms)
     throw new PromhiveError(
@@ -92,19 +92,22 @@ export async function backfillRule(
 }
 
 /** Adds the name and labels of the rule to the series in a query result. Throws if two of them then collide. */
-function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readonly RangeSeries[]): BackfillSeries[] {
-  const out = new Map<string, BackfillSeries>()
-  const own: [string, string][] = []
-  for (const pairs of [group.labels, rule.labels])
-    for (let i = 0; i < pairs.length; i += 2) own.push([pairs[i]!, pairs[i + 1]!])
+function withRuleLabels(
+  rule: RecordingRuleOptions,
+  group: RuleGroup,
+  response: readonly RangeSeries[],
+): BackfillSeries[] {
+  const seriesByKey = new Map<string, BackfillSeries>()
+  const addedLabels = [...labelPairs(group.labels), ...labelPairs(rule.labels)]
   for (const { labels, times, values } of response) {
-    const named = labelsFrom([...labelPairs(labels), ...own, [metricNameLabel, rule.name] as const])
-    const key = labelsKey(named)
-    const series = out.get(key) ?? { labels: named, columns: new SampleColumns(times.length) }
-    out.set(key, series)
+    const finalLabels = labelsFrom([...labelPairs(labels), ...addedLabels, [metricNameLabel, rule.name] as const])
+    const key = labelsKey(finalLabels)
+    const series = seriesByKey.get(key) ?? { labels: finalLabels, columns: new SampleColumns(times.length) }
+    seriesByKey.set(key, series)
     times.forEach((time, i) => series.columns.push(time, values[i]!))
   }
-  for (const { labels, columns } of out.values()) {
+
+  for (const { labels, columns } of seriesByKey.values()) {
     // `inOrder` drops samples with the same time, which only colliding series have
     if (inOrder(columns).length === columns.length) continue
     throw new PromhiveError(
@@ -112,5 +115,5 @@ function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readon
       `vector contains metrics with the same labelset after applying rule labels: ${printSeries(labels)}`,
     )
   }
-  return [...out.values()]
+  return [...seriesByKey.values()]
 }

@@ -15,8 +15,8 @@ export function hasSourcesOf(whole: BlockMeta, part: BlockMeta): boolean {
 
 /** The sources that identify no block, because several have them, as the parts of a split block do. */
 export function sharedSources(blocks: readonly BlockMeta[]): Set<string> {
-  const uses = Map.groupBy(blocks.flatMap(sourcesOf), (source) => source)
-  return new Set(uses.keys().filter((source) => uses.get(source)!.length > 1))
+  const occurrencesBySource = Map.groupBy(blocks.flatMap(sourcesOf), (source) => source)
+  return new Set(occurrencesBySource.keys().filter((source) => occurrencesBySource.get(source)!.length > 1))
 }
 
 /** The blocks of a directory that a server may be changing. Leaves out damaged and renamed ones. */

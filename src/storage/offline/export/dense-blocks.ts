@@ -20,24 +20,26 @@ export type Export = Readonly<{
   warn: (message: string) => void
 }>
 
+const noCacheBytes = 0
+
 /** If source and target are the same, the copy replaces the block. A damaged one is then kept as `damaged-‹ULID›`. */
 export function exportDenseBlock(disk: Disk, block: BlockReader, job: Export): void {
   const { source, target, nowMs } = job
   const isInPlace = source === target
-  const path = copyWhatIsReadable(disk, block, job)
+  const copyPath = copyWhatIsReadable(disk, block, job)
   // There is no copy if all samples of the block are deleted
-  if (path !== null) {
-    const copy = readMeta(disk, path)
+  if (copyPath !== null) {
+    const copy = readMeta(disk, copyPath)
     const meta = { ...describeCopy(copy, block, isInPlace), maxTime: Math.min(copy.maxTime, nowMs) }
-    writeMeta(disk, path, meta)
-    // An interrupted export of a damaged block may have got this far
+    writeMeta(disk, copyPath, meta)
+    // An interrupted export of a damaged block may have left a copy with this name
     deleteBlock(disk, target, meta.ulid)
-    disk.rename(path, `${target}/${meta.ulid}`)
+    disk.rename(copyPath, `${target}/${meta.ulid}`)
     disk.syncDirectory(target)
   }
   if (!isInPlace) return
 
-  // Open files would keep their space
+  // Close the block first, because open files keep their disk space after a removal
   block.close()
   if (block.isDamaged) setAsideBlock(disk, source, block.meta.ulid)
   else deleteBlock(disk, source, block.meta.ulid)
@@ -47,7 +49,9 @@ function copyWhatIsReadable(disk: Disk, block: BlockReader, { target, warn }: Ex
   try {
     return preparePlainCopy(disk, block, target)
   } catch (thrown) {
-    if (damagedFileOf(thrown)?.startsWith(`${block.path}/`) !== true) throw thrown
+    const isDamageInBlock = damagedFileOf(thrown)?.startsWith(`${block.path}/`) ?? false
+    if (!isDamageInBlock) throw thrown
+
     warn(`${messageOf(thrown)}. The damaged part of this block is left out`)
     // With this flag, the reader skips what is damaged instead of throwing
     block.isDamaged = true
@@ -64,7 +68,8 @@ function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPla
   if (isDamaged) return { ...renamedMeta(copy, copy.ulid), shard: isInPlace ? meta.shard : null }
   if (!isInPlace) return meta.shard === null ? copy : renamedMeta(copy, copy.ulid)
 
-  // As after a compaction, so that Promhive can return to the directory, and uploads nothing again.
+  // The copy is described like the result of a compaction, so that Promhive can return to the directory, and uploads
+  // nothing again.
   // `hintsWithKey` keeps the key by which imports and the list of restored blocks identify the block
   const { ulid, minTime, maxTime } = meta
   return {
@@ -79,9 +84,9 @@ function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPla
  * the replacement. As in a server, the parents of a damaged block stay.
  */
 export function removeReplacedBlocks(disk: Disk, directory: string): void {
-  const { blocks, obsolete } = openBlocks(disk, new PageCache(0), directory)
+  const { blocks, obsolete: replacedUlids } = openBlocks(disk, new PageCache(noCacheBytes), directory)
   for (const block of blocks) block.close()
-  for (const ulid of obsolete) {
+  for (const ulid of replacedUlids) {
     const replacements = blocks.filter(({ meta }) => meta.compaction.parents.some((parent) => parent.ulid === ulid))
     if (replacements.every(({ path }) => isIntactBlock(disk, path))) deleteBlock(disk, directory, ulid)
   }

@@ -89,10 +89,13 @@ export async function exportAll(job: ExportJob): Promise<void> {
 
     // Turn the target's own head into blocks. That takes time and memory, so skip it if the source has imported this
     // head and is undamaged
-    if (!isInPlace && hasHead(disk, target) && (isDamaged || !hasTakenOver(disk, source, target)))
-      await withDatabase(target, job, (theirs) => exportHeads(theirs, job))
+    if (!isInPlace && hasHead(disk, target)) {
+      const hasSourceAllOfHead = !isDamaged && hasTakenOver(disk, source, target)
+      if (!hasSourceAllOfHead) await withDatabase(target, job, (targetDatabase) => exportHeads(targetDatabase, job))
+    }
 
-    for (const block of isInPlace ? database.blocks : plan.map((one) => one.block)) exportBlock(block, job)
+    const blocks = isInPlace ? database.blocks : plan.map(({ block }) => block)
+    for (const block of blocks) exportBlock(block, job)
     exportHeads(database, job)
   })
 
@@ -111,7 +114,8 @@ async function withDatabase(
   try {
     for (const message of damagedBlocks) warn(`${message}. Prometheus does not start on a directory with this block`)
     for (const message of database.damages) warn(message)
-    await use(database, damagedBlocks.length + database.damages.length > 0)
+    const isDamaged = damagedBlocks.length > 0 || database.damages.length > 0
+    await use(database, isDamaged)
   } finally {
     database.close()
   }
@@ -143,20 +147,20 @@ function exportBlock(block: BlockReader, job: ExportJob): void {
 function exportHeads(database: ToolDatabase, job: ExportJob): void {
   const { nowMs, warn } = job
   const columns = new SampleColumns()
-  const windows = new Set<number>()
+  const windowNumbers = new Set<number>()
   let futureSamples = 0
   for (const series of database.selectHeads(-Infinity, Infinity)) {
     series.read(columns)
     for (let i = 0; i < columns.length; i++) {
       if (columns.times[i]! > nowMs) futureSamples++
-      else windows.add(Math.floor(columns.times[i]! / windowMs))
+      else windowNumbers.add(Math.floor(columns.times[i]! / windowMs))
     }
   }
   if (futureSamples > 0) warn(`samples with a time in the future are left out: ${futureSamples}`)
 
   // Oldest first, so that after an interruption no block hides a part of Prometheus' log that has yet to be written
-  for (const window of [...windows].sort((a, b) => a - b)) {
-    const startMs = window * windowMs
+  for (const windowNumber of [...windowNumbers].sort((a, b) => a - b)) {
+    const startMs = windowNumber * windowMs
     writeBlock(database, job, startMs, Math.min(startMs + windowMs - 1, nowMs))
   }
 }

@@ -19,8 +19,8 @@ const tailBytes = 64
 export function exportedMeta(disk: Disk, { meta, path }: BlockReader, target: string): BlockMeta {
   if (meta.shard === null) return meta
 
-  const fingerprint = fingerprintOf(disk, path)
-  if (fingerprint === fingerprintOf(disk, `${target}/${meta.ulid}`)) return meta
+  const fingerprint = readFingerprint(disk, path)
+  if (fingerprint === readFingerprint(disk, `${target}/${meta.ulid}`)) return meta
 
   return renamedMeta(meta, derivedUlid(meta.ulid, fingerprint))
 }
@@ -34,16 +34,17 @@ export function exportedName(disk: Disk, block: BlockReader, target: string): st
  * deleted and damaged samples, so these change the name.
  */
 export function plainName(disk: Disk, { meta, path, tombstones, isDamaged }: BlockReader): string {
-  return derivedUlid(meta.ulid, JSON.stringify([fingerprintOf(disk, path), tombstones.entries(), isDamaged]))
+  return derivedUlid(meta.ulid, JSON.stringify([readFingerprint(disk, path), tombstones.entries(), isDamaged]))
 }
 
+/** Makes the block its own only source, without parents and without a shard. */
 export function renamedMeta(meta: BlockMeta, ulid: string): BlockMeta {
   return { ...meta, ulid, compaction: { ...meta.compaction, sources: [ulid], parents: [] }, shard: null }
 }
 
 /** Identifies the contents of the block at this path; '' if there is no such block. */
-function fingerprintOf(disk: Disk, block: string): string {
-  const paths = [`${block}/index`, `${block}/chunks/000001`].filter((path) => disk.exists(path))
+function readFingerprint(disk: Disk, blockPath: string): string {
+  const paths = [`${blockPath}/index`, `${blockPath}/chunks/000001`].filter((path) => disk.exists(path))
   return paths.map((path) => sizeAndTail(disk, path)).join(' ')
 }
 

@@ -21,20 +21,24 @@ const assumedGrowth = 5
 
 /** The blocks whose samples `target` lacks, or has only in dense form. */
 export function planExport(disk: Disk, blocks: readonly BlockReader[], target: string): PlannedBlock[] {
-  const ambiguous = sharedSources(blocks.map(({ meta }) => meta))
+  const ambiguousSources = sharedSources(blocks.map(({ meta }) => meta))
   // The target's plain blocks that can be recognized by their sources
-  const present = readableMetas(disk, target).filter(
-    (meta) => !isDense(meta) && !sourcesOf(meta).some((source) => ambiguous.has(source)),
-  )
+  const targetMetas = readableMetas(disk, target)
+    .filter((meta) => !isDense(meta))
+    .filter((meta) => !sourcesOf(meta).some((source) => ambiguousSources.has(source)))
   const isIntact = ({ ulid }: BlockMeta): boolean => isIntactBlock(disk, `${target}/${ulid}`)
+
+  const isPlainInTarget = (block: BlockReader, name: string): boolean => {
+    const isInPlace = block.path === `${target}/${block.meta.ulid}`
+    if (isInPlace) return !isDense(block.meta)
+    if (disk.exists(`${target}/${name}`)) return true
+    const originals = findOriginals(block, targetMetas)
+    return originals !== null && originals.every(isIntact)
+  }
 
   return blocks.flatMap((block) => {
     const name = exportedName(disk, block, target)
-    const isInPlace = block.path === `${target}/${block.meta.ulid}`
-    const isPresent = isInPlace
-      ? !isDense(block.meta)
-      : disk.exists(`${target}/${name}`) || originalsOf(block, present)?.every(isIntact) === true
-    if (isPresent) return []
+    if (isPlainInTarget(block, name)) return []
 
     const bytes = ifUsable(() => finishSteps(plainBytes(disk, [block]))) ?? assumedGrowth * block.sizeBytes
     return [{ block, bytes, isPrepared: disk.exists(`${preparedDirectory(target)}/${name}`) }]
@@ -45,17 +49,21 @@ export function planExport(disk: Disk, blocks: readonly BlockReader[], target: s
  * The blocks of Prometheus from which Promhive has made this one; null unless all are present. A second copy of their
  * samples would count against Prometheus' size limit, and make it delete the oldest blocks.
  */
-function originalsOf({ meta, tombstones }: BlockReader, present: readonly BlockMeta[]): BlockMeta[] | null {
+function findOriginals({ meta, tombstones }: BlockReader, targetMetas: readonly BlockMeta[]): BlockMeta[] | null {
   // The sources of a shard's block identify nothing, because the shards of all servers give them the same names
   if (meta.shard !== null) return null
 
-  const originals = present.filter((one) => hasSourcesOf(meta, one))
+  const originals = targetMetas.filter((candidate) => hasSourcesOf(meta, candidate))
   // Positive if this block has lost samples that the originals still have, as by a deletion
-  const surplus = originals.reduce((sum, { stats }) => sum + stats.numSamples, 0) - meta.stats.numSamples
-  if (surplus < 0 || new Set(originals.flatMap(sourcesOf)).size < sourcesOf(meta).length) return null
+  const surplusSamples = originals.reduce((sum, { stats }) => sum + stats.numSamples, 0) - meta.stats.numSamples
+  if (surplusSamples < 0) return null
+  const hasAllSources = new Set(originals.flatMap(sourcesOf)).size >= sourcesOf(meta).length
+  if (!hasAllSources) return null
+
   // A plain block with deletions is exported anyway. Prometheus then removes its parents, and with them the deleted
   // samples
-  return isDense(meta) || (surplus === 0 && tombstones.count === 0) ? originals : null
+  const hasDeletions = surplusSamples !== 0 || tombstones.count !== 0
+  return !isDense(meta) && hasDeletions ? null : originals
 }
 
 /** The space that the blocks need in another directory. With `canLink`, plain ones become hard links. */
@@ -71,8 +79,9 @@ export function bytesToReplace(disk: Disk, plan: readonly PlannedBlock[]): numbe
   for (const { block, bytes, isPrepared } of plan) {
     if (!isPrepared) usedBytes += bytes
     peakBytes = Math.max(peakBytes, usedBytes)
-    // A snapshot's link keeps the files on the disk
-    if (disk.stat(`${block.path}/index`).links === 1) usedBytes -= block.sizeBytes
+    // The removal of the dense block frees no space if a snapshot has hard links to its files
+    const hasOtherLinks = disk.stat(`${block.path}/index`).links !== 1
+    if (!hasOtherLinks) usedBytes -= block.sizeBytes
   }
   return peakBytes
 }

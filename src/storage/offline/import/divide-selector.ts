@@ -16,21 +16,26 @@ export async function divideSelector(
   address: SourceAddress,
   deps: DownloadDependencies,
 ): Promise<Selector[] | null> {
-  const list = async (path: string): Promise<string[]> => {
+  const fetchList = async (path: string): Promise<string[]> => {
     const data = await optionalData(apiRequest(address, path, { selector, range }), deps)
     return Array.isArray(data) ? data.filter((item) => typeof item === 'string') : []
   }
   const divideBy = async (name: string): Promise<Selector[] | null> => {
-    const values = [...new Set(await list(`label/${encodeURIComponent(name)}/values`))]
+    const values = [...new Set(await fetchList(`label/${encodeURIComponent(name)}/values`))]
     if (values.length < 2) return null
     const value = dividingPattern(values)
     return (['=~', '!~'] as const).map((kind) => [...selector, { name, kind, value }])
   }
 
   if (selector.length >= matchersMax) return null
-  let parts = await divideBy(metricNameLabel)
-  if (parts === null) for (const name of await list('labels')) parts ??= await divideBy(name)
-  return parts
+  const partsByMetric = await divideBy(metricNameLabel)
+  if (partsByMetric !== null) return partsByMetric
+
+  for (const name of await fetchList('labels')) {
+    const parts = await divideBy(name)
+    if (parts !== null) return parts
+  }
+  return null
 }
 
 /**
@@ -39,26 +44,31 @@ export async function divideSelector(
  */
 export function dividingPattern(values: readonly string[]): string {
   const sorted = values.toSorted(compareText)
-  const first = Array.from(sorted[0]!)
-  const last = Array.from(sorted.at(-1)!)
-  const prefix = last.slice(
-    0,
-    last.findIndex((character, i) => character !== first[i]),
-  )
-  const { length } = prefix.join('')
+  // What the first and the last value have in common is the prefix of all
+  const firstCharacters = Array.from(sorted[0]!)
+  const lastCharacters = Array.from(sorted.at(-1)!)
+  const firstDifference = lastCharacters.findIndex((character, i) => character !== firstCharacters[i])
+  const prefix = lastCharacters.slice(0, firstDifference)
+  const prefixLength = prefix.join('').length
 
-  // The range begins at `start`: the index nearest to the middle at which the character after the prefix changes
-  const codes = sorted.map((value) => value.codePointAt(length))
+  // The range begins at the index nearest to the middle at which the character after the prefix changes
+  const nextCodePoints = sorted.map((value) => value.codePointAt(prefixLength))
   const middle = sorted.length / 2
-  let start = codes.indexOf(codes.at(-1))
-  for (let i = 1; i < codes.length; i++)
-    if (codes[i] !== codes[i - 1] && Math.abs(i - middle) < Math.abs(start - middle)) start = i
+  let rangeStart = nextCodePoints.indexOf(nextCodePoints.at(-1))
+  for (let i = 1; i < nextCodePoints.length; i++) {
+    const isChange = nextCodePoints[i] !== nextCodePoints[i - 1]
+    const isNearerToMiddle = Math.abs(i - middle) < Math.abs(rangeStart - middle)
+    if (isChange && isNearerToMiddle) rangeStart = i
+  }
 
-  const literalPrefix = prefix.map((character) => literal(character.codePointAt(0)!)).join('')
-  return `(?s)${literalPrefix}[${literal(codes[start]!)}-${literal(codes.at(-1)!)}].*`
+  const literalPrefix = prefix.map((character) => escapeCharacter(character.codePointAt(0)!)).join('')
+  const lowest = escapeCharacter(nextCodePoints[rangeStart]!)
+  const highest = escapeCharacter(nextCodePoints.at(-1)!)
+  // With `(?s)`, the dot also matches line breaks
+  return `(?s)${literalPrefix}[${lowest}-${highest}].*`
 }
 
-function literal(code: number): string {
+function escapeCharacter(code: number): string {
   const character = String.fromCodePoint(code)
   return /\w/.test(character) ? character : `\\x{${code.toString(16)}}`
 }

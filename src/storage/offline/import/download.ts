@@ -30,11 +30,13 @@ export const downloadBytesMax = 2 ** 30
 const silenceMsMax = 5 * 60_000
 const requestMsMax = 6 * 3_600_000
 const pieceBytes = 1 << 20
+/** The free disk space is checked each time that this much has arrived. */
 const roomCheckBytes = 4 << 20
 const errorTextBytes = 1024
+/** `FileBody` limits the size itself. */
+const noBodyLimit = 0
 
-/** Numbers the files. */
-let downloads = 0
+let nextFileNumber = 0
 
 /**
  * Calls `use` with the response, whatever its status. Throws like `HttpClient.request`, and STORAGE_FULL.
@@ -44,9 +46,10 @@ export async function download<T>(
   deps: DownloadDependencies,
   use: (response: SavedResponse) => Promise<T>,
 ): Promise<T> {
-  const file = deps.disk.open(`${deps.directory}/response-${downloads++}`, 'create')
+  const file = deps.disk.open(`${deps.directory}/response-${nextFileNumber++}`, 'create')
   try {
-    return await use(new SavedResponse(await save(request, file, deps), file, deps))
+    const response = await save(request, file, deps)
+    return await use(new SavedResponse(response, file, deps))
   } finally {
     file.close()
     deps.disk.remove(file.path)
@@ -56,19 +59,19 @@ export async function download<T>(
 async function save(request: DownloadRequest, file: DiskFile, deps: DownloadDependencies): Promise<HttpResponse> {
   const body = new FileBody(file, deps)
   const signal = new Cancel()
-  const watch = (): void => {
+  const cancelIfSilent = (): void => {
     const leftMs = body.lastArrivalMs + silenceMsMax - deps.clock.monotonicMs()
-    if (leftMs > 0) timer = deps.clock.after(leftMs, watch)
+    if (leftMs > 0) timer = deps.clock.after(leftMs, cancelIfSilent)
     else signal.cancel()
   }
-  let timer = deps.clock.after(silenceMsMax, watch)
+  let timer = deps.clock.after(silenceMsMax, cancelIfSilent)
 
   try {
     const response = await deps.client.request({
       ...request,
       headers: { ...deps.headers, ...request.headers },
       timeoutMs: requestMsMax,
-      bodyBytesMax: 0,
+      bodyBytesMax: noBodyLimit,
       compression: false,
       repeatable: true,
       into: body,
@@ -82,6 +85,7 @@ async function save(request: DownloadRequest, file: DiskFile, deps: DownloadDepe
   } finally {
     timer.cancel()
   }
+  // If the file could not take the body, that is the cause, whatever the HTTP client has reported
   throw body.failure
 }
 
@@ -94,7 +98,7 @@ class FileBody extends BodyBuffer {
   failure: Error | null = null
   readonly #file: DiskFile
   readonly #deps: DownloadDependencies
-  #size = 0
+  #sizeBytes = 0
 
   constructor(file: DiskFile, deps: DownloadDependencies) {
     super()
@@ -103,27 +107,29 @@ class FileBody extends BodyBuffer {
     this.lastArrivalMs = deps.clock.monotonicMs()
   }
 
+  /** No memory is needed, because the bytes go to the file. */
   override reserve(): void {}
 
   /** Called before the request that follows a redirect. */
   override clear(): void {
-    if (this.#size > 0) this.#file.truncate(0)
-    this.#size = 0
+    if (this.#sizeBytes > 0) this.#file.truncate(0)
+    this.#sizeBytes = 0
   }
 
   override append(source: Uint8Array, from: number, to: number): void {
-    const size = this.#size + to - from
+    const addedBytes = to - from
+    const sizeBytes = this.#sizeBytes + addedBytes
     try {
-      if (size > downloadBytesMax) throw new PromhiveError('TOO_LARGE', 'the response is larger than 1 GiB')
-      // True whenever the size passes a multiple of `roomCheckBytes`
-      if (size % roomCheckBytes < to - from) this.#deps.room.check(roomCheckBytes)
-      this.#file.write(source.subarray(from, to), this.#size)
+      if (sizeBytes > downloadBytesMax) throw new PromhiveError('TOO_LARGE', 'the response is larger than 1 GiB')
+      const hasPassedCheckPoint = sizeBytes % roomCheckBytes < addedBytes
+      if (hasPassedCheckPoint) this.#deps.room.check(roomCheckBytes)
+      this.#file.write(source.subarray(from, to), this.#sizeBytes)
     } catch (thrown) {
       this.failure ??= thrown as Error
     }
-    this.#size = size
+    this.#sizeBytes = sizeBytes
     this.lastArrivalMs = this.#deps.clock.monotonicMs()
-    this.#deps.onReceived(to - from)
+    this.#deps.onReceived(addedBytes)
   }
 }
 
@@ -158,20 +164,26 @@ export class SavedResponse {
   }
 
   /**
-   * Passes the body to `take`, which returns how many bytes it has used. It gets the rest again with the next piece.
-   * Returns what is left at the end. Throws TOO_LARGE if more than `keptBytesMax` are left over.
+   * Passes the body to `parse`, which returns how many bytes it has used. It gets the rest again with the next piece.
+   * Returns what is left at the end. Throws TOO_LARGE if more than `pendingBytesMax` are left over.
    */
-  async consume(keptBytesMax: number, take: (bytes: Uint8Array) => number): Promise<Uint8Array> {
-    const kept = new BodyBuffer()
+  async consume(pendingBytesMax: number, parse: (bytes: Uint8Array) => number): Promise<Uint8Array> {
+    const pending = new BodyBuffer()
     for await (const piece of this.pieces()) {
-      kept.append(piece, 0, piece.length)
-      const used = take(kept.view())
-      kept.bytes.copyWithin(0, used, kept.length)
-      kept.length -= used
-      if (kept.length > keptBytesMax)
-        throw new PromhiveError('TOO_LARGE', `the response has a message of more than ${keptBytesMax} bytes`)
+      pending.append(piece, 0, piece.length)
+      const usedBytes = parse(pending.view())
+      pending.bytes.copyWithin(0, usedBytes, pending.length)
+      pending.length -= usedBytes
+      if (pending.length > pendingBytesMax)
+        throw new PromhiveError('TOO_LARGE', `the response has a message of more than ${pendingBytesMax} bytes`)
     }
-    return kept.view()
+    return pending.view()
+  }
+
+  /** Throws TOO_LARGE if the body has more than `bytesMax`. */
+  wholeBody(bytesMax: number): Promise<Uint8Array> {
+    const useNoBytes = (): number => 0
+    return this.consume(bytesMax, useNoBytes)
   }
 
   /** The start of the body, for a message. */

@@ -8,7 +8,9 @@ import { apiRequest, type SourceAddress } from './source-api.ts'
 import type { ReadOutcome, Selector, SeriesVisitor, Source } from './source.ts'
 import type { TimeRange } from './time-ranges.ts'
 
-const lineBytesMax = 8 << 20
+const lineBytesMax = 8 * 1024 * 1024
+/** How much of an incomplete line an error shows. */
+const excerptBytes = 200
 const parameters = {
   max_rows_per_line: '12000',
   // A cluster must fail instead of leaving out a storage node
@@ -36,11 +38,11 @@ export class ExportSource implements Source {
       if (response.contentType.startsWith('text/html'))
         throw new PromhiveError('DECODE', 'the response is a web page instead of an export')
 
-      const rest = await response.consume(lineBytesMax, (bytes) =>
+      const leftover = await response.consume(lineBytesMax, (bytes) =>
         readExportLines(bytes, columns, (labels) => visit(labels, columns)),
       )
-      if (rest.length > 0) {
-        const text = new TextDecoder().decode(rest.subarray(0, 200))
+      if (leftover.length > 0) {
+        const text = new TextDecoder().decode(leftover.subarray(0, excerptBytes))
         throw new PromhiveError('DECODE', `the response ends within a line: ${text}`)
       }
       return { hasEndMarker: response.isGzip, responseBytes: response.sizeBytes }

@@ -16,7 +16,12 @@ const backOff = { firstMs: 500, maxMs: 60_000 }
 const retriesMax = 10
 const retryAfterMsMax = 10 * 60_000
 
-/** Null unless the source has responded with an error. */
+/** Bad Request, Content Too Large and Unprocessable Content. */
+const refusalStatuses = [400, 413, 422]
+/** Request Timeout and Too Many Requests. */
+const temporaryClientStatuses = [408, 429]
+
+/** The HTTP status. Null unless the source has responded with an error. */
 export function statusOf(thrown: unknown): number | null {
   const status = thrown instanceof PromhiveError ? thrown.detail['httpStatus'] : null
   return typeof status === 'number' ? status : null
@@ -24,7 +29,9 @@ export function statusOf(thrown: unknown): number | null {
 
 /** Whether the request may have been too large. Servers have no common status or text for their limits. */
 export function isRefusal(thrown: unknown): thrown is PromhiveError {
-  return thrown instanceof PromhiveError && (thrown.code === 'TOO_LARGE' || [400, 413, 422].includes(statusOf(thrown)!))
+  if (!(thrown instanceof PromhiveError)) return false
+  const status = statusOf(thrown)
+  return thrown.code === 'TOO_LARGE' || (status !== null && refusalStatuses.includes(status))
 }
 
 /** Whether a response has ended too early, which is how a server reports a limit after it has sent its status. */
@@ -37,7 +44,7 @@ export function isCutOff(thrown: unknown): boolean {
 export function isTemporary(thrown: unknown): thrown is PromhiveError {
   if (!(thrown instanceof PromhiveError)) return false
   const status = statusOf(thrown)
-  if (status !== null) return status >= 500 || status === 408 || status === 429
+  if (status !== null) return status >= 500 || temporaryClientStatuses.includes(status)
   return ['UNAVAILABLE', 'QUERY_TIMEOUT', 'DECODE'].includes(thrown.code)
 }
 
@@ -47,6 +54,7 @@ export function isTemporary(thrown: unknown): thrown is PromhiveError {
  */
 export async function waitForRetry(thrown: unknown, retries: number, deps: RetryDependencies): Promise<void> {
   if (!isTemporary(thrown) || retries >= retriesMax) throw thrown
+
   const { retryAfter } = thrown.detail
   const requestedMs = typeof retryAfter === 'string' ? retryAfterMs(retryAfter, deps.clock.nowMs()) : 0
   const waitMs = Math.max(doubledWaitMs(backOff, retries), Math.min(requestedMs, retryAfterMsMax))

@@ -60,37 +60,49 @@ export class RemoteReadSource implements Source {
   ): Promise<ReadOutcome | 'repeat with marker'> {
     await response.checkStatus()
     const { contentType, sizeBytes: responseBytes } = response
-    if (contentType.startsWith('application/x-protobuf')) await readSamples(response, queries.length, visit)
-    else if (!contentType.startsWith(chunkedContentType))
-      throw new PromhiveError('DECODE', `the response has the type "${contentType}": ${await response.text()}`)
-    else if (queries.length > 1) await this.#readStream(response, visit)
-    else if (responseBytes === 0) return { hasEndMarker: false, responseBytes }
-    else {
-      // A stream without a marker may be cut off. So it only supplies a sample as the marker, and is requested again
-      this.#marker = await this.#markerFrom(response, queries[0]!.matchers)
-      return 'repeat with marker'
+    if (contentType.startsWith('application/x-protobuf')) {
+      await readSamples(response, queries.length, visit)
+      return { hasEndMarker: true, responseBytes }
     }
-    return { hasEndMarker: true, responseBytes }
+    if (!contentType.startsWith(chunkedContentType))
+      throw new PromhiveError('DECODE', `the response has the type "${contentType}": ${await response.text()}`)
+
+    const hasMarkerQuery = queries.length > 1
+    if (hasMarkerQuery) {
+      await this.#readStream(response, visit)
+      return { hasEndMarker: true, responseBytes }
+    }
+    if (responseBytes === 0) return { hasEndMarker: false, responseBytes }
+
+    // A stream without a marker may be cut off. So it only supplies a sample as the marker, and is requested again
+    this.#marker = await this.#findMarker(response, queries[0]!.matchers)
+    return 'repeat with marker'
   }
 
   async #readStream(response: SavedResponse, visit: SeriesVisitor): Promise<void> {
+    const queryCount = 2
     let hasMarker = false
     await readFrames(response, (frames) => {
-      const [wanted, markers] = decodeFrames(frames, 2, frameBytesMax)
-      for (const series of wanted!) this.#visitChunks(series, visit)
-      hasMarker ||= markers!.length > 0
+      const [selectedSeries, markerSeries] = decodeFrames(frames, queryCount, frameBytesMax)
+      for (const series of selectedSeries!) this.#visitChunks(series, visit)
+      hasMarker ||= markerSeries!.length > 0
     })
     if (!hasMarker) throw new PromhiveError('DECODE', 'the response is cut off')
   }
 
-  async #markerFrom(response: SavedResponse, selector: Selector): Promise<AskedQuery> {
+  /** Makes a query for the first sample in a stream. */
+  async #findMarker(response: SavedResponse, selector: Selector): Promise<AskedQuery> {
+    const queryCount = 1
     let marker = null as AskedQuery | null
     await readFrames(response, (frames) => {
-      const series = marker === null ? decodeFrames(frames, 1, frameBytesMax)[0]![0] : undefined
-      if (series === undefined) return
-      this.#visitChunks(series, (labels, { times }) => {
-        // Not all labels, because Prometheus adds external labels to results that its series do not have. The selector
-        // keeps the query within the source's limit of series
+      if (marker !== null) return
+      const [selectedSeries] = decodeFrames(frames, queryCount, frameBytesMax)
+      const [firstSeries] = selectedSeries!
+      if (firstSeries === undefined) return
+
+      this.#visitChunks(firstSeries, (labels, { times }) => {
+        // Only the name is matched, because Prometheus adds external labels to results that its series do not have. The
+        // selector keeps the query within the source's limit of series
         const matchers = [...selector, equals(metricNameLabel, metricName(labels))]
         marker ??= { matchers, startMs: times[0]!, endMs: times[0]!, stepMs: 0 }
       })
@@ -114,18 +126,19 @@ export class RemoteReadSource implements Source {
 
 /** Calls `visit` for each part of a stream, with whole frames. */
 async function readFrames(response: SavedResponse, visit: (frames: Uint8Array) => void): Promise<void> {
-  const rest = await response.consume(frameBytesMax * 2, (bytes) => {
+  const leftover = await response.consume(frameBytesMax * 2, (bytes) => {
     const length = wholeFramesLength(bytes, frameBytesMax)
     visit(bytes.subarray(0, length))
     return length
   })
-  if (rest.length > 0) throw new PromhiveError('DECODE', 'the response ends within a frame')
+  if (leftover.length > 0) throw new PromhiveError('DECODE', 'the response ends within a frame')
 }
 
-async function readSamples(response: SavedResponse, queries: number, visit: SeriesVisitor): Promise<void> {
-  // A callback that uses no bytes makes `consume` return the whole body
-  const results = decodeReadResponse(await response.consume(samplesBytesMax, () => 0), samplesBytesMax)
-  if (results.length !== queries)
-    throw new PromhiveError('DECODE', `the response has ${results.length} results for ${queries} queries`)
-  for (const series of results[0]!) visit(series.labels, columnsOf(series))
+async function readSamples(response: SavedResponse, queryCount: number, visit: SeriesVisitor): Promise<void> {
+  const results = decodeReadResponse(await response.wholeBody(samplesBytesMax), samplesBytesMax)
+  if (results.length !== queryCount)
+    throw new PromhiveError('DECODE', `the response has ${results.length} results for ${queryCount} queries`)
+
+  const [selectedSeries] = results
+  for (const series of selectedSeries!) visit(series.labels, columnsOf(series))
 }

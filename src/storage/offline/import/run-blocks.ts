@@ -4,7 +4,7 @@ import { BlockWriter } from '../../tsdb/block/writer.ts'
 import { samplesPerChunk } from '../../tsdb/chunks/encode.ts'
 import { joinChunks } from '../../tsdb/chunks/join.ts'
 import { mergeChunks } from '../../tsdb/compact/merge-chunks.ts'
-import { chunksOf, labelsOf, mergeRuns, type RunDependencies, type RunSeries } from './runs.ts'
+import { decodeChunks, labelsOf, mergeRuns, type RunDependencies, type RunSeries } from './runs.ts'
 
 export type RunBlockDependencies = RunDependencies & Readonly<{ onWritten(series: number): void }>
 
@@ -27,8 +27,11 @@ export function writeBlocks(
   const series = mergeRuns(runs, deps)
   const blocks: BlockMeta[] = []
   try {
-    for (let meta; (meta = writeBlock(series, seriesMax, deps)) !== null;) blocks.push(meta)
-    return blocks
+    for (;;) {
+      const meta = writeBlock(series, seriesMax, deps)
+      if (meta === null) return blocks
+      blocks.push(meta)
+    }
   } finally {
     // Ends the generator, which closes the files of the runs
     series.return(undefined)
@@ -44,14 +47,19 @@ function writeBlock(series: Iterator<RunSeries>, seriesMax: number, deps: RunBlo
     for (let count = 1; count <= seriesMax; count++) {
       const next = series.next()
       if (next.done === true) break
-      const chunks = mergeChunks(chunksOf(next.value).sort((a, b) => a.minTime - b.minTime))
+
+      const chunksByStart = decodeChunks(next.value).sort((a, b) => a.minTime - b.minTime)
+      const chunks = mergeChunks(chunksByStart)
       minTime = Math.min(minTime, chunks[0]!.minTime)
       maxTime = Math.max(maxTime, chunks.at(-1)!.maxTime)
       writer.add(labelsOf(next.value.key), joinChunks(chunks, 'pack joined', 'xor', joinedChunkSamples))
+
       if (count % seriesPerCheck !== 0) continue
       deps.room.check()
       deps.onWritten(count)
     }
+
+    // The end of a block is exclusive. `shard: null` means that it may have series of all shards
     return writer.finish({ minTime, maxTime: maxTime + 1, compaction: newCompaction(writer.ulid), shard: null })
   } catch (thrown) {
     writer.abort()

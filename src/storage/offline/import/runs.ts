@@ -18,12 +18,16 @@ export type RunDependencies = Readonly<{ disk: Disk; directory: string; room: Ro
 /** `key` has the labels, see `keyOf`. `parts` are encoded lists of chunks, which may overlap. */
 export type RunSeries = Readonly<{ key: string; parts: readonly Uint8Array[] }>
 
-const headerBytes = 8
+/** The size of each of the two lengths at the start of a record. */
+const lengthBytes = 4
+const headerBytes = 2 * lengthBytes
 const checksumBytes = 4
-const readBytes = 128 << 10
+const readBytesMin = 128 << 10
 const bufferBytesDefault = 64 << 20
 /** What a series takes in memory besides its key and chunks. */
 const entryBytes = 100
+/** The buffer is larger than its limit by this factor, to have room for the series that fills it. */
+const bufferMargin = 1.1
 
 // oxlint-disable no-control-regex
 /**
@@ -31,22 +35,28 @@ const entryBytes = 100
  * which is many times quicker than `compareLabels`. The bytes 0 and 1 within a label are escaped as 1 1 and 1 2.
  */
 export function keyOf(labels: Labels): string {
-  if (!/[^\x02-\x7f]/.test(labels.join(''))) return labels.join('\0')
+  const isPlainAscii = !/[^\x02-\x7f]/.test(labels.join(''))
+  if (isPlainAscii) return labels.join('\0')
+
   const escaped = labels.map((text) => text.replaceAll('\x01', '\x01\x02').replaceAll('\0', '\x01\x01'))
   return Buffer.from(escaped.join('\0')).toString('latin1')
 }
 
+/** The inverse of `keyOf`. */
 export function labelsOf(key: string): Labels {
-  if (!/[\x01\x80-\xff]/.test(key)) return key.split('\0')
+  const isPlainAscii = !/[\x01\x80-\xff]/.test(key)
+  if (isPlainAscii) return key.split('\0')
+
   const escaped = Buffer.from(key, 'latin1').toString().split('\0')
   return escaped.map((text) => text.replace(/\x01./gs, (pair) => (pair === '\x01\x01' ? '\0' : '\x01')))
 }
 // oxlint-enable no-control-regex
 
-export function chunksOf({ parts }: RunSeries): ChunkData[] {
+export function decodeChunks({ parts }: RunSeries): ChunkData[] {
   const chunks: ChunkData[] = []
   for (const part of parts) {
-    for (const reader = new ByteReader(part); reader.remaining() > 0;)
+    const reader = new ByteReader(part)
+    while (reader.remaining() > 0)
       chunks.push({
         encoding: reader.u8(),
         minTime: reader.f64(),
@@ -70,24 +80,24 @@ export class RunBuffer {
   constructor(deps: RunDependencies, bytesMax = bufferBytesDefault) {
     this.#deps = deps
     this.#bytesMax = bytesMax
-    // The margin is for the series that fills the buffer
-    this.#chunks = new ByteWriter(Math.ceil(bytesMax * 1.1))
+    this.#chunks = new ByteWriter(Math.ceil(bytesMax * bufferMargin))
   }
 
   add(labels: Labels, chunks: readonly ChunkData[]): void {
-    const out = this.#chunks
-    const start = out.length
+    const writer = this.#chunks
+    const start = writer.length
     for (const { encoding, minTime, maxTime, bytes } of chunks) {
-      out.u8(encoding)
-      out.f64(minTime)
-      out.f64(maxTime)
-      out.uvarint(bytes.length)
-      out.raw(bytes)
+      writer.u8(encoding)
+      writer.f64(minTime)
+      writer.f64(maxTime)
+      writer.uvarint(bytes.length)
+      writer.raw(bytes)
     }
+
     const key = keyOf(labels)
-    this.#entries.push({ key, start, end: out.length })
+    this.#entries.push({ key, start, end: writer.length })
     this.#entriesBytes += key.length + entryBytes
-    if (out.length + this.#entriesBytes >= this.#bytesMax) this.#flush()
+    if (writer.length + this.#entriesBytes >= this.#bytesMax) this.#flush()
   }
 
   /** Returns the names of the runs with all that was added since the last call. They then belong to the caller. */
@@ -106,7 +116,7 @@ export class RunBuffer {
     if (this.#entries.length === 0) return
     this.#deps.room.check(this.#chunks.length + this.#entriesBytes)
     const { bytes } = this.#chunks
-    const sorted = this.#entries.sort((a, b) => (a.key < b.key ? -1 : a.key === b.key ? 0 : 1)).values()
+    const sorted = this.#entries.sort(compareKeys).values()
     const series = sorted.map(({ key, start, end }) => ({ key, parts: [bytes.subarray(start, end)] }))
     this.#runs.push(writeRun(series, this.#deps))
     this.#clear()
@@ -114,8 +124,14 @@ export class RunBuffer {
 
   #clear(): void {
     this.#entries = []
-    this.#entriesBytes = this.#chunks.length = 0
+    this.#chunks.length = 0
+    this.#entriesBytes = 0
   }
+}
+
+function compareKeys(a: Readonly<{ key: string }>, b: Readonly<{ key: string }>): number {
+  if (a.key < b.key) return -1
+  return a.key === b.key ? 0 : 1
 }
 
 /** Writes sorted series to a new file, syncs it, and returns its name. */
@@ -150,12 +166,23 @@ export function* mergeRuns(names: readonly string[], { disk, directory }: RunDep
   try {
     for (const name of names) files.push(disk.open(`${directory}/${name}`, 'read'))
     const cursors = files.map((file) => new RunCursor(file))
+
+    // Each round yields the smallest key, with the chunks of all records that have it
     for (;;) {
       let key: string | null = null
-      for (const cursor of cursors) if (cursor.key !== null && (key === null || cursor.key < key)) key = cursor.key
+      for (const cursor of cursors) {
+        if (cursor.key === null) continue
+        if (key === null || cursor.key < key) key = cursor.key
+      }
       if (key === null) return
+
       const parts: Uint8Array[] = []
-      for (const cursor of cursors) for (; cursor.key === key; cursor.advance()) parts.push(cursor.chunks)
+      for (const cursor of cursors) {
+        while (cursor.key === key) {
+          parts.push(cursor.chunks)
+          cursor.advance()
+        }
+      }
       yield { key, parts }
     }
   } finally {
@@ -163,16 +190,17 @@ export function* mergeRuns(names: readonly string[], { disk, directory }: RunDep
   }
 }
 
+/** Reads the records of a run one by one. `key` and `chunks` are those of the current record. */
 class RunCursor {
   /** Null after the last record. */
   key: string | null = null
   chunks: Uint8Array = new Uint8Array(0)
   readonly #file: DiskFile
   readonly #fileBytes: number
-  /** The next record begins at `#at` in the buffer, which is `#position` in the file. */
   #buffer = Buffer.alloc(0)
-  #at = 0
-  #position = 0
+  /** Where the next record begins, in the buffer and in the file. */
+  #bufferOffset = 0
+  #fileOffset = 0
 
   constructor(file: DiskFile) {
     this.#file = file
@@ -182,29 +210,35 @@ class RunCursor {
 
   advance(): void {
     this.key = null
-    if (this.#position === this.#fileBytes) return
+    if (this.#fileOffset === this.#fileBytes) return
     this.#load(headerBytes)
-    const keyBytes = this.#buffer.readUInt32BE(this.#at)
-    const length = headerBytes + keyBytes + this.#buffer.readUInt32BE(this.#at + 4)
+    const keyBytes = this.#buffer.readUInt32BE(this.#bufferOffset)
+    const chunksBytes = this.#buffer.readUInt32BE(this.#bufferOffset + lengthBytes)
+    const length = headerBytes + keyBytes + chunksBytes
     this.#load(length + checksumBytes)
 
-    const start = this.#at
+    const start = this.#bufferOffset
     const end = start + length
     if (crc32c(this.#buffer, start, end) !== this.#buffer.readUInt32BE(end))
-      throw corrupt(this.#file.path, this.#position, 'the checksum does not match')
+      throw corrupt(this.#file.path, this.#fileOffset, 'the checksum does not match')
+
     const keyEnd = start + headerBytes + keyBytes
     this.key = this.#buffer.toString('latin1', start + headerBytes, keyEnd)
     this.chunks = this.#buffer.subarray(keyEnd, end)
-    this.#at = end + checksumBytes
-    this.#position += length + checksumBytes
+    this.#bufferOffset = end + checksumBytes
+    this.#fileOffset += length + checksumBytes
   }
 
-  /** Reads into a new buffer, because the chunks of earlier records may still be in use. */
+  /**
+   * Ensures that the buffer has this many bytes of the next record. It reads into a new buffer, because the chunks of
+   * earlier records may still be in use.
+   */
   #load(bytes: number): void {
-    if (this.#at + bytes <= this.#buffer.length) return
-    if (this.#position + bytes > this.#fileBytes) throw corrupt(this.#file.path, this.#position, 'a record is cut off')
-    const buffer = Buffer.allocUnsafe(Math.max(bytes, readBytes))
-    this.#buffer = buffer.subarray(0, this.#file.read(buffer, this.#position))
-    this.#at = 0
+    if (this.#bufferOffset + bytes <= this.#buffer.length) return
+    if (this.#fileOffset + bytes > this.#fileBytes)
+      throw corrupt(this.#file.path, this.#fileOffset, 'a record is cut off')
+    const buffer = Buffer.allocUnsafe(Math.max(bytes, readBytesMin))
+    this.#buffer = buffer.subarray(0, this.#file.read(buffer, this.#fileOffset))
+    this.#bufferOffset = 0
   }
 }

@@ -19,15 +19,16 @@ export function apiRequest(
   { base, search }: SourceAddress,
   path: string,
   { selector, range }: Readonly<{ selector: Selector; range: TimeRange }>,
-  more: Readonly<Record<string, string>> = {},
+  extraParameters: Readonly<Record<string, string>> = {},
 ): DownloadRequest {
   const parameters = new URLSearchParams({
     'match[]': printSelector(selector),
     start: String(Math.floor(range.startMs / 1000)),
     end: String(Math.ceil(range.endMs / 1000)),
-    ...more,
+    ...extraParameters,
   })
-  const url = `${base}/api/v1/${path}${search === '' ? '?' : `${search}&`}${parameters.toString()}`
+  const queryPrefix = search === '' ? '?' : `${search}&`
+  const url = `${base}/api/v1/${path}${queryPrefix}${parameters.toString()}`
   return { method: 'GET', url, headers: { 'accept-encoding': 'gzip' } }
 }
 
@@ -36,13 +37,13 @@ export async function optionalData(request: DownloadRequest, deps: DownloadDepen
   try {
     return await download(request, deps, async (response) => {
       await response.checkStatus()
-      // A callback that uses no bytes makes `consume` return the whole body
-      const json = new TextDecoder().decode(await response.consume(jsonBytesMax, () => 0))
+      const json = new TextDecoder().decode(await response.wholeBody(jsonBytesMax))
       return (JSON.parse(json) as { data?: unknown } | null)?.data ?? null
     })
   } catch (thrown) {
-    if (thrown instanceof SyntaxError || (thrown instanceof PromhiveError && thrown.code !== 'STORAGE_FULL'))
-      return null
+    const isInvalidJson = thrown instanceof SyntaxError
+    const isFailedRequest = thrown instanceof PromhiveError && thrown.code !== 'STORAGE_FULL'
+    if (isInvalidJson || isFailedRequest) return null
     throw thrown
   }
 }
@@ -52,6 +53,7 @@ export async function externalLabelsOf({ base, search }: SourceAddress, deps: Do
   const data = await optionalData({ method: 'GET', url: `${base}/api/v1/status/config${search}`, headers: {} }, deps)
   const yaml = String((data as { yaml?: string } | null)?.yaml)
   // Captures the lines after the key that are indented further than it is
-  const section = /^( +)external_labels:\n((?:\1 .*\n)+)/m.exec(yaml)?.[2]
-  return section?.trim().split(/\n */) ?? []
+  const match = /^(?<indent> +)external_labels:\n(?<lines>(?:\k<indent> .*\n)+)/m.exec(yaml)
+  if (match === null) return []
+  return match.groups!['lines']!.trim().split(/\n */)
 }

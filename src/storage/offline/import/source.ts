@@ -1,3 +1,4 @@
+// What an import needs from the server that it reads. export-source.ts and remote-read-source.ts implement it.
 import type { Labels } from '../../../core/model/labels.ts'
 import type { Matcher } from '../../../core/model/matcher.ts'
 import type { SampleColumns } from '../../../core/model/samples.ts'
@@ -19,7 +20,7 @@ export type ReadOutcome = Readonly<{
 
 /** A server from which samples are imported. */
 export interface Source {
-  /** For messages. */
+  /** The name of the protocol, for messages. */
   readonly protocol: string
   /** The selector that matches every series of this kind of server. */
   readonly allSeries: Selector

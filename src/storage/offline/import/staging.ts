@@ -95,12 +95,14 @@ export class Staging {
     onWindow: (window: Window) => void,
   ): Promise<void> {
     const { blockMs } = this.#options
-    for (let { endMs } = range; endMs > range.startMs;) {
+    let { endMs } = range
+    while (endMs > range.startMs) {
+      // A window does not cross the boundary of a block
       const blockStartMs = Math.floor((endMs - 1) / blockMs) * blockMs
       const window = await reader
         .readNewest({ startMs: Math.max(range.startMs, blockStartMs), endMs })
         .catch((thrown: unknown) => {
-          // What has arrived is of use even if the source never delivers the rest
+          // The staged windows are of use even if the source never delivers the rest
           if (!lacksRoom(thrown)) this.publish()
           throw thrown
         })
@@ -112,18 +114,20 @@ export class Staging {
 
   /** Takes over the runs of a window that lies within the time of one block. */
   #add({ range, runs, samples }: Window): void {
-    const blockOf = (one: TimeRange): number => Math.floor(one.startMs / this.#options.blockMs)
-    if (this.#state.staged.some((staged) => blockOf(staged) !== blockOf(range))) this.publish()
+    const blockNumber = (window: TimeRange): number => Math.floor(window.startMs / this.#options.blockMs)
+    const beginsOtherBlock = this.#state.staged.some((staged) => blockNumber(staged) !== blockNumber(range))
+    if (beginsOtherBlock) this.publish()
 
     const state = this.#state
-    this.#record({
+    this.#saveState({
       imported: joinRanges([...state.imported, range]),
       staged: joinRanges([...state.staged, range]),
       runs: [...state.runs, ...runs],
       stagedSamples: state.stagedSamples + samples,
     })
+
     const bytesMax = Math.min(stagedBytesMax, spareBytes(this.#deps.disk, this.#deps.directory) / 2)
-    if (this.#sizeOf(this.#state.runs) >= bytesMax) this.publish()
+    if (this.#totalBytes(this.#state.runs) >= bytesMax) this.publish()
     else if (this.#state.runs.length > runsMax) this.#mergeSmallRuns()
   }
 
@@ -131,15 +135,14 @@ export class Staging {
   publish(): void {
     const { runs, stagedSamples } = this.#state
     if (runs.length === 0) return
-    this.#deps.room.check(this.#sizeOf(runs))
+    this.#deps.room.check(this.#totalBytes(runs))
     const blocks = writeBlocks(runs, this.#deps)
-    this.#record({ staged: [], runs: [], stagedSamples: 0, blocks: blocks.map(({ ulid }) => ulid) })
+    this.#saveState({ staged: [], runs: [], stagedSamples: 0, blocks: blocks.map(({ ulid }) => ulid) })
     removeRuns(runs, this.#deps)
     this.#moveBlocks()
-    this.#deps.onBlocks(
-      blocks,
-      blocks.reduce((left, { stats }) => left - stats.numSamples, stagedSamples),
-    )
+
+    const writtenSamples = blocks.reduce((sum, { stats }) => sum + stats.numSamples, 0)
+    this.#deps.onBlocks(blocks, stagedSamples - writtenSamples)
   }
 
   #moveBlocks(): void {
@@ -155,20 +158,24 @@ export class Staging {
   }
 
   #mergeSmallRuns(): void {
-    const sizes = new Map(this.#state.runs.map((run) => [run, this.#sizeOf([run])]))
+    const sizes = new Map(this.#state.runs.map((run) => [run, this.#totalBytes([run])]))
     const bySize = this.#state.runs.toSorted((a, b) => sizes.get(a)! - sizes.get(b)!)
-    const small = bySize.splice(0, bySize.length - runsMax / 2)
-    this.#deps.room.check(this.#sizeOf(small))
-    this.#record({ runs: [...bySize, writeRun(mergeRuns(small, this.#deps), this.#deps)] })
-    removeRuns(small, this.#deps)
+    const smallCount = bySize.length - runsMax / 2
+    const smallRuns = bySize.slice(0, smallCount)
+    const largeRuns = bySize.slice(smallCount)
+
+    this.#deps.room.check(this.#totalBytes(smallRuns))
+    const mergedRun = writeRun(mergeRuns(smallRuns, this.#deps), this.#deps)
+    this.#saveState({ runs: [...largeRuns, mergedRun] })
+    removeRuns(smallRuns, this.#deps)
   }
 
-  #sizeOf(runs: readonly string[]): number {
+  #totalBytes(runs: readonly string[]): number {
     const { disk, directory } = this.#deps
     return runs.reduce((sum, run) => sum + disk.stat(`${directory}/${run}`).sizeBytes, 0)
   }
 
-  #record(change: Partial<ImportState>): void {
+  #saveState(change: Partial<ImportState>): void {
     const { disk, directory } = this.#deps
     const state = { ...this.#state, ...change }
     // The names of new runs must be durable before the state that refers to them

@@ -45,11 +45,15 @@ type Failure = Readonly<{ selector: Selector; thrown: unknown }>
 
 const requestMsMin = 60_000
 const requestMsFirst = 32 * requestMsMin
+/** The largest factors by which requests grow from one window to the next. */
 const growthMax = 16
-/** Requests grow as long as they are expected to stay below these. */
-const targets = { samples: 100e6, responseBytes: downloadBytesMax / 2, tookMs: 120_000 }
+const growthMaxAfterFailure = 2
+/** Requests grow as long as they are expected to stay below these values. */
+const requestTargets = { samples: 100e6, responseBytes: downloadBytesMax / 2, tookMs: 120_000 }
 /** After a failure, so many windows must succeed before a longer one is tried. */
 const windowsBeforeGrowth = 4
+/** How much of a series' labels an error shows. */
+const excerptLength = 200
 
 export class WindowReader {
   readonly #concurrency: number
@@ -72,7 +76,8 @@ export class WindowReader {
   /** Reads the newest part of a range into runs. Throws the last failure if neither retries nor divisions help. */
   async readNewest({ startMs, endMs }: TimeRange): Promise<Window> {
     const { clock } = this.#deps
-    for (let retries = 0; ;) {
+    let retries = 0
+    for (;;) {
       const range = { startMs: Math.max(startMs, endMs - this.#requestMs * this.#concurrency), endMs }
       const startedMs = clock.monotonicMs()
       const load = await this.#readWindow(range)
@@ -92,8 +97,11 @@ export class WindowReader {
         this.#deps.onRefusal(thrown)
         continue
       }
+
+      // A refused window is halved at once. Any other failure needs a wait, or ends the import
       if (isRefusal(thrown) && !isShortest) this.#deps.onRefusal(thrown)
       else await waitForRetry(thrown, retries++, this.#deps)
+      // A request that was not sent says nothing about the limits of the source
       if (!isUnsent(thrown)) this.#shrink(range)
     }
   }
@@ -103,8 +111,8 @@ export class WindowReader {
     const parts = await this.#deps.divideSelector(selector, range)
     if (parts === null) return false
     // Selectors that have succeeded come last, so that they are not read again before each further division
-    const at = this.#selectors.indexOf(selector)
-    this.#selectors = [...parts, ...this.#selectors.slice(at + 1), ...this.#selectors.slice(0, at)]
+    const index = this.#selectors.indexOf(selector)
+    this.#selectors = [...parts, ...this.#selectors.slice(index + 1), ...this.#selectors.slice(0, index)]
     // The source's limit was on series rather than on the length of time, so windows may grow quickly again
     this.#windowsSinceFailure = null
     return true
@@ -124,13 +132,19 @@ export class WindowReader {
     const concurrency = this.#concurrency
     // The factor by which the requests could grow before they reach one of the targets
     const headroom = Math.min(
-      (targets.samples * concurrency) / samples,
-      (targets.responseBytes * concurrency) / responseBytes,
-      targets.tookMs / tookMs,
+      (requestTargets.samples * concurrency) / samples,
+      (requestTargets.responseBytes * concurrency) / responseBytes,
+      requestTargets.tookMs / tookMs,
     )
+
+    if (this.#windowsSinceFailure !== null) {
+      this.#windowsSinceFailure++
+      if (this.#windowsSinceFailure < windowsBeforeGrowth) return
+    }
+
     const hasFailed = this.#windowsSinceFailure !== null
-    if (hasFailed && ++this.#windowsSinceFailure! < windowsBeforeGrowth) return
-    const wantedMs = (lengthMs(window) / concurrency) * Math.min(headroom, hasFailed ? 2 : growthMax)
+    const growth = Math.min(headroom, hasFailed ? growthMaxAfterFailure : growthMax)
+    const wantedMs = (lengthMs(window) / concurrency) * growth
     while (this.#requestMs * 2 <= wantedMs) this.#requestMs *= 2
   }
 
@@ -140,7 +154,9 @@ export class WindowReader {
     const readSlice = async (slice: TimeRange): Promise<void> => {
       for (const selector of this.#selectors) {
         if (load.failure !== null) return
-        await this.#read(selector, slice, load).catch((thrown: unknown) => (load.failure ??= { selector, thrown }))
+        await this.#read(selector, slice, load).catch((thrown: unknown) => {
+          load.failure ??= { selector, thrown }
+        })
       }
     }
     await Promise.all(divideRange(window, this.#concurrency).map(readSlice))
@@ -149,24 +165,26 @@ export class WindowReader {
 
   async #read(selector: Selector, range: TimeRange, load: Load): Promise<void> {
     let samples = 0
-    const { hasEndMarker, responseBytes } = await this.#deps.source.read(selector, range, (labels, all) => {
-      const columns = this.#within(all, range)
+    const { hasEndMarker, responseBytes } = await this.#deps.source.read(selector, range, (labels, received) => {
+      const columns = this.#clipToRange(received, range)
       if (columns.length === 0) return
       checkLabels(labels)
       this.#buffer.add(labels, encodeChunks(inOrder(columns)))
       samples += columns.length
       this.#deps.onRead(range, samples)
     })
-    if (!hasEndMarker) await this.#confirm(selector, range, samples)
+    if (!hasEndMarker) await this.#confirmCount(selector, range, samples)
     load.samples += samples
     load.responseBytes += responseBytes
   }
 
   /** Counts the samples again. The same request might be cut off at the same place, so this one is made in halves. */
-  async #confirm(selector: Selector, range: TimeRange, expected: number): Promise<void> {
+  async #confirmCount(selector: Selector, range: TimeRange, expected: number): Promise<void> {
     let samples = 0
     for (const half of divideRange(range, 2))
-      await this.#deps.source.read(selector, half, (_, all) => (samples += this.#within(all, half).length))
+      await this.#deps.source.read(selector, half, (_, received) => {
+        samples += this.#clipToRange(received, half).length
+      })
     if (samples !== expected)
       throw new PromhiveError(
         'DECODE',
@@ -175,11 +193,12 @@ export class WindowReader {
   }
 
   /** The samples within the range. The result is valid until the next call. */
-  #within(columns: SampleColumns, { startMs, endMs }: TimeRange): SampleColumns {
+  #clipToRange(columns: SampleColumns, { startMs, endMs }: TimeRange): SampleColumns {
     const { times, length } = columns
-    let inside = 0
-    while (inside < length && times[inside]! >= startMs && times[inside]! < endMs) inside++
-    if (inside === length) return columns
+    let leadingInRange = 0
+    while (leadingInRange < length && times[leadingInRange]! >= startMs && times[leadingInRange]! < endMs)
+      leadingInRange++
+    if (leadingInRange === length) return columns
 
     this.#clipped.clear()
     for (let i = 0; i < length; i++)
@@ -190,12 +209,12 @@ export class WindowReader {
 
 /** A block could hold any labels, but a hive sends series between nodes within these limits. */
 function checkLabels(labels: Labels): void {
-  const length = labels.reduce((sum, text) => sum + text.length, 0)
-  if (labels.length > 0 && length <= limits.labelBytesPerSeriesMax) return
+  const textLength = labels.reduce((sum, text) => sum + text.length, 0)
+  if (labels.length > 0 && textLength <= limits.labelBytesPerSeriesMax) return
   const problem =
     labels.length === 0 ? 'has no labels' : `has more than ${limits.labelBytesPerSeriesMax} bytes of labels`
   throw new PromhiveError(
     'BAD_REQUEST',
-    `the series ${printSeries(labels).slice(0, 200)} ${problem}: exclude it with --match`,
+    `the series ${printSeries(labels).slice(0, excerptLength)} ${problem}: exclude it with --match`,
   )
 }

@@ -45,7 +45,8 @@ export class CostTable {
   /** After a drop, the list ends with an entry for `unlistedKey`, whose `missedMs` applies to all missing keys. */
   list(): readonly CostEntry[] {
     const entries = [...this.#entries.values()]
-    return this.#unlistedMs === 0 ? entries : [...entries, emptyEntry(unlistedKey, this.#unlistedMs)]
+    const hasDropped = this.#unlistedMs !== 0
+    return hasDropped ? [...entries, emptyEntry(unlistedKey, this.#unlistedMs)] : entries
   }
 
   #dropCheaperHalf(): void {
@@ -62,7 +63,7 @@ export function mergeCosts(lists: readonly (readonly CostEntry[])[]): CostEntry[
   const keys = new Set(tables.flatMap((table) => [...table.keys()]))
 
   return Array.from(keys, (key) => {
-    const sum = emptyEntry(key, 0)
+    const sum = emptyEntry(key)
     for (const table of tables) {
       // A table without the key may have dropped it, so the most that it can have cost there counts as missed
       const entry = table.get(key) ?? table.get(unlistedKey)
@@ -77,7 +78,7 @@ export function mergeCosts(lists: readonly (readonly CostEntry[])[]): CostEntry[
   })
 }
 
-const emptyEntry = (key: string, missedMs: number): Entry => ({
+const emptyEntry = (key: string, missedMs = 0): Entry => ({
   key,
   title: '',
   queries: 0,

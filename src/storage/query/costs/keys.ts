@@ -16,13 +16,13 @@ export type KeyParts = Readonly<{ tenant: string; detail: string; name: string }
 export const costKey = (tenant: string, detail: string, name: string): string => [tenant, detail, name].join('\n')
 
 export function partsOfKey(key: string): KeyParts {
-  const [tenant = '', detail = '', ...name] = key.split('\n')
-  return { tenant, detail, name: name.join('\n') }
+  const [tenant = '', detail = '', ...nameLines] = key.split('\n')
+  return { tenant, detail, name: nameLines.join('\n') }
 }
 
 export const panelKey = (dashboardKey: string, panel: string): string => [dashboardKey, panel].join('\n')
 
 export function partsOfPanelKey(key: string): Readonly<{ dashboardKey: string; panel: string }> {
-  const at = key.lastIndexOf('\n')
-  return { dashboardKey: key.slice(0, at), panel: key.slice(at + 1) }
+  const lastBreak = key.lastIndexOf('\n')
+  return { dashboardKey: key.slice(0, lastBreak), panel: key.slice(lastBreak + 1) }
 }

@@ -25,6 +25,8 @@ export type FinishedQuery = Readonly<{
 export const costEntriesMax = 500
 const queryCharsMax = 1_000
 const periodsPerRange = 6
+/** For the tables whose keys have no second part (keys.ts). */
+const noDetail = ''
 
 export class QueryCosts {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
@@ -54,26 +56,31 @@ export class QueryCosts {
   ): void {
     // An estimate evaluates nothing, and would count a query with `cost=true` twice
     if (form === 'cost') return
-    const msPerCost = workMs / parts.reduce((sum, { samples }) => sum + costOf(samples), 0)
-    for (const [i, { samples }] of parts.entries())
-      this.record({ query: batch?.[i] ?? query, origin, scope, ms: costOf(samples) * msPerCost, samples: samples.read })
+
+    const totalCost = parts.reduce((sum, { samples }) => sum + costOf(samples), 0)
+    const msPerCost = workMs / totalCost
+    for (const [i, { samples }] of parts.entries()) {
+      const ms = costOf(samples) * msPerCost
+      this.record({ query: batch?.[i] ?? query, origin, scope, ms, samples: samples.read })
+    }
   }
 
   record({ query, origin, scope, ms, samples }: FinishedQuery): void {
     const uptimeMs = this.#uptimeMs()
-    const ofHour = this.#ranges['1h'].current(uptimeMs)
-    const ofDay = this.#ranges['1d'].current(uptimeMs)
+    const hourTables = this.#ranges['1h'].current(uptimeMs)
+    const dayTables = this.#ranges['1d'].current(uptimeMs)
     const add = (table: CostTableName, key: string, title = ''): void => {
-      ofHour[table].add(key, title, ms, samples)
-      ofDay[table].add(key, title, ms, samples)
+      hourTables[table].add(key, title, ms, samples)
+      dayTables[table].add(key, title, ms, samples)
     }
 
     const group = origin !== null && 'ruleGroup' in origin ? origin.ruleGroup : null
-    const { caller, tenant, dashboard } = origin?.requester ?? this.#serverAsRequester(group !== null, scope)
-    add('tenant', costKey(tenant, '', tenant))
+    const isRule = group !== null
+    const { caller, tenant, dashboard } = origin?.requester ?? this.#serverAsRequester(isRule, scope)
+    add('tenant', costKey(tenant, noDetail, tenant))
     add('caller', costKey(tenant, caller.kind, caller.name))
-    add('query', costKey(tenant, '', cutText(query, queryCharsMax)))
-    if (group !== null) add('rule_group', costKey(tenant, boundedName(group.file), boundedName(group.name)))
+    add('query', costKey(tenant, noDetail, cutText(query, queryCharsMax)))
+    if (isRule) add('rule_group', costKey(tenant, boundedName(group.file), boundedName(group.name)))
     if (dashboard === null) return
 
     const dashboardKey = costKey(tenant, dashboard.kind, dashboard.uid)
@@ -82,7 +89,8 @@ export class QueryCosts {
   }
 
   list({ table, range }: CostTableRequest): CostEntry[] {
-    return mergeCosts(this.#ranges[range].all(this.#uptimeMs()).map((tables) => tables[table].list()))
+    const tablesByPeriod = this.#ranges[range].tablesOfAllPeriods(this.#uptimeMs())
+    return mergeCosts(tablesByPeriod.map((tables) => tables[table].list()))
   }
 
   /** The wall time from which `list` counts. */
@@ -116,7 +124,9 @@ class Periods {
 
   /** The start of the oldest period that counts. */
   startMs(nowMs: number): number {
-    return Math.max(0, Math.floor(nowMs / this.#periodMs) - periodsPerRange) * this.#periodMs
+    const currentPeriod = Math.floor(nowMs / this.#periodMs)
+    const oldestPeriod = Math.max(0, currentPeriod - periodsPerRange)
+    return oldestPeriod * this.#periodMs
   }
 
   current(nowMs: number): Tables {
@@ -128,7 +138,7 @@ class Periods {
     return this.#periods.at(-1)!.tables
   }
 
-  all(nowMs: number): Tables[] {
+  tablesOfAllPeriods(nowMs: number): Tables[] {
     this.#expire(nowMs)
     return this.#periods.map(({ tables }) => tables)
   }

@@ -30,27 +30,28 @@ export async function costReport(
 ): Promise<Omit<QueryCostsData, 'since'>> {
   // The table of tenants gives the total, because every query counts in exactly one of its entries
   const lists = await Promise.all([read(by), read('tenant'), by === 'dashboard' ? read('panel') : []])
-  const visible = (list: readonly CostEntry[]): CostEntry[] =>
+  const visibleByCost = (list: readonly CostEntry[]): CostEntry[] =>
     list
       .filter(({ key }) => key !== unlistedKey && isVisible(partsOfKey(key).tenant))
       .sort((a, b) => b.ms - a.ms || compareText(a.key, b.key))
-  const [entries = [], tenants = [], panels = []] = lists.map(visible)
+  const [entries = [], tenants = [], panels = []] = lists.map(visibleByCost)
 
-  const sum = (field: 'queries' | 'ms' | 'samples'): number => tenants.reduce((total, one) => total + one[field], 0)
-  const panelsOf = Map.groupBy(panels, ({ key }) => partsOfPanelKey(key).dashboardKey)
+  const sum = (field: 'queries' | 'ms' | 'samples'): number => tenants.reduce((total, entry) => total + entry[field], 0)
+  const panelsByDashboard = Map.groupBy(panels, ({ key }) => partsOfPanelKey(key).dashboardKey)
+  const shownEntries = limit ? entries.slice(0, limit) : entries
   return {
-    total: { queries: sum('queries'), seconds: secondsOf(sum('ms')), samples: sum('samples') },
+    total: { queries: sum('queries'), seconds: toSeconds(sum('ms')), samples: sum('samples') },
     isApproximate: lists.some((list) => list.some(({ key }) => key === unlistedKey)),
-    result: entries.slice(0, limit || undefined).map((entry) => rowOf(by, entry, panelsOf.get(entry.key) ?? [])),
+    result: shownEntries.map((entry) => toRow(by, entry, panelsByDashboard.get(entry.key) ?? [])),
   }
 }
 
-function rowOf(by: CostGrouping, entry: CostEntry, panels: readonly CostEntry[]): CostRow {
+function toRow(by: CostGrouping, entry: CostEntry, panels: readonly CostEntry[]): CostRow {
   const { tenant, detail, name } = partsOfKey(entry.key)
-  const row = { name, tenant, ...figuresOf(entry) }
+  const row = { name, tenant, ...costFields(entry) }
   switch (by) {
     case 'dashboard':
-      return { ...row, kind: detail, panels: panels.slice(0, panelsMax).map(panelOf) }
+      return { ...row, kind: detail, panels: panels.slice(0, panelsMax).map(toPanelRow) }
     case 'caller':
       return { ...row, kind: detail }
     case 'rule_group':
@@ -63,15 +64,15 @@ function rowOf(by: CostGrouping, entry: CostEntry, panels: readonly CostEntry[])
   }
 }
 
-const panelOf = (entry: CostEntry): CostOfPanel => ({ name: partsOfPanelKey(entry.key).panel, ...figuresOf(entry) })
+const toPanelRow = (entry: CostEntry): CostOfPanel => ({ name: partsOfPanelKey(entry.key).panel, ...costFields(entry) })
 
-const figuresOf = ({ title, queries, ms, samples, missedMs }: CostEntry): Omit<CostOfPanel, 'name'> => ({
+const costFields = ({ title, queries, ms, samples, missedMs }: CostEntry): Omit<CostOfPanel, 'name'> => ({
   ...(title !== '' && { title }),
   queries,
-  seconds: secondsOf(ms),
+  seconds: toSeconds(ms),
   samples,
-  ...(missedMs > 0 && { missedSeconds: secondsOf(missedMs) }),
+  ...(missedMs > 0 && { missedSeconds: toSeconds(missedMs) }),
 })
 
 /** Rounds to microseconds. */
-const secondsOf = (ms: number): number => Math.round(ms * 1e3) / 1e6
+const toSeconds = (ms: number): number => Math.round(ms * 1e3) / 1e6

@@ -23,12 +23,13 @@ export type FlatOptions = Readonly<{ startMs: number; endMs: number; isShared?: 
 
 /** Merges series that have the same labels. */
 export function flattenSeries(
-  all: readonly ChunkedSeries[],
+  received: readonly ChunkedSeries[],
   { startMs, endMs, isShared = false }: FlatOptions,
 ): FlatSeries {
-  const series = Array.from(Map.groupBy(all, ({ labels }) => labelsKey(labels)).values(), (alike) => ({
-    labels: alike[0]!.labels,
-    chunks: alike.flatMap(({ chunks }) => chunks),
+  const partsByLabels = Map.groupBy(received, ({ labels }) => labelsKey(labels))
+  const series = Array.from(partsByLabels.values(), (parts) => ({
+    labels: parts[0]!.labels,
+    chunks: parts.flatMap(({ chunks }) => chunks),
   }))
   const allChunks = series.flatMap(({ chunks }) => chunks)
 
@@ -42,8 +43,8 @@ export function flattenSeries(
     labelIds: labelIds.ids.slice(0, labelIds.length),
     nameIds: Uint32Array.from(series, ({ labels }) => nameId(labels, ids)),
     hashes: Uint32Array.from(series, ({ labels }) => hashOf(labels)),
-    labelStarts: startsOf(series.map(({ labels }) => labels.length)),
-    chunkStarts: startsOf(series.map(({ chunks }) => chunks.length)),
+    labelStarts: startOffsets(series.map(({ labels }) => labels.length)),
+    chunkStarts: startOffsets(series.map(({ chunks }) => chunks.length)),
     chunks: flattenChunks(allChunks, isShared),
     startMs,
     endMs,
@@ -51,7 +52,7 @@ export function flattenSeries(
 }
 
 function flattenChunks(chunks: readonly ReadChunk[], isShared: boolean): FlatSeries['chunks'] {
-  const byteStarts = startsOf(chunks.map(({ bytes }) => bytes.length))
+  const byteStarts = startOffsets(chunks.map(({ bytes }) => bytes.length))
   const size = byteStarts.at(-1)!
   const bytes = new Uint8Array(isShared ? new SharedArrayBuffer(size) : new ArrayBuffer(size))
   for (const [k, chunk] of chunks.entries()) bytes.set(chunk.bytes, byteStarts[k])
@@ -65,7 +66,8 @@ function flattenChunks(chunks: readonly ReadChunk[], isShared: boolean): FlatSer
   }
 }
 
-function startsOf(lengths: readonly number[]): Uint32Array {
+/** Where each item begins if they are laid end to end, followed by the total length. */
+function startOffsets(lengths: readonly number[]): Uint32Array {
   const starts = new Uint32Array(lengths.length + 1)
   for (const [i, length] of lengths.entries()) starts[i + 1] = starts[i]! + length
   return starts
@@ -93,7 +95,7 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
       const startMs = Math.max(wantedStartMs, series.startMs)
       const endMs = Math.min(wantedEndMs, series.endMs)
       const isInRange = (k: number): boolean => Math.max(minTimes[k]!, startMs) <= Math.min(maxTimes[k]!, endMs)
-      const hasChunk = (i: number): boolean => {
+      const hasChunkInRange = (i: number): boolean => {
         for (let k = chunkStarts[i]!; k < chunkStarts[i + 1]!; k++) if (isInRange(k)) return true
         return false
       }
@@ -101,28 +103,35 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
       // The other server has already applied the matchers, but those on the name are applied again. To show native
       // histograms as classic ones, a query selects both `x_bucket` and `x`, and the series of both selections arrive
       // together
-      const ofName = matchers.filter(({ name }) => name === metricNameLabel)
-      const found = [...hashes.keys()].filter(
-        (i) =>
-          servesShard(hashes[i]! & (shardsTotal - 1)) &&
-          hasChunk(i) &&
-          ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
-      )
-      // The label ids of a selected series. `index` counts within `found`
-      const idsOf = (index: number): Uint32Array =>
-        labelIds.subarray(labelStarts[found[index]!], labelStarts[found[index]! + 1])
+      const nameMatchers = matchers.filter(({ name }) => name === metricNameLabel)
+      const selected = [...hashes.keys()].filter((i) => {
+        // The number of shards is a power of two, so the mask takes the hash modulo that number
+        const shard = hashes[i]! & (shardsTotal - 1)
+        if (!servesShard(shard) || !hasChunkInRange(i)) return false
+        const name = texts[nameIds[i]!]!
+        return nameMatchers.every((matcher) => matcher.matches(name))
+      })
+
+      // From here on, `index` counts within `selected`
+      const labelIdsAt = (index: number): Uint32Array => {
+        const i = selected[index]!
+        return labelIds.subarray(labelStarts[i], labelStarts[i + 1])
+      }
       return {
-        length: found.length,
-        labels: (index) => Array.from(idsOf(index), (id) => texts[id]!),
+        length: selected.length,
+        labels: (index) => Array.from(labelIdsAt(index), (id) => texts[id]!),
         idReader(ids) {
           // Maps indexes of `texts` to the reader's ids; 0: not looked up yet
-          const known = new Uint32Array(texts.length)
+          const readerIds = new Uint32Array(texts.length)
           return (index, into) => {
-            for (const id of idsOf(index)) into.push((known[id] ||= ids.of(texts[id]!)))
+            for (const id of labelIdsAt(index)) {
+              readerIds[id] ||= ids.of(texts[id]!)
+              into.push(readerIds[id])
+            }
           }
         },
         read(index, into) {
-          const i = found[index]!
+          const i = selected[index]!
           into.clear()
           for (let k = chunkStarts[i]!; k < chunkStarts[i + 1]!; k++) {
             if (!isInRange(k)) continue

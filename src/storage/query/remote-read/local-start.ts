@@ -8,20 +8,25 @@ import { largest, smallest } from '../../../core/base/extremes.ts'
  */
 export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[], headsFromMs: number): number {
   if (metas.length === 0) return headsFromMs
-  // Blocks of other programs name no shard, and form the group ''
-  const byShard = Map.groupBy(metas, (meta) =>
-    String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''),
+
+  const blocks = metas.map((meta) => ({
+    // Blocks of other programs name no shard, and count as one more shard
+    shard: (meta['promhive'] as { shard?: number } | undefined)?.shard ?? null,
+    startMs: Number(meta['minTime']),
+    endMs: Number(meta['maxTime']),
+  }))
+  const blocksByShard = Map.groupBy(blocks, ({ shard }) => shard)
+  const firstBlocks = Array.from(blocksByShard.values(), (shardBlocks) =>
+    shardBlocks.reduce((a, b) => (a.startMs <= b.startMs ? a : b)),
   )
-  const firsts = Array.from(byShard.values(), (blocks) =>
-    blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)),
-  )
-  const oldest = smallest(firsts.map((meta) => Number(meta['minTime'])))
+  const oldestStartMs = smallest(firstBlocks.map(({ startMs }) => startMs))
+  const oldestBlocks = firstBlocks.filter(({ startMs }) => startMs === oldestStartMs)
+  const oldestEndMs = largest(oldestBlocks.map(({ endMs }) => endMs))
+
   // Retention may have removed more from some shards than from others, so the latest start counts. But a shard may also
   // start late because its first series came late. So only first blocks that overlap or directly follow the oldest ones
   // are considered
-  const oldestEnd = largest(
-    firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])),
-  )
-  const ragged = firsts.map((meta) => Number(meta['minTime'])).filter((start) => start <= oldestEnd)
-  return Math.min(largest(ragged), Math.max(oldest, headsFromMs))
+  const consideredBlocks = firstBlocks.filter(({ startMs }) => startMs <= oldestEndMs)
+  const latestStartMs = largest(consideredBlocks.map(({ startMs }) => startMs))
+  return Math.min(latestStartMs, Math.max(oldestStartMs, headsFromMs))
 }

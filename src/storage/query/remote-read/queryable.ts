@@ -1,5 +1,5 @@
 // Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values
-// of labels.
+// of labels. A leaf is the part of a query that reads one selector, and a stage is a set of leaves that run together.
 import type { AskedQuery } from '../../../../protocols/remote/read-client.ts'
 import { nativeMatchers } from '../../../promql/native-as-classic.ts'
 import type { LeavesRequest } from '../../shards/shared/query-protocol.ts'
@@ -17,9 +17,10 @@ export function selectorsOf(
   { isPlain }: Readonly<{ isPlain: boolean }>,
 ): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf
-  const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
-  const native = features.nativeAsClassic === true && !isPlain ? nativeMatchers(matchers) : null
-  return native === null ? [own] : [own, { matchers: native, startMs, endMs, stepMs: own.stepMs }]
+  const leafQuery = { matchers, startMs, endMs, ...hintsOf(leaf) }
+  const histogramMatchers = features.nativeAsClassic === true && !isPlain ? nativeMatchers(matchers) : null
+  if (histogramMatchers === null) return [leafQuery]
+  return [leafQuery, { matchers: histogramMatchers, startMs, endMs, stepMs: leafQuery.stepMs }]
 }
 
 export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn' | 'read'>): Queryable {
@@ -30,28 +31,31 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
 
-      const wanted = stage.leaves.map((leaf) => selectorsOf(leaf, { isPlain: query.plainLeaves === true }))
-      const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
+      const queries = stage.leaves.map((leaf) => selectorsOf(leaf, { isPlain: query.plainLeaves === true }))
+      const { series, warnings } = await remote.read(queries.flat(), read.signal, read.span)
       read.note({ warnings })
 
       // `series` has a list for each selector. Regroup the lists by leaf
-      let next = 0
-      const found = wanted.map((selectors, i) =>
-        selectors.flatMap(() => series[next++]!).concat(stage.remote?.[i] ?? []),
-      )
-      return inner.leaves({ ...stage, remote: found }, query, read)
+      let nextList = 0
+      const seriesByLeaf = queries.map((leafQueries, i) => {
+        const lists = series.slice(nextList, nextList + leafQueries.length)
+        nextList += leafQueries.length
+        // An outer wrapper may have added series to the stage already
+        return lists.flat().concat(stage.remote?.[i] ?? [])
+      })
+      return inner.leaves({ ...stage, remote: seriesByLeaf }, query, read)
     },
     async series(selection, read) {
       if (!remote.isOn) return inner.series(selection, read)
 
       const { startMs, endMs } = selection
-      const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
-      const [own, { series, warnings }] = await Promise.all([
+      const queries = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
+      const [local, { series, warnings }] = await Promise.all([
         inner.series(selection, read),
-        remote.read(wanted, read.signal),
+        remote.read(queries, read.signal),
       ])
       read.note({ warnings })
-      return [...own, ...series.flat().map(({ labels }) => labels)]
+      return [...local, ...series.flat().map(({ labels }) => labels)]
     },
   }
 }

@@ -51,7 +51,9 @@ const responseBytesMax = 1 << 30
 /** Memory for each byte of a response: a sample takes a few bytes there, and 16 in this thread and in the worker. */
 const responseExpansion = 16
 /** How long the result of `localStartMs` is cached. */
-const localStartKeptMs = 60_000
+const localStartCacheMs = 60_000
+/** How much of the body of a failed response an error shows. */
+const errorTextBytes = 1024
 
 type Endpoint = Readonly<{
   options: RemoteReadOptions
@@ -67,9 +69,9 @@ export class RemoteRead {
   readonly #deps: RemoteReadDependencies
   #endpoints: readonly Endpoint[] = []
   #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
-  readonly #reads = new Set<Promise<unknown>>()
+  readonly #runningReads = new Set<Promise<unknown>>()
   readonly #inFlight: Numbers
-  readonly #total: Numbers
+  readonly #queriesTotal: Numbers
   readonly #durations: HistogramMetric
 
   constructor(deps: RemoteReadDependencies) {
@@ -81,7 +83,7 @@ export class RemoteRead {
       'The number of in-flight remote read queries.',
       labels,
     )
-    this.#total = metrics.counter(
+    this.#queriesTotal = metrics.counter(
       'prometheus_remote_read_client_queries_total',
       'The total number of remote read queries.',
       [...labels, 'response_type', 'code'],
@@ -99,9 +101,9 @@ export class RemoteRead {
   }
 
   /** Replaces the endpoints by those of a new configuration. */
-  async apply(all: readonly RemoteReadOptions[], externalLabels: Labels): Promise<void> {
-    const before = this.#endpoints
-    this.#endpoints = all.map((options) => {
+  async apply(endpointOptions: readonly RemoteReadOptions[], externalLabels: Labels): Promise<void> {
+    const previous = this.#endpoints
+    this.#endpoints = endpointOptions.map((options) => {
       const url = redactUrl(options.url)
       const external = options.filterExternalLabels ? externalLabels : []
       return {
@@ -112,29 +114,30 @@ export class RemoteRead {
         client: this.#deps.http.client(options.http, 'remote_storage_read_client'),
       }
     })
+    // Creates the series of the metric
     for (const { name, url } of this.#endpoints) this.#inFlight.labels(name, url).inc(0)
 
-    const close = (): Promise<unknown> => Promise.allSettled(before.map(({ client }) => client.close()))
+    const close = (): Promise<unknown> => Promise.allSettled(previous.map(({ client }) => client.close()))
     // Running reads still need the old clients, and a reload must not wait for a slow server
-    if (this.#reads.size > 0) void Promise.allSettled(this.#reads).then(close)
+    if (this.#runningReads.size > 0) void Promise.allSettled(this.#runningReads).then(close)
     else await close()
   }
 
   /**
    * Fetches the series of the leaves from all endpoints. Errors become warnings. Throws only if the query's memory
    * reservation was cancelled, for example to run the query again with more memory.
-   * @param within the parent span for tracing.
+   * @param parentSpan for tracing.
    */
-  async read(wanted: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
-    const series = wanted.map((): SeriesColumns[] => [])
+  async read(leaves: readonly AskedQuery[], signal: Cancellation, parentSpan?: Span | null): Promise<RemoteSeries> {
+    const series = leaves.map((): SeriesColumns[] => [])
     const warnings: string[] = []
     const reads = Promise.all(
       this.#endpoints.map(async (endpoint) => {
         try {
-          const asked = await this.#queriesFor(endpoint, wanted)
-          if (asked.length === 0) return
-          const results = await this.#request(endpoint, asked, signal, within)
-          results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
+          const leafQueries = await this.#queriesFor(endpoint, leaves)
+          if (leafQueries.length === 0) return
+          const results = await this.#request(endpoint, leafQueries, signal, parentSpan)
+          for (const [i, { index }] of leafQueries.entries()) appendAll(series[index]!, results[i]!)
         } catch (thrown) {
           if (reservationOf(signal)?.aborted === true) throw thrown
           const warning = `remote_read: ${messageOf(thrown)}`
@@ -147,19 +150,19 @@ export class RemoteRead {
       }),
     )
 
-    this.#reads.add(reads)
-    await reads.finally(() => this.#reads.delete(reads))
+    this.#runningReads.add(reads)
+    await reads.finally(() => this.#runningReads.delete(reads))
     return { series, warnings }
   }
 
   /**
    * The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server
-   * may lack.
+   * may lack. Each has its `index` in `leaves`.
    */
-  async #queriesFor({ options }: Endpoint, wanted: readonly AskedQuery[]): Promise<(AskedQuery & { index: number })[]> {
+  async #queriesFor({ options }: Endpoint, leaves: readonly AskedQuery[]): Promise<(AskedQuery & { index: number })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
-    return wanted.flatMap((leaf, index) => {
+    return leaves.flatMap((leaf, index) => {
       const hasRequiredMatchers = required.every(([name, value]) =>
         leaf.matchers.some((matcher) => matcher.kind === '=' && matcher.name === name && matcher.value === value),
       )
@@ -170,7 +173,7 @@ export class RemoteRead {
 
   async #localStartMs(): Promise<number> {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs) {
+    if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartCacheMs) {
       this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
     }
     return this.#localStart.ms
@@ -178,21 +181,21 @@ export class RemoteRead {
 
   async #request(
     endpoint: Endpoint,
-    asked: readonly AskedQuery[],
+    leafQueries: readonly AskedQuery[],
     signal: Cancellation,
-    within?: Span | null,
+    parentSpan?: Span | null,
   ): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
     const { clock, userAgent } = this.#deps
 
     // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are
     // added to the matchers, and removed from the results.
-    const added = asked.map(({ matchers }) =>
+    const addedLabels = leafQueries.map(({ matchers }) =>
       [...labelPairs(external)].filter(([label]) => !matchers.some((matcher) => matcher.name === label)),
     )
-    const queries = asked.map((query, i) => ({
+    const queries = leafQueries.map((query, i) => ({
       ...query,
-      matchers: [...query.matchers, ...added[i]!.map(([label, value]) => equals(label, value))],
+      matchers: [...query.matchers, ...addedLabels[i]!.map(([label, value]) => equals(label, value))],
     }))
     const headers = { ...options.headers, ...readRequestHeaders, 'user-agent': userAgent }
 
@@ -213,7 +216,7 @@ export class RemoteRead {
           bodyBytesMax: responseBytesMax,
           compression: false,
           signal,
-          within,
+          within: parentSpan,
           ...(into !== undefined && { into }),
         })
         .catch((thrown: unknown) => {
@@ -222,32 +225,45 @@ export class RemoteRead {
       into?.checkComplete()
 
       const contentType = response.headers['content-type'] ?? ''
-      const isChunked = contentType.startsWith(chunkedContentType)
-      const kind = isChunked ? 'chunked' : contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'
+      const kind = responseKind(contentType)
       if (response.status < 200 || response.status > 299) {
-        const text = new TextDecoder().decode(response.body.subarray(0, 1024)).trim()
+        const text = new TextDecoder().decode(response.body.subarray(0, errorTextBytes)).trim()
         throw new PromhiveError('UNAVAILABLE', `remote server ${url} returned http status ${response.status}: ${text}`)
       }
-      this.#total.labels(name, url, kind, String(response.status)).inc()
+      this.#queriesTotal.labels(name, url, kind, String(response.status)).inc()
       this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
       if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
 
-      const results: (readonly SeriesColumns[])[] = isChunked
-        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) =>
-            found.map((one) => decodeSeries(one, queries[i]!)),
-          )
-        : decodeReadResponse(response.body, responseBytesMax)
+      const results: (readonly SeriesColumns[])[] =
+        kind === 'chunked'
+          ? decodeChunkedResponse(response.body, queries, options.chunkedReadLimitBytes)
+          : decodeReadResponse(response.body, responseBytesMax)
       if (results.length !== queries.length)
         throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
 
-      return results.map((found, i) => {
-        const names = new Set(added[i]!.map(([label]) => label))
-        return found.map((one) => ({ ...one, labels: withoutLabels(one.labels, names) }))
+      return results.map((seriesList, i) => {
+        const names = new Set(addedLabels[i]!.map(([label]) => label))
+        return seriesList.map((series) => ({ ...series, labels: withoutLabels(series.labels, names) }))
       })
     } finally {
       inFlight.inc(-1)
     }
   }
+}
+
+function responseKind(contentType: string): 'chunked' | 'sampled' | 'unsupported' {
+  if (contentType.startsWith(chunkedContentType)) return 'chunked'
+  return contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'
+}
+
+/** Returns the series of each query. */
+function decodeChunkedResponse(
+  body: Uint8Array,
+  queries: readonly AskedQuery[],
+  frameBytesMax: number,
+): SeriesColumns[][] {
+  const seriesByQuery = decodeFrames(body, queries.length, frameBytesMax)
+  return seriesByQuery.map((seriesList, i) => seriesList.map((series) => decodeSeries(series, queries[i]!)))
 }
 
 /** Decodes chunks, and leaves out samples outside of the requested time. */

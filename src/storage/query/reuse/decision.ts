@@ -120,6 +120,7 @@ export function needsSeriesCount({ limits: { seriesMax }, kept }: Refresh): bool
 }
 
 function reportedCutoffs({ kept: { metadata } }: Refresh, report: SourceReport): Cutoff[] {
+  // With other sources, no kept step can be trusted
   if (!areSameSources(report.versions, metadata.versions)) return [{ timeMs: -Infinity, reason: 'changedSources' }]
   return [
     { timeMs: report.changedFromMs, reason: 'changedSamples' },
@@ -148,10 +149,10 @@ function earliest(cutoffs: readonly Cutoff[]): Cutoff {
 /** How many of the first requested steps are kept, and are before `timeMs`. */
 function keptStepsBefore({ grid, kept }: Refresh, timeMs: number): number {
   // The index of the first requested step among the kept ones; negative if it comes before them
-  const first = firstStepOf(grid, kept.grid)
-  if (first < 0) return 0
+  const firstStep = firstStepOf(grid, kept.grid)
+  if (firstStep < 0) return 0
   const stepsBefore = Math.ceil((timeMs - grid.startMs) / grid.stepMs)
-  return Math.max(0, Math.min(grid.steps, kept.grid.steps - first, stepsBefore))
+  return Math.max(0, Math.min(grid.steps, kept.grid.steps - firstStep, stepsBefore))
 }
 
 /** At least what a full evaluation would cost. */

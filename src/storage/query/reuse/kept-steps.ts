@@ -42,10 +42,13 @@ export type ResultMetadata = Readonly<{
 }>
 
 /** The rows of one series in the kept and in a new vector; null where it has none. */
-type RowPair = Readonly<{ labels: Labels; kept: number | null; fresh: number | null }>
+type RowPair = Readonly<{ labels: Labels; keptRow: number | null; freshRow: number | null }>
 
 /** The objects of an entry, without its rows. */
 const overheadBytes = 1_024
+/** `budget.tick` counts work, so that a query ends at its deadline. This is the work of pairing one series. */
+const workPerPair = 32
+const noHistograms = null
 
 export class KeptSteps {
   readonly grid: Grid
@@ -59,7 +62,8 @@ export class KeptSteps {
     let bytes = overheadBytes + annotations.length + vector.length * grid.steps * cellBytes
     for (let row = 0; row < vector.length; row++) {
       const labels = vector.labels[row]!
-      bytes += labels.reduce((sum, text) => sum + text.length, labelSetBytes(labels))
+      const textLength = labels.reduce((sum, text) => sum + text.length, 0)
+      bytes += labelSetBytes(labels) + textLength
     }
     return bytes
   }
@@ -72,7 +76,7 @@ export class KeptSteps {
     this.#vector = { ...emptyVector(grid.steps), values: new Float64Array(cells), presence: new Uint8Array(cells) }
     for (const row of order) {
       copyCells(vector, row * grid.steps, grid.steps, this.#vector, this.#vector.length * grid.steps)
-      pushRow(this.#vector, vector.labels[row]!, null)
+      pushRow(this.#vector, vector.labels[row]!, noHistograms)
     }
   }
 
@@ -82,42 +86,44 @@ export class KeptSteps {
 
   /** The last holder frees the columns at once. Otherwise every refresh would leave them to the garbage collector. */
   release(): void {
-    if (--this.#holders === 0) freeVector(this.#vector)
+    this.#holders--
+    if (this.#holders === 0) freeVector(this.#vector)
   }
 
   /** The result for all of `grid`: kept steps, followed by those of `newest`, which has only floats. */
   followedBy(newest: Matrix, grid: Grid, budget: Budget): Matrix {
     const kept = this.#vector
-    const first = firstStepOf(grid, this.grid)
-    const reused = grid.steps - newest.grid.steps
+    const firstStep = firstStepOf(grid, this.grid)
+    const reusedSteps = grid.steps - newest.grid.steps
     // A series that has ended before the range is left out
-    const pairs = this.#pairedWith(newest, budget).filter(
-      (pair) => pair.fresh !== null || rowHasSamples(kept.presence, pair.kept! * kept.steps + first, reused),
-    )
+    const pairs = this.#pairedWith(newest, budget).filter((pair) => {
+      if (pair.freshRow !== null) return true
+      return rowHasSamples(kept.presence, pair.keptRow! * kept.steps + firstStep, reusedSteps)
+    })
 
     const vector = startVector(grid.steps, pairs.length, budget)
-    for (const pair of pairs) {
-      // Counts work, so that the budget can end the query at its deadline
+    for (const { labels, keptRow, freshRow } of pairs) {
+      // Copying eight cells counts as one unit of work
       budget.tick(grid.steps >> 3)
-      const base = vector.length * grid.steps
-      if (pair.kept !== null) copyCells(kept, pair.kept * kept.steps + first, reused, vector, base)
-      if (pair.fresh !== null)
-        copyCells(newest.vector, pair.fresh * newest.grid.steps, newest.grid.steps, vector, base + reused)
-      pushRow(vector, pair.labels, null)
+      const rowStart = vector.length * grid.steps
+      if (keptRow !== null) copyCells(kept, keptRow * kept.steps + firstStep, reusedSteps, vector, rowStart)
+      if (freshRow !== null)
+        copyCells(newest.vector, freshRow * newest.grid.steps, newest.grid.steps, vector, rowStart + reusedSteps)
+      pushRow(vector, labels, noHistograms)
     }
     return { kind: 'matrix', grid, vector, order: Int32Array.from(pairs.keys()) }
   }
 
   /** Compares the first `steps` of a new result with the kept ones. Null if they are equal. */
   differenceFrom(fresh: Matrix, steps: number, budget: Budget): Readonly<{ labels: Labels; timeMs: number }> | null {
-    const first = firstStepOf(fresh.grid, this.grid)
+    const firstStep = firstStepOf(fresh.grid, this.grid)
     for (const pair of this.#pairedWith(fresh, budget)) {
       budget.tick(steps)
       for (let step = 0; step < steps; step++) {
-        const before = valueAt(this.#vector, pair.kept, first + step)
-        const now = valueAt(fresh.vector, pair.fresh, step)
-        // 0 and −0 count as equal, because min and max return whichever they meet first
-        if (before !== now && !Object.is(before, now))
+        const keptValue = valueAt(this.#vector, pair.keptRow, firstStep + step)
+        const freshValue = valueAt(fresh.vector, pair.freshRow, step)
+        // 0 and −0 count as equal, because min and max return whichever they meet first. `Object.is` is for NaN
+        if (keptValue !== freshValue && !Object.is(keptValue, freshValue))
           return { labels: pair.labels, timeMs: fresh.grid.startMs + step * fresh.grid.stepMs }
       }
     }
@@ -129,25 +135,30 @@ export class KeptSteps {
     const kept = this.#vector
     const pairs: RowPair[] = []
     let row = 0
-    for (const fresh of order) {
-      budget.tick(32)
-      const labels = vector.labels[fresh]!
+    for (const freshRow of order) {
+      budget.tick(workPerPair)
+      const labels = vector.labels[freshRow]!
+      // Kept series that come before this one have no new steps
       for (; row < kept.length && compareLabels(kept.labels[row]!, labels) < 0; row++)
-        pairs.push({ labels: kept.labels[row]!, kept: row, fresh: null })
+        pairs.push({ labels: kept.labels[row]!, keptRow: row, freshRow: null })
+
       const isKept = row < kept.length && compareLabels(kept.labels[row]!, labels) === 0
-      pairs.push({ labels, kept: isKept ? row++ : null, fresh })
+      pairs.push({ labels, keptRow: isKept ? row : null, freshRow })
+      if (isKept) row++
     }
-    for (; row < kept.length; row++) pairs.push({ labels: kept.labels[row]!, kept: row, fresh: null })
+    for (; row < kept.length; row++) pairs.push({ labels: kept.labels[row]!, keptRow: row, freshRow: null })
     return pairs
   }
 }
 
-function copyCells(from: Vector, start: number, count: number, into: Vector, at: number): void {
-  into.values.set(from.values.subarray(start, start + count), at)
-  into.presence.set(from.presence.subarray(start, start + count), at)
+function copyCells(from: Vector, start: number, count: number, into: Vector, intoStart: number): void {
+  into.values.set(from.values.subarray(start, start + count), intoStart)
+  into.presence.set(from.presence.subarray(start, start + count), intoStart)
 }
 
 /** Null if the series has no sample at the step. */
 function valueAt({ values, presence, steps }: Vector, row: number | null, step: number): number | null {
-  return row === null || presence[row * steps + step] === absent ? null : values[row * steps + step]!
+  if (row === null) return null
+  const cell = row * steps + step
+  return presence[cell] === absent ? null : values[cell]!
 }

@@ -58,9 +58,10 @@ export class QueryReuse {
     this.#refresh = kept && { grid: plan.grid, limits: request, kept }
 
     const decision = this.#refresh === null || this.#isExplanation ? null : guess(this.#refresh)
+    const canReuse = decision?.kind === 'reuse'
     // `takeCheck` counts this query, and picks about one in a hundred
-    this.#isCheck = decision?.kind === 'reuse' && cache.takeCheck()
-    if (decision?.kind === 'reuse' && !this.#isCheck) this.#attempt.reusedSteps = decision.steps
+    this.#isCheck = canReuse && cache.takeCheck()
+    if (canReuse && !this.#isCheck) this.#attempt.reusedSteps = decision.steps
   }
 
   /** Whether the current attempt evaluates only the newest steps. */
@@ -78,7 +79,8 @@ export class QueryReuse {
   get changesRequest(): ChangesRequest | undefined {
     if (this.#requestReason !== null) return undefined
     const request = { since: this.#refresh?.kept.metadata.versions ?? [], startMs: oldestSampleMs(this.#plan) }
-    const countsSeries = this.isPartial && this.#attempt.reads.isEmpty && needsSeriesCount(this.#refresh!)
+    const isFirstRead = this.#attempt.reads.isEmpty
+    const countsSeries = this.isPartial && isFirstRead && needsSeriesCount(this.#refresh!)
     return countsSeries ? { ...request, counted: countedSelectors(this.#plan) } : request
   }
 
@@ -109,12 +111,12 @@ export class QueryReuse {
     if (!this.isPartial) {
       const result = yield* evaluation.resultSteps()
       if (this.#isExplanation) this.#explain(result)
-      else this.#keep(result, budget)
+      else this.#cacheResult(result, budget)
       return result
     }
 
     const newest = yield* resultOrNull(evaluation)
-    // A full evaluation may meet another error first, so only that may report one
+    // An error is not reported here, because a full evaluation may meet a different one first
     const next = newest === null ? evaluateAll('failedSteps') : this.#joinWithKept(newest, budget)
     if (next.kind === 'joined') return next.result
 
@@ -150,7 +152,7 @@ export class QueryReuse {
   }
 
   /** Keeps the result of a full evaluation for the next refresh. */
-  #keep(result: QueryResult, budget: Budget): void {
+  #cacheResult(result: QueryResult, budget: Budget): void {
     // A request with `stats`, for example, says nothing about the steps that other requests have kept
     if (this.#requestReason !== null) return
 
@@ -158,12 +160,12 @@ export class QueryReuse {
     if (reason === 'sliced') return this.#cache.noteSliced(this.#key)
     if (reason !== null) return this.#cache.drop(this.#key)
 
-    if (this.#isCheck) this.#check(matrix, budget)
+    if (this.#isCheck) this.#compareWithKept(matrix, budget)
     this.#cache.keep(this.#key, matrix, metadata)
   }
 
   /** Compares only unchanged steps, so a write since the previous refresh, or during this one, is no difference. */
-  #check(fresh: Matrix, budget: Budget): void {
+  #compareWithKept(fresh: Matrix, budget: Budget): void {
     const refresh = this.#refresh!
     const steps = unchangedSteps(refresh, this.#attempt.reads)
     if (steps === 0) return
@@ -198,8 +200,8 @@ export class QueryReuse {
     if (!areTracked) return { reason: 'untracked' }
     if (annotations.isDependentOnRange) return { reason: 'order' }
     // The details of an annotation count its occurrences at all steps
-    if (annotations.entries.length > annotationsMax || annotations.entries.some(({ detail }) => detail !== null))
-      return { reason: 'annotations' }
+    const hasDetails = annotations.entries.some(({ detail }) => detail !== null)
+    if (hasDetails || annotations.entries.length > annotationsMax) return { reason: 'annotations' }
     // The result of a range query is a matrix unless it was evaluated in slices
     if (value.kind !== 'matrix') return { reason: 'sliced' }
     if (value.vector.histograms !== null) return { reason: 'histograms' }

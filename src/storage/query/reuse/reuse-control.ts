@@ -38,7 +38,9 @@ export class ReuseControl {
   allow(request: QueryRequest): QueryRequest {
     const { query, startMs, stepMs, lookbackMs, defaultSubqueryStepMs, promql, scope, external, bucket } = request
     if (!this.#isOn || stepMs === 0) return request
-    // Steps are never moved, so only ranges with the same alignment can share them
+
+    // Steps are never moved, so only ranges with the same alignment can share them. The second `%` is for a negative
+    // start
     const alignmentMs = ((startMs % stepMs) + stepMs) % stepMs
     const settings = [
       stepMs,
@@ -56,9 +58,11 @@ export class ReuseControl {
   record({ query, startMs, endMs, stepMs }: QueryRequest, response: FinalResponse): void {
     const outcome = 'reuse' in response ? response.reuse : undefined
     if (outcome === undefined) return
-    const reused = outcome.kind === 'reused' ? outcome.steps : 0
-    this.#steps.labels('reused').inc(reused)
-    this.#steps.labels('evaluated').inc(Math.floor((endMs - startMs) / stepMs) + 1 - reused)
+
+    const allSteps = Math.floor((endMs - startMs) / stepMs) + 1
+    const reusedSteps = outcome.kind === 'reused' ? outcome.steps : 0
+    this.#steps.labels('reused').inc(reusedSteps)
+    this.#steps.labels('evaluated').inc(allSteps - reusedSteps)
     if (outcome.kind === 'confirmed') this.#checks.labels('equal').inc()
     if (outcome.kind !== 'different') return
 
@@ -74,8 +78,9 @@ export class ReuseControl {
 
 /** The worker that coordinates a query with this key, and so keeps its steps. */
 export function workerOfKey(key: string, workers: number): number {
-  // A hash in the manner of FNV-1a
+  // A hash in the manner of FNV-1a. Its lowest byte is dropped
+  const fnvPrime = 0x01000193
   let hash = 0
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193)
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), fnvPrime)
   return (hash >>> 8) % workers
 }

@@ -4,7 +4,10 @@ import type { SeriesSource } from '../../../core/model/samples.ts'
 import type { Budget, Plan } from '../../../promql/engine.ts'
 import type { ChangesRequest, CountedSelector } from '../../shards/shared/reuse-protocol.ts'
 
-/** One selector for each leaf of the plan. Equal selectors share a leaf, so `uses` says how many the query has. */
+/**
+ * One selector for each leaf of the plan: a part that reads samples. Equal selectors share a leaf, so `uses` says how
+ * many the query has.
+ */
 export function countedSelectors({ leaves }: Plan): CountedSelector[] {
   return leaves.map(({ leaf: { matchers, startMs, endMs, selectors } }) => ({
     matchers,

@@ -12,7 +12,7 @@ import { KeptSteps, type Matrix, type ResultMetadata } from './kept-steps.ts'
 import type { Reason } from './reasons.ts'
 
 /** For all workers together, if memory is plentiful. */
-const usualBytes = 32 << 20
+const cacheBytesDefault = 32 * 1024 * 1024
 /** The share of the cache that one result may take. */
 const resultShareMax = 1 / 4
 /** Long enough for a dashboard that is refreshed every five minutes. */
@@ -21,7 +21,7 @@ const idleMsMax = 10 * 60_000
 const intervalMsMin = 5_000
 const missedRefreshesMax = 2
 /** The result of a cheaper query is kept only when the query is repeated, because most never are. */
-const samplesKeptAtOnce = 100_000
+const expensiveSamplesMin = 100_000
 /** One in this many reuses is checked. A prime, so that the checks do not always meet the same panel. */
 const reusesPerCheck = 101
 
@@ -49,7 +49,7 @@ export class StepCache {
     { memory = memoryBudget(Infinity), workers = 1 }: Pick<WorkerSetup, 'memory' | 'workers'>,
   ) {
     this.#clock = clock
-    this.#bytesMax = cacheBytes(memory, 'keptSteps', usualBytes) / workers
+    this.#bytesMax = cacheBytes(memory, 'keptSteps', cacheBytesDefault) / workers
   }
 
   get bytes(): number {
@@ -65,16 +65,19 @@ export class StepCache {
 
   /** Counts a query that can reuse steps. Returns true if it is to evaluate them anyway, as a check. */
   takeCheck(): boolean {
-    return ++this.#reuses % reusesPerCheck === 0
+    this.#reuses++
+    return this.#reuses % reusesPerCheck === 0
   }
 
   /** Records a request for a query, and keeps its result if that is worthwhile and fits. */
   keep(key: string, result: Matrix, metadata: ResultMetadata): void {
     const entry = this.#takeEntry(key)
-    if (entry.intervalMs !== null || metadata.cost.samplesRead >= samplesKeptAtOnce) {
+    const isRepeated = entry.intervalMs !== null
+    if (isRepeated || metadata.cost.samplesRead >= expensiveSamplesMin) {
       const bytes = entry.bytes + KeptSteps.sizeOf(result, metadata)
       if (this.#makeRoom(bytes)) return this.#add(key, { ...entry, bytes, steps: new KeptSteps(result, metadata) })
     }
+    // Record only that the query was asked
     if (this.#makeRoom(entry.bytes)) this.#add(key, entry)
   }
 
@@ -129,9 +132,12 @@ export class StepCache {
 
   /** Returns false, and evicts nothing, if there cannot be room. */
   #makeRoom(bytes: number): boolean {
-    const keys = this.#isTooLarge(bytes) ? null : this.#evictionsFor(bytes)
-    for (const key of keys ?? []) this.drop(key)
-    return keys !== null
+    if (this.#isTooLarge(bytes)) return false
+    const evictedKeys = this.#evictionsFor(bytes)
+    if (evictedKeys === null) return false
+
+    for (const key of evictedKeys) this.drop(key)
+    return true
   }
 
   /** The entries that must go so that `bytes` more fit; null if too few may go. */
